@@ -131,7 +131,9 @@ fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
                 (pause, quiet) = (PAUSE_MIN, 0);
             }
             Activity::Moving => (pause, quiet) = ((pause * 2).min(PAUSE_MAX), 0),
-            Activity::Quiet => (pause, quiet) = ((pause * 2).min(PAUSE_MAX), quiet + 1),
+            Activity::Quiet => {
+                (pause, quiet) = ((pause * 2).min(PAUSE_MAX), QUIET_MAX.min(quiet + 1));
+            }
         }
         if quiet < QUIET_MAX {
             drop(scheduler);
@@ -147,7 +149,8 @@ fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
         if matches!(activity, Activity::Quiet) {
             thread::park_timeout(SLEEP_MAX);
         }
-        (pause, quiet) = (PAUSE_MIN, 0);
+        // One more look is enough if nothing has run meanwhile.
+        pause = PAUSE_MIN;
     }
 }
 
