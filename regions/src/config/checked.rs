@@ -162,8 +162,8 @@ pub struct Timings {
     /// `r`, `clock_drift_ppm`: the bound on the rate error of every clock, in parts per million;
     /// the same on all nodes. The default is 1000.
     pub clock_drift_ppm: u32,
-    /// `call_timeout`: timeout of one request of a node to a region. The default, and the maximum, is
-    /// half of `lease`.
+    /// `call_timeout`: timeout of one request of a node to a region. The default, and the maximum,
+    /// is half of `lease`.
     pub call_timeout: Duration,
     /// `heartbeat`: time between two heartbeats of a region's Raft leader. The default is 200 ms.
     pub heartbeat: Duration,

@@ -1,13 +1,50 @@
 //! A hash that is the same in every build. The hashers of `std` do not promise that.
 
-/// Computes the 64-bit FNV-1a hash of these texts, one after the other, and applies the finaliser
-/// of MurmurHash3. FNV alone gives similar texts similar high bits.
+use std::fmt::{self, Write as _};
+
+/// Computes the hash of these texts, one after the other.
 pub(crate) fn hash(parts: &[&str]) -> u64 {
-    let bytes = parts.iter().flat_map(|part| part.bytes());
-    let hash = bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
-        (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-    });
-    let hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
-    let hash = (hash ^ (hash >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
-    hash ^ (hash >> 33)
+    TextHash::EMPTY.finish_with(parts)
+}
+
+/// The 64-bit FNV-1a hash of the start of a text. Texts with the same start can share it.
+#[derive(Clone, Copy)]
+pub(crate) struct TextHash(u64);
+
+impl TextHash {
+    const EMPTY: Self = Self(0xcbf2_9ce4_8422_2325);
+
+    /// Hashes the text of `start`, without allocating it.
+    pub(crate) fn of(start: impl fmt::Display) -> Self {
+        let mut hash = Self::EMPTY;
+        // Writing to a hash never fails.
+        let _ = write!(hash, "{start}");
+        hash
+    }
+
+    /// Adds these texts, and applies the finaliser of MurmurHash3. FNV alone gives similar texts
+    /// similar high bits.
+    pub(crate) fn finish_with(mut self, parts: &[&str]) -> u64 {
+        for part in parts {
+            self.add(part.as_bytes());
+        }
+        let Self(hash) = self;
+        let hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
+        let hash = (hash ^ (hash >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
+        hash ^ (hash >> 33)
+    }
+
+    fn add(&mut self, mut bytes: &[u8]) {
+        while let [byte, rest @ ..] = bytes {
+            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+            bytes = rest;
+        }
+    }
+}
+
+impl fmt::Write for TextHash {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.add(text.as_bytes());
+        Ok(())
+    }
 }

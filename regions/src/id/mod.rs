@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 mod hash;
 mod name;
 
-pub(crate) use hash::hash;
+pub(crate) use hash::{TextHash, hash};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 
 /// Number of bits in a [`Ballot`] below the configuration version.

@@ -8,6 +8,7 @@
 //! - `admin`: starts the answers over HTTP.
 //! - `client`: a program outside of the cluster; `lookup` finds actors for both.
 //! - `runtime`: creates and connects the threads, systems and tasks of a node.
+//! - `connections`: the settings of its sessions with other nodes.
 //! - `identity`: the certificates of this node, and the check of the others' names.
 //! - `group`, `group_calls`, `recovery`: the task that forms the region's Raft group and the
 //!   cluster, and recovers the region when disks went back in time.
@@ -28,6 +29,7 @@ mod admin;
 mod builder;
 mod client;
 mod cluster;
+mod connections;
 mod error;
 mod events;
 mod explorer;

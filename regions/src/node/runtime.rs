@@ -6,16 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::remote::{ConnectOptions, ListenOptions, Listener};
+use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
 use crate::config::{Config, RegionConfig, SingletonConfig};
 use crate::discovery::Discovery;
 use crate::formation::{ClusterSettings, FormationSettings};
-use crate::id::{
-    ClusterName, ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId,
-};
+use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
 use crate::lease::{
     Binding, ClockRole, Configuration, Drift, MemberRecord, Request, RequestKind, Seq, Timing,
 };
@@ -32,6 +30,7 @@ use crate::singleton::{
 };
 use crate::store::{DataDir, DataDirOwner, RaftTiming, StartError};
 
+use super::connections::{ACCEPTED, Connections};
 use super::error::JoinError;
 use super::group::{self, Group, GroupEvent, GroupParts, GroupSettings};
 use super::guard::keep_will;
@@ -113,7 +112,7 @@ impl NodeRuntime {
         let identity = loading.await.map_err(|_| JoinError::Stopped)?;
         let identity = identity.map_err(JoinError::Certificates)?;
         let options = identity.listen(ListenOptions::cluster(config.cluster.name.as_str()));
-        let bind = Listener::bind_with(config.node.listen, options);
+        let bind = Listener::bind_with(config.node.listen, options.heartbeat(ACCEPTED));
         let listener = store_thread.handle().spawn(bind).await;
         let listener = listener
             .map_err(|_| JoinError::Config("the listener panicked"))?
@@ -413,23 +412,6 @@ async fn open(config: &Config, process: ProcessId) -> Result<DataDir, JoinError>
     opened
         .map_err(|_| JoinError::Config("opening the data directory panicked"))?
         .map_err(JoinError::DataDir)
-}
-
-/// The settings that all sessions of this node have in common.
-struct Connections {
-    identity: Identity,
-    addresses: AddressBook,
-    cluster: ClusterName,
-    timeout: Duration,
-}
-
-impl Connections {
-    /// Returns an empty set of sessions from `system` to the systems `label` of other nodes.
-    fn sessions(&self, system: System, label: &str) -> Arc<Sessions> {
-        let options = ConnectOptions::new(self.cluster.as_str(), label).timeout(self.timeout);
-        let options = self.identity.connect(options);
-        Arc::new(Sessions::new(system, options, self.addresses.clone()))
-    }
 }
 
 pub(super) fn clients(

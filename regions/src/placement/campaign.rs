@@ -5,8 +5,7 @@
 //! rank tries at once and the others wait. A hint that another node should go first only changes
 //! the time of the attempt.
 //!
-//! An attempt must end within half a lease term. On a slow machine a thousand attempts at once
-//! would all be too late, so their number follows what the machine and the regions can do.
+//! The later the regions answer, the fewer probes and attempts there are: see [`Pace`].
 //!
 //! ```text
 //!           a quorum has no live grant      the delay of this rank is over
@@ -15,33 +14,31 @@
 //!    +------- another node holds it -------+--------------- lost ---------------+
 //! ```
 
+mod samples;
+
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use crate::id::{Epoch, ProcessId, RegionName, ResourceId};
 use crate::lease::{Configuration, PROBED_MAX, ProbeResult, Time, Timing};
 
+use super::pace::Pace;
 use super::rank::Turn;
 use super::watched_resource::WatchedResource;
-
-/// The most attempts that are under way.
-const ATTEMPTS_MAX: usize = 64;
 
 /// Watches the resources that this node does not hold.
 #[derive(Debug)]
 pub(crate) struct Campaign {
     timing: Timing,
     watched: BTreeMap<ResourceId, WatchedResource>,
-    /// The number of attempts that are under way.
-    attempts: usize,
-    /// The number of attempts that may be under way. Halved when one was too slow, and raised by
-    /// each one that was won.
-    attempts_max: usize,
-    halved_at: Time,
-    /// How long the last attempts that were won took, on average.
-    attempt_time: Duration,
-    /// How long the last answers to probes took, on average.
-    answer_time: Duration,
+    /// The shard that stands for all of one holder and one name.
+    samples: BTreeMap<(ProcessId, String), ResourceId>,
+    pace: Pace,
+    /// When another node last announced that it has won a lease.
+    announced_at: Time,
+    /// The next deadline, until something changes. Finding it takes a look at every resource.
+    deadline: OnceCell<Option<Time>>,
     commands: VecDeque<CampaignCommand>,
 }
 
@@ -65,12 +62,7 @@ pub(crate) trait RankDelay {
     ///
     /// The previous holder is not counted among the better nodes. It has probably failed, though
     /// its membership may not have expired yet.
-    fn delay(
-        &self,
-        now: Time,
-        resource: &ResourceId,
-        last_holder: Option<ProcessId>,
-    ) -> Option<Turn>;
+    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn>;
 }
 
 impl Campaign {
@@ -78,60 +70,84 @@ impl Campaign {
         Self {
             timing,
             watched: BTreeMap::new(),
-            attempts: 0,
-            attempts_max: ATTEMPTS_MAX,
-            halved_at: Time::default(),
-            attempt_time: Duration::ZERO,
-            answer_time: Duration::ZERO,
+            samples: BTreeMap::new(),
+            pace: Pace::new(&timing),
+            announced_at: Time::default(),
+            deadline: OnceCell::new(),
             commands: VecDeque::new(),
         }
     }
 
-    /// Starts to watch `resource`.
-    pub(crate) fn watch(&mut self, now: Time, resource: ResourceId) {
-        self.watched
-            .entry(resource)
-            .or_insert_with(|| WatchedResource {
-                results: BTreeMap::new(),
-                probed_at: now,
-                probe_at: now,
-                last_holder: None,
-                yields_until: Time::default(),
-                preferred_until: Time::default(),
-                try_at: None,
-                busy: false,
-                tried_at: None,
-                urgent: false,
-                closely_until: Time::default(),
-            });
+    /// Starts to watch `resource`, which may be a shard of a name.
+    pub(crate) fn watch(&mut self, now: Time, resource: ResourceId, shard_of: Option<String>) {
+        self.deadline.take();
+        let watched = self.watched.entry(resource).or_default();
+        (watched.shard_of, watched.probe_at) = (shard_of, now);
+    }
+
+    /// Records how long `region` took for an answer.
+    pub(crate) fn answered(&mut self, region: &RegionName, took: Duration) {
+        self.pace.answered(region, took);
     }
 
     /// Sets whether this node has lost the way to the singleton. Then it probes more often.
     pub(crate) fn set_urgent(&mut self, now: Time, resource: &ResourceId, urgent: bool) {
         if let Some(watched) = self.watched.get_mut(resource) {
             if urgent && !watched.urgent {
-                watched.watch_closely(now, &self.timing);
+                self.deadline.take();
+                watched.watch_closely(now);
             }
             watched.urgent = urgent;
         }
     }
 
-    /// Probes these resources now and in the next moments, because they become free in one region
-    /// after another.
-    pub(crate) fn watch_closely(&mut self, now: Time, is_freed: impl Fn(&ResourceId) -> bool) {
-        let freed = self.watched.iter_mut();
-        for (_, watched) in freed.filter(|(resource, _)| is_freed(resource)) {
-            watched.watch_closely(now, &self.timing);
-            if now >= watched.preferred_until {
-                // The ranks may have changed with the holder's death.
-                watched.try_at = None;
+    /// Probes again within a renew interval, because this node cannot find the holder's node yet.
+    pub(crate) fn probe_again(&mut self, now: Time, resource: &ResourceId) {
+        let wait = self.timing.renew_interval();
+        if let Some(watched) = self
+            .change(resource)
+            .filter(|it| it.probe_at > now.after(wait))
+        {
+            watched.probe_after(now, wait);
+        }
+    }
+
+    /// Probes now and in the next moments, because the regions release the resource one after
+    /// another.
+    pub(crate) fn released(&mut self, now: Time, resource: &ResourceId) {
+        if let Some(watched) = self.change(resource) {
+            watched.watch_closely(now);
+        }
+    }
+
+    /// As [`Self::released`], for all resources that a dead process may have held.
+    pub(crate) fn died(&mut self, now: Time, process: ProcessId) {
+        self.deadline.take();
+        for watched in self.watched.values_mut() {
+            if watched.last_holder.is_none_or(|holder| holder == process) {
+                watched.watch_closely(now);
             }
         }
     }
 
+    /// Handles the word of another node that it has won the resource. The regions confirm it later.
+    pub(crate) fn announced(&mut self, now: Time, resource: &ResourceId) {
+        self.announced_at = now;
+        self.settle(now, resource, None);
+        let Some(watched) = self.watched.get_mut(resource) else {
+            return;
+        };
+        self.deadline.take();
+        (watched.free_since, watched.try_at, watched.probed_at) = (None, None, None);
+        (watched.closely_since, watched.last_holder) = (None, None);
+        (watched.yields_until, watched.urgent) = (Time::default(), false);
+        let wait = watched.probe_interval(now, (&self.timing, &self.pace), false);
+        watched.probe_after(now, wait);
+    }
+
     /// Lets another node go first for `span`.
     pub(crate) fn yield_to_others(&mut self, now: Time, resource: &ResourceId, span: Duration) {
-        if let Some(watched) = self.watched.get_mut(resource) {
+        if let Some(watched) = self.change(resource) {
             watched.yields_until = now.after(span);
             watched.try_at = None;
         }
@@ -140,20 +156,15 @@ impl Campaign {
     /// Makes this node go first, because it was asked to. It tries now, and for `span` it tries
     /// again without the delay of its rank.
     pub(crate) fn try_first(&mut self, now: Time, resource: &ResourceId, span: Duration) {
-        if let Some(watched) = self.watched.get_mut(resource) {
+        if let Some(watched) = self.change(resource) {
             (watched.yields_until, watched.preferred_until) = (Time::default(), now.after(span));
-            watched.try_at = (!watched.busy).then_some(now);
+            (watched.try_at, watched.better) = ((!watched.busy).then_some(now), 0);
         }
     }
 
     /// Records that this node holds the resource now.
     pub(crate) fn won(&mut self, now: Time, resource: &ResourceId) {
-        if let Some(watched) = self.watched.get_mut(resource) {
-            if let Some(tried_at) = watched.tried_at.take() {
-                self.attempts = self.attempts.saturating_sub(1);
-                self.attempts_max = (self.attempts_max + 1).min(ATTEMPTS_MAX);
-                self.attempt_time = average(self.attempt_time, now.since(tried_at));
-            }
+        if let Some(watched) = self.end_attempt(now, resource) {
             (watched.busy, watched.try_at, watched.urgent) = (true, None, false);
             watched.preferred_until = Time::default();
             // Results about earlier holders would be outdated when this lease ends.
@@ -164,22 +175,25 @@ impl Campaign {
     /// Records that this node neither holds the resource nor tries to win it. It probes again after
     /// `wait`, or after one renew interval if that is shorter.
     pub(crate) fn lost(&mut self, now: Time, resource: &ResourceId, wait: Duration) {
-        let longest = self.timing.renew_interval();
-        if let Some(watched) = self.watched.get_mut(resource) {
-            if let Some(tried_at) = watched.tried_at.take() {
-                self.attempts = self.attempts.saturating_sub(1);
-                // Attempts that began before the last halving say nothing new.
-                if now.since(tried_at) >= self.timing.attempt_timeout()
-                    && tried_at >= self.halved_at
-                {
-                    self.attempts_max = (self.attempts_max / 2).max(1);
-                    self.halved_at = now;
-                }
-            }
-            let again = now.after(wait.min(longest));
-            (watched.busy, watched.probe_at) = (false, again);
-            watched.try_at = (again < watched.preferred_until).then_some(again);
+        let wait = wait.min(self.timing.renew_interval());
+        if let Some(watched) = self.end_attempt(now, resource) {
+            watched.busy = false;
+            watched.probe_after(now, wait);
+            watched.try_at = Some(watched.probe_at).filter(|at| *at < watched.preferred_until);
         }
+    }
+
+    /// Returns whether this node tries to win a resource, or plans to.
+    pub(crate) fn has_attempts(&self) -> bool {
+        let mut all = self.watched.values();
+        all.any(|it| it.try_at.is_some() || it.tried_at.is_some())
+    }
+
+    /// Returns whether a quorum of regions had no live grant at the last probe.
+    pub(crate) fn is_free(&self, resource: &ResourceId) -> bool {
+        self.watched
+            .get(resource)
+            .is_some_and(|it| it.free_since.is_some())
     }
 
     /// Returns the last process that any region has named as the holder.
@@ -196,17 +210,10 @@ impl Campaign {
         config: &Configuration,
     ) -> Option<(ProcessId, Epoch)> {
         let watched = self.watched.get(resource)?;
-        let mut votes: BTreeMap<(Epoch, ProcessId), usize> = BTreeMap::new();
-        for (at, result) in watched.results.values() {
-            if let Some(live) = result.live.filter(|_| now.since(*at) < self.timing.term) {
-                *votes.entry((live.epoch, live.process)).or_default() += 1;
-            }
-        }
-        let quorum = config.quorum(resource);
-        let agreed = votes.into_iter().filter(|(_, votes)| *votes >= quorum);
-        agreed
-            .map(|((epoch, process), _)| (process, epoch))
-            .next_back()
+        let (since, quorum) = (now.before(self.timing.term), config.quorum(resource));
+        watched
+            .holder(since, quorum)
+            .or_else(|| self.sampled_holder(watched, since, quorum))
     }
 
     /// Handles the answer of `region` about `resources`, in the same order.
@@ -215,102 +222,146 @@ impl Campaign {
         now: Time,
         region: &RegionName,
         resources: &[ResourceId],
-        results: Vec<ProbeResult>,
+        results: &[ProbeResult],
         config: &Configuration,
         rank_delay: &impl RankDelay,
     ) {
-        if let Some(watched) = resources.first().and_then(|first| self.watched.get(first)) {
-            self.answer_time = average(self.answer_time, now.since(watched.probed_at));
-        }
-        let pace = self.pace();
+        self.deadline.take();
         for (resource, result) in resources.iter().zip(results) {
-            if let Some(watched) = self.watched.get_mut(resource) {
-                watched.last_holder = result.live.map(|live| live.process).or(watched.last_holder);
-                watched.results.insert(region.clone(), (now, result));
-                watched.evaluate(now, resource, config, (&self.timing, pace), rank_delay);
+            let Some(watched) = self.watched.get_mut(resource) else {
+                continue;
+            };
+            let voters = resource.scope.region().map_or(config.regions.len(), |_| 1);
+            watched.record(now, region, result.clone());
+            let (quorum, times) = (config.quorum(resource), (&self.timing, &self.pace));
+            if !watched.evaluate(now, (voters, quorum), times) {
+                continue;
+            }
+            if watched.try_at.is_none() {
+                watched.plan_attempt(now, times, |last| rank_delay.delay(resource, last));
+            }
+            let holder = watched.steady_holder(quorum);
+            if holder.is_some() || watched.settled.is_some() {
+                self.settle(now, resource, holder);
             }
         }
     }
 
-    /// Decides again about every resource, because the ranks may have changed.
-    pub(crate) fn reconsider(
-        &mut self,
-        now: Time,
-        config: &Configuration,
-        rank_delay: &impl RankDelay,
-    ) {
-        let pace = self.pace();
+    /// Plans the attempts for all free resources again, because the ranks have changed.
+    pub(crate) fn reconsider(&mut self, now: Time, rank_delay: &impl RankDelay) {
+        self.deadline.take();
+        let times = (&self.timing, &self.pace);
         for (resource, watched) in &mut self.watched {
-            watched.evaluate(now, resource, config, (&self.timing, pace), rank_delay);
+            watched.plan_attempt(now, times, |last| rank_delay.delay(resource, last));
         }
     }
 
-    /// Returns how long an attempt takes at present. It asks each region three times.
-    fn pace(&self) -> Duration {
-        self.attempt_time.max(3 * self.answer_time)
+    /// Counts `process` among the better nodes again for the free resources that it held last,
+    /// because it has just won a lease. After a pause of all nodes, each would else compete with
+    /// the next best one for all its shards.
+    pub(crate) fn came_back(&mut self, now: Time, process: ProcessId, rank_delay: &impl RankDelay) {
+        self.deadline.take();
+        let times = (&self.timing, &self.pace);
+        for (resource, watched) in &mut self.watched {
+            if watched.try_at.is_some() && watched.last_holder == Some(process) {
+                watched.last_holder = None;
+                watched.plan_attempt(now, times, |last| rank_delay.delay(resource, last));
+            }
+        }
     }
 
-    /// Starts the attempts and the probes that are due. A probe asks about all resources that were
-    /// not asked about within a renew interval. With times of their own, a thousand shards would
-    /// send a thousand messages.
+    /// Starts the attempts and the probes that are due.
     pub(crate) fn handle_timeout(&mut self, now: Time, config: &Configuration) {
-        let mut idle = self.watched.values().filter(|watched| !watched.busy);
-        let is_due = idle.any(|watched| watched.probe_at <= now);
-        let interval = self.timing.renew_interval();
-        let mut probes: BTreeMap<RegionName, Vec<ResourceId>> = BTreeMap::new();
-        for (resource, watched) in self.watched.iter_mut().filter(|(_, watched)| !watched.busy) {
-            if watched.try_at.is_some_and(|try_at| try_at <= now) {
-                if self.attempts >= self.attempts_max {
-                    continue;
-                }
-                self.attempts += 1;
-                (watched.try_at, watched.busy, watched.tried_at) = (None, true, Some(now));
-                self.commands
-                    .push_back(CampaignCommand::Try(resource.clone()));
-            } else if watched.probe_at <= now
-                || is_due && now.since(watched.probed_at) >= interval
-            {
-                watched.probed_at = now;
-                watched.probe_at = now.after(watched.probe_interval(now, &self.timing, false));
-                for (region, _) in config.voters(resource) {
-                    probes
-                        .entry(region.clone())
-                        .or_default()
-                        .push(resource.clone());
-                }
-            }
-        }
-        for (region, resources) in probes {
-            for chunk in resources.chunks(PROBED_MAX) {
-                let (region, resources) = (region.clone(), chunk.to_vec());
-                self.commands
-                    .push_back(CampaignCommand::Probe { region, resources });
-            }
+        if self.next_deadline().is_some_and(|at| at <= now) {
+            self.deadline.take();
+            self.start_attempts(now);
+            self.send_probes(now, config);
         }
     }
 
     /// Returns when [`Self::handle_timeout`] must be called.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
-        let idle = self.watched.values().filter(|watched| !watched.busy);
-        let has_room = self.attempts < self.attempts_max;
-        idle.filter_map(|watched| match watched.try_at {
-            // The end of an attempt makes room.
-            Some(try_at) if !has_room && try_at <= watched.probe_at => None,
-            Some(try_at) => Some(try_at.min(watched.probe_at)),
-            None => Some(watched.probe_at),
+        *self.deadline.get_or_init(|| {
+            let has_room = self.pace.room() > 0;
+            let deadlines = self.watched.values().filter_map(|it| match it.try_at {
+                _ if it.busy => None,
+                // The end of an attempt makes room.
+                Some(try_at) if try_at <= it.probe_at => has_room.then_some(try_at),
+                _ => Some(it.probe_at),
+            });
+            deadlines.min()
         })
-        .min()
     }
 
     /// Returns the next command.
     pub(crate) fn poll_command(&mut self) -> Option<CampaignCommand> {
         self.commands.pop_front()
     }
-}
 
-/// Returns a mean in which each new value counts a quarter.
-fn average(mean: Duration, new: Duration) -> Duration {
-    (mean * 3 + new) / 4
+    /// Returns a resource for a change that may move the next deadline.
+    fn change(&mut self, resource: &ResourceId) -> Option<&mut WatchedResource> {
+        self.deadline.take();
+        self.watched.get_mut(resource)
+    }
+
+    fn end_attempt(&mut self, now: Time, resource: &ResourceId) -> Option<&mut WatchedResource> {
+        self.deadline.take();
+        self.settle(now, resource, None);
+        let watched = self.watched.get_mut(resource)?;
+        if let Some(tried_at) = watched.tried_at.take() {
+            self.pace.attempt_ended(now, tried_at);
+        }
+        (watched.free_since, watched.probed_at) = (None, None);
+        Some(watched)
+    }
+
+    /// Starts as many attempts as there is room for: singletons before shards, and first those for
+    /// which no other node is better.
+    fn start_attempts(&mut self, now: Time) {
+        let mut due = Vec::new();
+        for (resource, watched) in &mut self.watched {
+            if watched.try_at.is_some_and(|at| at <= now) {
+                match watched.deferred_until(self.announced_at, (&self.timing, &self.pace)) {
+                    later if later > now => watched.try_at = Some(later),
+                    _ => due.push((resource, watched)),
+                }
+            }
+        }
+        due.sort_by_key(|(_, watched)| (watched.shard_of.is_some(), watched.better));
+        for (resource, watched) in due.into_iter().take(self.pace.room()) {
+            self.pace.attempt_began();
+            (watched.try_at, watched.busy, watched.tried_at) = (None, true, Some(now));
+            self.commands
+                .push_back(CampaignCommand::Try(resource.clone()));
+        }
+    }
+
+    /// Sends a probe when one is due. It asks about all resources that are due soon: with times of
+    /// their own, a thousand shards would send a thousand messages.
+    fn send_probes(&mut self, now: Time, config: &Configuration) {
+        let is_waiting =
+            |it: &WatchedResource| !it.busy && it.try_at.is_none_or(|at| at > it.probe_at);
+        let mut all = self.watched.values();
+        if !all.any(|it| it.probe_at <= now && is_waiting(it)) {
+            return;
+        }
+        let mut due = Vec::new();
+        for (resource, watched) in &mut self.watched {
+            if watched.joins_at <= now && is_waiting(watched) {
+                watched.probe_sent(now, (&self.timing, &self.pace));
+                due.push(resource);
+            }
+        }
+        for region in config.regions.keys() {
+            let votes = |it: &&ResourceId| it.scope.region().is_none_or(|only| only == region);
+            let asked: Vec<_> = due.iter().copied().filter(votes).cloned().collect();
+            for chunk in asked.chunks(PROBED_MAX) {
+                let (region, resources) = (region.clone(), chunk.to_vec());
+                self.commands
+                    .push_back(CampaignCommand::Probe { region, resources });
+            }
+        }
+    }
 }
 
 #[cfg(test)]

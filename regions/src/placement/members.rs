@@ -1,8 +1,8 @@
 //! The member table of each region, as this node last received it from the region itself.
 //!
 //! Pure code. A table is valid for one lease term. After that the region counts as empty, because
-//! its memberships have expired too. An empty region is trusted only after this node has run for a
-//! whole term: shortly after a start, the other nodes may not have joined yet.
+//! its memberships have expired too. An empty region is trusted only after this node has asked for
+//! a whole term: shortly after a start, the other nodes may not have joined yet.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -117,7 +117,7 @@ impl MemberTables {
     }
 
     /// Whether a decision may be based on [`Self::live`]. Either there are members and each has
-    /// described itself, or this node has run for a lease term.
+    /// described itself, or this node has asked for a lease term.
     pub(crate) fn is_reliable(&self, now: Time, region: &RegionName) -> bool {
         let mut live = self.live(now, region).peekable();
         let has_lost = self
@@ -126,7 +126,8 @@ impl MemberTables {
             .is_some_and(|table| !table.dead.is_empty());
         let is_known = live.peek().is_some() || has_lost;
         let known = is_known && live.all(|member| member.record.is_some());
-        known || now.since(self.started_at) >= self.term
+        let asked_at = self.first_asked.get(region).unwrap_or(&self.started_at);
+        known || now.since(*asked_at) >= self.term
     }
 
     /// Returns the member with this process id, in any region, live or not. Its record has the last

@@ -4,9 +4,11 @@
 //! - `members`: the member tables of all regions, as this node last heard them.
 //! - `campaign`: when this node tries for each resource, and the holders that it sees meanwhile; a
 //!   `watched_resource` is one of them.
+//! - `pace`: how fast the regions answer, and how many attempts may be under way.
 
 mod campaign;
 mod members;
+mod pace;
 mod rank;
 mod watched_resource;
 

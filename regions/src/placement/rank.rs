@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use crate::id::{self, NodeName, ProcessId, RegionName, ResourceId};
+use crate::id::{NodeName, ProcessId, RegionName, ResourceId, TextHash};
 use crate::lease::Timing;
 
 /// A node that may run singletons.
@@ -27,6 +27,7 @@ pub struct EligibleNode {
 
 /// Returns the nodes that may run `resource`, best first. Nodes outside of `homes` are left out.
 pub fn rank(resource: &ResourceId, homes: &[RegionName], nodes: &[EligibleNode]) -> Vec<ProcessId> {
+    let resource = TextHash::of(resource);
     let mut ranked: Vec<_> = nodes
         .iter()
         .filter(|node| node.weight > 0)
@@ -112,14 +113,8 @@ pub(crate) fn turn(
 
 /// Returns the weighted rendezvous score `-weight / ln(h)`, where `h` is a hash in (0, 1). Each
 /// node has the highest score for its share of the resources.
-fn score(resource: &ResourceId, node: &EligibleNode) -> f64 {
-    let hash = id::hash(&[
-        &resource.to_string(),
-        "\0",
-        node.region.as_str(),
-        "\0",
-        node.name.as_str(),
-    ]);
+fn score(resource: TextHash, node: &EligibleNode) -> f64 {
+    let hash = resource.finish_with(&["\0", node.region.as_str(), "\0", node.name.as_str()]);
     let uniform = ((hash >> 11) as f64 + 0.5) / (1u64 << 53) as f64;
     -f64::from(node.weight) / uniform.ln()
 }

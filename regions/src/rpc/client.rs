@@ -2,10 +2,10 @@
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
 //! that discovery knows. Every request of the lease protocol may be repeated, so the client goes on
-//! until one succeeds or the time is up. A leader that is only slow gets no request twice: while the
-//! client asks others who leads, its request stays under way. If the leader cannot be reached or
-//! stays silent, another voter passes the request on.
-//! Requests of one kind that are made at the same time travel in one message.
+//! until one succeeds or the time is up. A leader that is only slow gets no request twice: while
+//! the client asks others who leads, its request stays under way. If the leader cannot be reached
+//! or stays silent, another voter passes the request on. Requests of one kind that are made at the
+//! same time travel in one message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -22,13 +22,16 @@ use crate::format::{self, FormatVersion};
 use crate::formation::RegionView;
 use crate::id::RegionName;
 use crate::lease::{Answer, Outcome, Refusal, Reply, Request, RequestKind};
+use crate::store::transfer_time;
 
 use super::remote_actors::RemoteActors;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
 
-/// How long the client waits for one voter before it asks the next, too.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// How long the client waits for one voter before it asks the next, too: three round trips, within
+/// these bounds, and the time that the bytes of the requests may take.
+const PATIENCE_MIN: Duration = Duration::from_millis(500);
+const PATIENCE_MAX: Duration = Duration::from_millis(1_500);
 /// The shortest and the longest pause after no voter could answer. The pause doubles each time.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(160);
@@ -55,6 +58,8 @@ pub(crate) struct RegionClient {
     silent: Mutex<BTreeSet<HostPort>>,
     /// When the region answered last, or when this client was made.
     heard_at: Mutex<Instant>,
+    /// The mean time in which the last voters have answered.
+    round_trip: Mutex<Duration>,
     /// Until when that voter passes requests on, because the leader could not be reached.
     relay_until: Mutex<Option<Instant>>,
     in_flight: Semaphore,
@@ -87,6 +92,7 @@ impl RegionClient {
             finding: AsyncMutex::default(),
             silent: Mutex::default(),
             heard_at: Mutex::new(Instant::now()),
+            round_trip: Mutex::default(),
             relay_until: Mutex::new(None),
             in_flight: Semaphore::new(IN_FLIGHT_MAX),
             version: AtomicU16::new(0),
@@ -120,8 +126,10 @@ impl RegionClient {
         if permit.is_err() && !requests.iter().all(is_renewal) {
             return Vec::new();
         }
-        let deadline = Instant::now() + timeout;
-        let answered = self.call_until_answered(requests, deadline);
+        let transfer = transfer_time(requests.iter().map(state_bytes).sum());
+        let timeout = timeout + transfer;
+        let patience = (3 * *self.round_trip()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer;
+        let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
         let answered = tokio::time::timeout(timeout, answered).await;
         answered.ok().flatten().unwrap_or_default()
     }
@@ -131,6 +139,7 @@ impl RegionClient {
         &self,
         requests: &[Request],
         deadline: Instant,
+        patience: Duration,
     ) -> Option<Vec<Option<Answer>>> {
         let mut pause = PAUSE_MIN;
         let mut late: BTreeMap<HostPort, VoterCall<'_>> = BTreeMap::new();
@@ -147,9 +156,11 @@ impl RegionClient {
             let mut others: Option<Vec<HostPort>> = None;
             let (mut tried, mut astray) = (BTreeSet::new(), None);
             let mut unreachable = BTreeSet::new();
-            let mut relay = self
+            let is_relayed = self
                 .relay_until()
                 .is_some_and(|until| Instant::now() < until);
+            // The voter that is asked to pass the requests on.
+            let mut relay = next.clone().filter(|_| is_relayed);
             while let Some(node) = next
                 .take()
                 .or_else(|| others.get_or_insert_with(|| self.other_contacts()).pop())
@@ -158,11 +169,12 @@ impl RegionClient {
                 if !tried.insert(node.clone()) {
                     continue;
                 }
+                let relays = relay.as_ref() == Some(&node);
                 let mut call = late.remove(&node).unwrap_or_else(|| {
                     let bytes = Arc::clone(&bytes);
-                    Box::pin(self.call_voter(node.clone(), bytes, relay, deadline))
+                    Box::pin(self.call_voter(node.clone(), bytes, relays, deadline))
                 });
-                let result = match tokio::time::timeout(PATIENCE, &mut call).await {
+                let result = match tokio::time::timeout(patience, &mut call).await {
                     Ok(result) => result,
                     Err(_) => {
                         late.insert(node.clone(), call);
@@ -183,6 +195,11 @@ impl RegionClient {
                         astray = Some(answers);
                     }
                     CallResult::Answered(answers) => {
+                        // Only a voter that has reached the leader goes on passing requests. After
+                        // the death of a leader, requests go straight to the next one.
+                        if relays != is_relayed {
+                            *self.relay_until() = relays.then(|| Instant::now() + RELAY_FOR);
+                        }
                         *self.leader() = Some(node);
                         *self.heard_at() = Instant::now();
                         return Some(answers);
@@ -196,10 +213,9 @@ impl RegionClient {
                         *self.leader() = Some(named);
                         break;
                     }
-                    CallResult::NotLeader(Some(named)) if tried.contains(&named) => {
+                    CallResult::NotLeader(Some(named)) if tried.contains(&named) && !relays => {
                         // The leader did not answer. This voter may reach it.
-                        relay = true;
-                        *self.relay_until() = Some(Instant::now() + RELAY_FOR);
+                        relay = Some(node.clone());
                         tried.remove(&node);
                         next = Some(node);
                     }
@@ -237,6 +253,12 @@ impl RegionClient {
         self.heard_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn round_trip(&self) -> MutexGuard<'_, Duration> {
+        self.round_trip
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn silent(&self) -> MutexGuard<'_, BTreeSet<HostPort>> {
         self.silent.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -262,8 +284,11 @@ impl RegionClient {
             Err(ReachError::TimedOut) => return CallResult::Failed,
             Err(_) => return CallResult::Unreachable,
         };
+        let asked = Instant::now();
         match voter.lease(&*bytes, relay).timeout(left()).await {
             Ok(LeaseReply::Answer { bytes, reads }) => {
+                let mut mean = self.round_trip();
+                *mean = (*mean * 3 + asked.elapsed()) / 4;
                 self.version.store(reads, Ordering::Relaxed);
                 format::decode(&bytes).map_or(CallResult::Failed, |(_, answers)| {
                     CallResult::Answered(answers)
@@ -315,6 +340,16 @@ impl RegionClient {
         let bytes = bytes.map_err(|error| error.to_string())?;
         let view = format::decode(&bytes).map(|(_, view)| view);
         view.map_err(|_| "its region has not formed yet, or has no leader".to_owned())
+    }
+}
+
+/// Returns the size of the state that the request carries.
+fn state_bytes(request: &Request) -> usize {
+    match &request.kind {
+        RequestKind::Save {
+            state: Some(state), ..
+        } => state.bytes.len(),
+        _ => 0,
     }
 }
 

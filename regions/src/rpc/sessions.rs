@@ -160,8 +160,16 @@ impl Sessions {
         {
             return known;
         }
-        let (sessions, to) = (Arc::clone(self), node.clone());
-        let opening = tokio::spawn(async move { sessions.open(&to, &entry).await });
+        let opening = async {
+            // Only the caller with the lock starts a task. Otherwise each caller that gave up
+            // would leave one behind, to try the same silent node in turn.
+            let mut entry = entry.lock_owned().await;
+            if let Some(known) = entry.known() {
+                return Ok(known);
+            }
+            let (sessions, to) = (Arc::clone(self), node.clone());
+            tokio::spawn(async move { sessions.open(&to, &mut entry).await }).await
+        };
         let opened = match tokio::time::timeout(timeout, opening).await {
             Ok(Ok(opened)) => opened,
             Ok(Err(_)) | Err(_) => Err(ReachError::TimedOut),
@@ -169,15 +177,7 @@ impl Sessions {
         opened.inspect_err(|error| tracing::debug!(%node, %error, "cannot reach another node"))
     }
 
-    async fn open(
-        &self,
-        node: &HostPort,
-        entry: &AsyncMutex<Entry>,
-    ) -> Result<Arc<Peer>, ReachError> {
-        let mut entry = entry.lock().await;
-        if let Some(known) = entry.known() {
-            return known;
-        }
+    async fn open(&self, node: &HostPort, entry: &mut Entry) -> Result<Arc<Peer>, ReachError> {
         entry.peer = None;
         let mut addrs = self.addresses.resolve(node).await;
         addrs.sort_by_key(|addr| Some(*addr) != entry.last_addr);

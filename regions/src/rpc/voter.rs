@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
-use crate::id::{MemberName, NodeName};
+use crate::id::{MemberName, NodeName, ProcessId};
 use crate::lease::{OPS_MAX, Request};
 use crate::store::{Admission, GroupError, ProposeError, RaftId, RaftNode, RegionStore, RpcKind};
 
@@ -131,8 +131,8 @@ impl Voter {
             return reply.send(LeaseReply::Malformed);
         };
         if !self.caller(&reply).is_some_and(|caller| {
-            let mut processes = requests.iter().map(|request| request.process);
-            processes.all(|process| process.belongs_to(&caller))
+            let own = ProcessId::new(&caller, 0);
+            requests.iter().all(|it| it.process.is_of_the_node_of(own))
         }) {
             return reply.send(LeaseReply::Denied);
         }
@@ -255,25 +255,18 @@ async fn answer(
     relay: bool,
     timeout: Duration,
 ) -> LeaseReply {
-    let answer = |request| async move {
-        match replica.handle_request(request, timeout).await {
-            Err(ProposeError::NotLeader(_)) if relay => {
-                let answer = replica.relay(request, timeout).await;
-                answer.ok_or(ProposeError::Unknown)
-            }
-            answer => answer,
-        }
-    };
-    // Proposals that are made at the same time share log entries.
-    let answers = join_all(requests.iter().map(answer)).await;
-    for answer in &answers {
-        if let Err(ProposeError::NotLeader(leader)) = answer {
-            return LeaseReply::NotLeader(leader.clone().map(|node| node.address));
-        }
-    }
     // An operation without an answer may have been applied. The caller repeats the request, which
     // is always safe.
-    let answers: Vec<_> = answers.into_iter().map(Result::ok).collect();
+    let answers: Vec<_> = match replica.handle_requests(requests, timeout).await {
+        Ok(answers) => answers.into_iter().map(Result::ok).collect(),
+        Err(ProposeError::NotLeader(_)) if relay => {
+            join_all(requests.iter().map(|it| replica.relay(it, timeout))).await
+        }
+        Err(ProposeError::NotLeader(leader)) => {
+            return LeaseReply::NotLeader(leader.map(|node| node.address));
+        }
+        Err(_) => return LeaseReply::Unavailable,
+    };
     if answers.iter().all(Option::is_none) {
         return LeaseReply::Unavailable;
     }

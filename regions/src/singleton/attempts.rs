@@ -69,6 +69,7 @@ impl SingletonManager {
             CampaignCommand::Try(resource) => self.begin_attempt(now, &resource),
         }
     }
+
     /// Begins an attempt, if the holder allows it.
     pub(super) fn begin_attempt(&mut self, now: Time, resource: &ResourceId) {
         let Some(candidate) = self.candidates.get_mut(resource) else {

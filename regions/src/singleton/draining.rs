@@ -42,7 +42,7 @@ impl SingletonManager {
         draining.done.push(done);
         self.membership.drain(now);
         let membership = self.membership.resource.clone();
-        for (resource, candidate) in &mut self.candidates {
+        for (resource, candidate) in self.candidates.iter_mut() {
             if leaves || *resource != membership {
                 candidate.stop(now);
             }
@@ -117,7 +117,8 @@ impl SingletonManager {
     /// Then answers the requests to drain and to leave. The event loop calls this in each pass.
     pub(super) fn has_left(&mut self, now: Time) -> bool {
         if !self.is_leaving() {
-            let is_drained = self.moves.count() == 0 && !self.holds_singletons();
+            let is_drained =
+                self.draining.is_some() && self.moves.count() == 0 && !self.holds_singletons();
             if let Some(drained) = self.draining.as_mut().filter(|_| is_drained) {
                 drained.answer();
             }

@@ -5,7 +5,7 @@ use quorate::StoredState;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::HostPort;
-use crate::id::{Epoch, MemberName, RegionName, ResourceId};
+use crate::id::{Epoch, MemberName, ResourceId};
 use crate::lease::{Answer, State, Time};
 use crate::store::Freed;
 
@@ -40,11 +40,10 @@ pub(crate) enum Requester {
 /// An input of the manager.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// A message to a region has ended, with the answers to those requests that have one.
+    /// A message to a region has ended. The answers are in the order of its requests.
     Answered {
-        region: RegionName,
-        answers: Vec<(Requester, Answer)>,
         receipt: Receipt,
+        answers: Vec<Option<Answer>>,
     },
     /// An instance that starts asks for its saved state.
     LoadState {

@@ -16,6 +16,7 @@ use super::location::Location;
 use super::manager::SingletonManager;
 use super::metrics;
 use super::saves::LeaseStore;
+use super::shard::order_homes;
 use super::transfer::OutgoingHandOff;
 
 /// Time limit for the start of an actor. After that, the node releases the lease for others.
@@ -25,6 +26,11 @@ pub(super) const START_MAX: Duration = Duration::from_mins(1);
 pub(super) struct ManagedSingleton {
     pub(super) config: SingletonConfig,
     pub(super) host: Arc<dyn SingletonHost>,
+    /// The home regions in order of preference. A regional singleton has its own region only, or
+    /// none if that region is not in `home`.
+    pub(super) homes: Vec<RegionName>,
+    /// The last epoch whose holder the regions have named and the history has.
+    pub(super) recorded: Option<Epoch>,
     /// The lease, while this node holds it.
     pub(super) lease: Option<ActorLease>,
     /// The hand-off from this node that is under way.
@@ -51,13 +57,26 @@ pub(super) struct ActorLease {
     pub(super) has_started: bool,
     /// Whether the actor was asked to stop.
     pub(super) is_stopping: bool,
-    /// When the stop budget ends for an actor whose lease has expired.
-    overdue_at: Option<Time>,
+    /// Whether no other node is better for the shard, as long as the same nodes are ranked.
+    pub(super) is_best_here: bool,
 }
 
 impl ManagedSingleton {
-    pub(super) fn new(config: SingletonConfig, host: Arc<dyn SingletonHost>) -> Self {
+    pub(super) fn new(
+        resource: &ResourceId,
+        config: SingletonConfig,
+        host: Arc<dyn SingletonHost>,
+    ) -> Self {
+        let mut homes = config.home.clone();
+        if host.is_shard() {
+            order_homes(resource, &mut homes);
+        }
+        if let Some(region) = resource.scope.region() {
+            homes.retain(|home| home == region);
+        }
         Self {
+            homes,
+            recorded: None,
             config,
             host,
             lease: None,
@@ -108,7 +127,7 @@ impl SingletonManager {
             granted: lease.clone(),
             has_started: false,
             is_stopping: false,
-            overdue_at: None,
+            is_best_here: false,
         });
         if self.draining.is_some() {
             // The actor was not started, so the lease can be released at once.
@@ -277,7 +296,8 @@ impl SingletonManager {
         }
         lease.cell.end();
         lease.is_stopping = true;
-        lease.overdue_at = Some(now.after(stop_budget));
+        self.stop_deadlines
+            .push_back((now.after(stop_budget), resource.clone(), epoch));
         singleton.location = None;
         singleton.host.expire_lease();
         self.campaign.set_urgent(now, resource, true);
@@ -355,19 +375,16 @@ impl SingletonManager {
     /// may be late. It has no effects any more, so it may take its time.
     pub(super) fn check_overruns(&mut self, now: Time) {
         self.report_expired_shards();
-        for (resource, singleton) in &mut self.singletons {
-            let Some(lease) = singleton
-                .lease
-                .as_mut()
-                .filter(|lease| lease.overdue_at.is_some_and(|at| at <= now))
-            else {
+        while let Some((_, resource, epoch)) =
+            self.stop_deadlines.pop_front_if(|(at, ..)| *at <= now)
+        {
+            let Some(singleton) = self.singletons.get(&resource) else {
                 continue;
             };
-            lease.overdue_at = None;
-            if !lease.granted.is_running_code() {
+            let lease = singleton.lease.as_ref();
+            if !lease.is_some_and(|lease| lease.epoch == epoch && lease.granted.is_running_code()) {
                 continue;
             }
-            let epoch = lease.epoch;
             match singleton.config.overrun {
                 Overrun::AbortProcess => {
                     tracing::error!(%resource, %epoch, "the actor still runs after its stop budget although its lease has expired; the process aborts, so that no two instances act at once");
@@ -389,12 +406,5 @@ impl SingletonManager {
                 "the leases of shards expired because they were not renewed in time; their actors are stopped"
             );
         }
-    }
-
-    pub(super) fn next_overrun(&self) -> Option<Time> {
-        self.singletons
-            .values()
-            .filter_map(|singleton| singleton.lease.as_ref()?.overdue_at)
-            .min()
     }
 }

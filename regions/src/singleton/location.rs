@@ -10,6 +10,7 @@ use crate::id::{Epoch, ResourceId};
 use crate::lease::{MemberRecord, Time};
 
 use super::event::Event;
+use super::history::NewHolder;
 use super::manager::SingletonManager;
 
 /// How long a ref waits after a failed redirection before it tries the same holder again.
@@ -59,6 +60,26 @@ impl Location {
 }
 
 impl SingletonManager {
+    /// Handles the word of a holder that its actor has started at `at`.
+    pub(super) fn located(
+        &mut self,
+        now: Time,
+        resource: &ResourceId,
+        holder: NewHolder,
+        at: &HostPort,
+    ) {
+        if !self.singletons.contains_key(resource) {
+            return;
+        }
+        let (epoch, known) = (holder.epoch, self.history.holder(resource));
+        if known.is_none_or(|(known, _)| known < epoch) {
+            self.campaign.announced(now, resource);
+            self.has_won(now, &holder.node);
+        }
+        self.history.record(now, resource, holder);
+        self.redirect(now, resource, epoch, at);
+    }
+
     /// Returns the newest known holder of `resource` and its address. Both a majority of regions
     /// and the holder itself can have named it.
     pub(super) fn locate(&self, now: Time, resource: &ResourceId) -> Option<(Epoch, HostPort)> {

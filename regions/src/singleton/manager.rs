@@ -15,7 +15,7 @@
 //!                                        Holder: Released --> the target takes over
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::iter::from_fn;
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +25,7 @@ use tokio::time::Instant;
 
 use crate::config::{HostPort, SingletonConfig, SurvivalGoal};
 use crate::discovery::Contacts;
-use crate::id::{ConfigVersion, MemberName, NodeName, ProcessId, RegionName, ResourceId};
+use crate::id::{ConfigVersion, Epoch, MemberName, NodeName, ProcessId, RegionName, ResourceId};
 use crate::lease::{
     Answer, Candidate, ClockReadings, Configuration, Holder, HolderCommand, MemberRecord, Outcome,
     Refusal, Reply, Time, Timing, WonAttempt,
@@ -33,7 +33,6 @@ use crate::lease::{
 use crate::os::clock::HostClock;
 use crate::placement::{Campaign, MemberTables};
 use crate::rpc::{RegionClient, RemoteActors, Replica, Sessions};
-use crate::store::Freed;
 
 use super::draining::Draining;
 use super::endpoint::ManagerEndpoint;
@@ -42,10 +41,13 @@ use super::history::{History, NewHolder};
 use super::host::SingletonHost;
 use super::lateness::Lateness;
 use super::leases::ManagedSingleton;
+use super::machines::Machines;
 use super::membership::Membership;
 use super::metrics;
 use super::outbox::Outbox;
+use super::ranking::Ranked;
 use super::saves::LeaseState;
+use super::shard::name_of;
 use super::status::{ClusterView, MemberNote, RegionTables};
 use super::transfer::{IncomingHandOff, Moves};
 
@@ -108,15 +110,16 @@ pub(crate) struct SingletonManager {
     pub(super) holder: Holder,
     pub(super) campaign: Campaign,
     pub(super) members: MemberTables,
+    pub(super) ranked: Ranked,
     pub(super) regions: RegionTables,
     pub(super) membership: Membership,
-    pub(super) candidates: BTreeMap<ResourceId, Candidate>,
+    pub(super) candidates: Machines<Candidate>,
     pub(super) singletons: BTreeMap<ResourceId, ManagedSingleton>,
     pub(super) incoming_hand_offs: BTreeMap<ResourceId, IncomingHandOff>,
     /// The attempt that was won last, until its lease begins.
     pub(super) won: Option<WonAttempt>,
     /// Saved states of the singletons that this node runs.
-    pub(super) states: BTreeMap<ResourceId, LeaseState>,
+    pub(super) states: Machines<LeaseState>,
     pub(super) draining: Option<Draining>,
     pub(super) moves: Moves,
     pub(super) history: History,
@@ -125,6 +128,8 @@ pub(crate) struct SingletonManager {
     pub(super) readings: ClockReadings,
     /// The revision of the holder whose validities the cells have.
     pub(super) published: u64,
+    /// The ends of the stop budgets of expired leases, earliest first.
+    pub(super) stop_deadlines: VecDeque<(Time, ResourceId, Epoch)>,
     /// The number of shards whose leases have expired in this pass.
     pub(super) expired_shards: usize,
 }
@@ -135,26 +140,26 @@ impl SingletonManager {
         let (now, readings) = parts.clock.read();
         let mut campaign = Campaign::new(parts.timing);
         let mut singletons = BTreeMap::new();
-        for (resource, config, host) in parts.singletons {
-            campaign.watch(now, resource.clone());
-            singletons.insert(resource, ManagedSingleton::new(config, host));
-        }
-        let membership = ResourceId::membership(parts.region.clone(), &parts.record.node);
-        // Creates one candidate for each resource. It lives as long as the manager, because its
-        // next back-off depends on its losses and on the round-trip time that it measured.
-        let candidate = |resource: &ResourceId, lock_delay| {
+        // Each candidate lives as long as the manager, because its next back-off depends on its
+        // losses and on the round-trip time that it measured.
+        let mut candidates = Machines::new();
+        let mut add_candidate = |resource: &ResourceId, lock_delay| {
             let candidate =
                 Candidate::new(parts.process, resource.clone(), parts.timing, lock_delay);
-            (resource.clone(), candidate)
+            candidates.insert(resource.clone(), candidate);
         };
-        let tried = singletons
-            .iter()
-            .map(|(resource, singleton): (_, &ManagedSingleton)| {
-                candidate(resource, singleton.config.lock_delay)
-            });
-        let candidates = tried
-            .chain([candidate(&membership, Duration::ZERO)])
-            .collect();
+        for (resource, config, host) in parts.singletons {
+            campaign.watch(
+                now,
+                resource.clone(),
+                host.is_shard().then(|| name_of(&resource)),
+            );
+            add_candidate(&resource, config.lock_delay);
+            let singleton = ManagedSingleton::new(&resource, config, host);
+            singletons.insert(resource, singleton);
+        }
+        let membership = ResourceId::membership(parts.region.clone(), &parts.record.node);
+        add_candidate(&membership, Duration::ZERO);
         Self {
             holder: Holder::new(parts.process, parts.timing, parts.config, now),
             membership: Membership::new(
@@ -169,7 +174,9 @@ impl SingletonManager {
             candidates,
             incoming_hand_offs: BTreeMap::new(),
             won: None,
-            states: BTreeMap::new(),
+            states: Machines::new(),
+            ranked: Ranked::default(),
+            stop_deadlines: VecDeque::new(),
             draining: None,
             moves: Moves::default(),
             history: History::default(),
@@ -209,7 +216,7 @@ impl SingletonManager {
             self.handle_timeout(now);
             self.run_commands(now);
             let has_left = self.has_left(now);
-            self.send_requests();
+            self.send_requests(now);
             if has_left {
                 return;
             }
@@ -260,44 +267,41 @@ impl SingletonManager {
             self.update_config(now);
         }
         self.holder.handle_timeout(now);
-        for candidate in self.candidates.values_mut() {
-            candidate.handle_timeout(now);
+        for resource in self.candidates.due(now) {
+            if let Some(candidate) = self.candidates.get_mut(&resource) {
+                candidate.handle_timeout(now);
+            }
         }
         self.savers_timeout(now);
         self.keep_membership(now);
         self.refresh_members(now);
-        let config = self.holder.config().clone();
         if !self.is_leaving() {
-            self.campaign.handle_timeout(now, &config);
+            self.campaign.handle_timeout(now, self.holder.config());
         }
         self.check_overruns(now);
         self.expire_hand_offs(now);
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        let candidates = self
-            .candidates
-            .values()
-            .filter_map(Candidate::next_deadline);
         let is_held = self.holder.validity(&self.membership.resource).is_some();
-        let others = [
+        let deadlines = [
+            self.candidates.next_deadline(),
             self.holder.next_deadline(),
             self.campaign.next_deadline().filter(|_| !self.is_leaving()),
             self.membership.next_deadline(is_held, self.is_leaving()),
-            self.next_overrun(),
-            self.next_save(),
+            self.stop_deadlines.front().map(|(at, ..)| *at),
+            self.states.next_deadline(),
             self.draining.as_ref().and_then(|draining| draining.until),
         ];
-        candidates.chain(others.into_iter().flatten()).min()
+        deadlines.into_iter().flatten().min()
     }
 
     /// Runs the commands of all state machines until none is left.
     pub(super) fn run_commands(&mut self, now: Time) {
         loop {
             self.run_holder_commands(now);
-            // Polls each state machine once a round: there may be thousands of them.
-            let candidates = commands_of(&mut self.candidates, Candidate::poll_command);
-            let savers = commands_of(&mut self.states, LeaseState::poll_command);
+            let candidates = self.candidates.take_commands();
+            let savers = self.states.take_commands();
             let campaign: Vec<_> = from_fn(|| self.campaign.poll_command()).collect();
             if candidates.is_empty() && savers.is_empty() && campaign.is_empty() {
                 break;
@@ -338,22 +342,15 @@ impl SingletonManager {
             }
             HolderCommand::ConfigAdopted(config) => {
                 tracing::info!(version = %config.version, "a new version of the set of regions is in force");
+                self.savers_adopt(now, &config);
+                self.membership.refresh_from(now);
             }
         }
     }
 
     pub(super) fn handle(&mut self, now: Time, event: Event) {
         match event {
-            Event::Answered {
-                region,
-                answers,
-                receipt,
-            } => {
-                self.outbox.ended(&receipt);
-                for (requester, answer) in answers {
-                    self.handle_answer(now, region.clone(), requester, answer);
-                }
-            }
+            Event::Answered { receipt, answers } => self.message_ended(now, &receipt, answers),
             Event::LoadState {
                 resource,
                 epoch,
@@ -377,15 +374,7 @@ impl SingletonManager {
                 epoch,
                 succeeded,
             } => self.redirected(now, &resource, epoch, succeeded),
-            Event::Freed(Freed { resources, dead }) => {
-                if let Some(dead) = dead {
-                    self.members.remove(dead);
-                }
-                // A process that died may have held any of them.
-                let is_freed = |resource: &_| dead.is_some() || resources.contains(resource);
-                self.campaign.watch_closely(now, is_freed);
-                self.publish_view(now);
-            }
+            Event::Freed(freed) => self.freed(now, &freed),
             Event::Located {
                 resource,
                 epoch,
@@ -399,10 +388,7 @@ impl SingletonManager {
                     process: None,
                     cause: Some(cause),
                 };
-                if self.singletons.contains_key(&resource) {
-                    self.history.record(now, &resource, holder);
-                }
-                self.redirect(now, &resource, epoch, &at);
+                self.located(now, &resource, holder, &at);
             }
             Event::GivenUp {
                 resource,
@@ -473,7 +459,7 @@ impl SingletonManager {
             Requester::Campaign(resources) => {
                 if let Reply::ProbeResults(results) = answer.reply {
                     self.check_scopes(&region, &resources, &results);
-                    self.handle_probe_results(now, &region, &resources, results);
+                    self.handle_probe_results(now, &region, &resources, &results);
                 }
             }
             Requester::Members(asked) => self.members_answered(now, asked, region, answer.reply),
@@ -485,16 +471,4 @@ impl SingletonManager {
             }
         }
     }
-}
-
-/// Takes all commands of these state machines.
-fn commands_of<M, C>(
-    machines: &mut BTreeMap<ResourceId, M>,
-    poll: fn(&mut M) -> Option<C>,
-) -> Vec<(ResourceId, C)> {
-    let mut commands = Vec::new();
-    for (resource, machine) in machines {
-        commands.extend(from_fn(|| poll(machine)).map(|command| (resource.clone(), command)));
-    }
-    commands
 }

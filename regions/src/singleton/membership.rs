@@ -29,8 +29,6 @@ pub(super) struct Membership {
     is_current: bool,
     announce_at: Time,
     refresh_at: Time,
-    /// From then on, the best node for each singleton is looked for again.
-    reconsider_at: Time,
     joined: watch::Sender<bool>,
     view: watch::Sender<ClusterView>,
 }
@@ -55,7 +53,6 @@ impl Membership {
             is_current: false,
             announce_at,
             refresh_at,
-            reconsider_at: now,
             joined,
             view,
         }
@@ -73,6 +70,11 @@ impl Membership {
     pub(super) fn acquired(&mut self, now: Time) {
         (self.is_announced, self.is_current) = (false, false);
         (self.announce_at, self.refresh_at) = (now, now);
+    }
+
+    /// Asks for the member tables at this time.
+    pub(super) fn refresh_from(&mut self, at: Time) {
+        self.refresh_at = at;
     }
 
     /// Marks the record as draining, so that the region shows this node as one that takes no
@@ -156,30 +158,29 @@ impl SingletonManager {
             voters,
             saved_bytes,
         };
+        let is_own = region == self.region;
         self.regions.refresh(now, region.clone(), table);
         self.members.refresh(asked, region, members);
         let own = (&self.region, &self.membership.record.node);
         for warning in self.regions.warnings(now, own.0, own.1) {
             tracing::warn!("{warning}");
         }
-        self.history.review(now, &self.members, self.timing.term);
-        // Looking for the best nodes takes long with many shards, and the regions answer one after
-        // another.
-        if self.publish_view(now) || now >= self.membership.reconsider_at {
-            self.membership.reconsider_at = now.after(self.timing.renew_interval() / 2);
-            self.reconsider(now);
+        self.publish_view(now);
+        self.update_ranks(now);
+        if is_own {
             self.spread_shards(now);
         }
+        self.history.review(now, &self.members, self.timing.term);
     }
 
-    /// Tells the program which nodes and regions this node sees. Returns whether that has changed.
-    pub(super) fn publish_view(&self, now: Time) -> bool {
+    /// Tells the program which nodes and regions this node sees.
+    pub(super) fn publish_view(&self, now: Time) {
         let view = ClusterView::of(now, &self.members, self.holder.config());
         self.membership.view.send_if_modified(|known| {
             let has_changed = *known != view;
             *known = view;
             has_changed
-        })
+        });
     }
 
     /// Names the cause when this node gets too little processor time.
@@ -192,6 +193,7 @@ impl SingletonManager {
             );
         }
     }
+
     /// Says what an operator should mend on this node.
     fn own_problems(&self, now: Time) -> Vec<String> {
         let replica = self.replica.borrow();

@@ -2,6 +2,7 @@
 //!
 //! - `manager`: the task that keeps the leases; `event` lists its inputs.
 //! - `outbox`: the requests to the regions that wait or are under way; `sending` sends them.
+//! - `machines`: the candidates and the savers, by their deadlines.
 //! - `attempts`: tries for leases.
 //! - `leases`: starts and stops actors with their leases.
 //! - `membership`: this node's own lease, and the member tables.
@@ -33,6 +34,7 @@ mod host;
 mod lateness;
 mod leases;
 mod location;
+mod machines;
 mod manager;
 mod membership;
 mod metrics;

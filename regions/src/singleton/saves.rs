@@ -10,11 +10,13 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::id::{Epoch, ResourceId};
 use crate::lease::{
-    STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod, WonAttempt,
+    Configuration, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod,
+    WonAttempt,
 };
 use crate::os::clock::ValidityCell;
 
 use super::event::{Event, Requester};
+use super::machines::Machine;
 use super::manager::SingletonManager;
 
 /// The answer to an actor that loads or saves its state.
@@ -28,9 +30,15 @@ pub(super) struct LeaseState {
     saving: Option<(u64, Done<()>)>,
 }
 
-impl LeaseState {
-    pub(super) fn poll_command(&mut self) -> Option<SaverCommand> {
+impl Machine for LeaseState {
+    type Command = SaverCommand;
+
+    fn poll_command(&mut self) -> Option<SaverCommand> {
         self.saver.poll_command()
+    }
+
+    fn next_deadline(&self) -> Option<Time> {
+        self.saver.next_deadline()
     }
 }
 
@@ -98,7 +106,8 @@ impl StateStore for LeaseStore {
 impl SingletonManager {
     /// Begins to load the state for the lease that was won by this attempt.
     pub(super) fn begin_load(&mut self, now: Time, won: &WonAttempt) {
-        let saver = Saver::new(now, self.process, &self.region, self.timing, won);
+        let mut saver = Saver::new(now, self.process, &self.region, self.timing, won);
+        saver.adopt_config(now, self.holder.config());
         let state = LeaseState {
             saver,
             start: Start::Loading,
@@ -162,24 +171,17 @@ impl SingletonManager {
     }
 
     pub(super) fn savers_timeout(&mut self, now: Time) {
-        let config = self.holder.config().clone();
-        let mut due = Vec::new();
-        for (resource, state) in &mut self.states {
-            state.saver.adopt_config(now, &config);
-            if state.saver.next_deadline().is_some_and(|at| at <= now) {
-                due.push(resource.clone());
-            }
-        }
-        for resource in due {
+        for resource in self.states.due(now) {
             if let Some((saver, is_valid)) = self.saver(now, &resource) {
                 saver.handle_timeout(now, is_valid);
             }
         }
     }
 
-    pub(super) fn next_save(&self) -> Option<Time> {
-        let savers = self.states.values();
-        savers.filter_map(|state| state.saver.next_deadline()).min()
+    pub(super) fn savers_adopt(&mut self, now: Time, config: &Configuration) {
+        for (_, state) in self.states.iter_mut() {
+            state.saver.adopt_config(now, config);
+        }
     }
 
     pub(super) fn run_saver_command(&mut self, resource: ResourceId, command: SaverCommand) {

@@ -137,7 +137,11 @@ impl SingletonManager {
         region: &RegionName,
     ) -> Option<(RegionName, NodeName, HostPort)> {
         let homes = self.homes(resource);
-        let home: Vec<_> = homes.into_iter().filter(|home| home == region).collect();
+        let home: Vec<_> = homes
+            .iter()
+            .filter(|home| *home == region)
+            .cloned()
+            .collect();
         let best = *placement::rank(resource, &home, &eligible_nodes(&self.members, now, &home))
             .first()?;
         let (region, member) = self.members.find(best)?;
@@ -152,8 +156,8 @@ impl SingletonManager {
         resource: &ResourceId,
     ) -> Vec<(ProcessId, HostPort)> {
         let homes = self.homes(resource);
-        let nodes = eligible_nodes(&self.members, now, &homes);
-        let ranked = placement::rank(resource, &homes, &nodes).into_iter();
+        let nodes = eligible_nodes(&self.members, now, homes);
+        let ranked = placement::rank(resource, homes, &nodes).into_iter();
         let addressed = ranked.filter_map(|process| {
             let (_, member) = self.members.find(process)?;
             Some((process, address(member.record.as_ref()?)?))
@@ -424,6 +428,9 @@ impl SingletonManager {
     /// see as `Unconfirmed`.
     pub(super) fn expire_hand_offs(&mut self, now: Time) {
         self.incoming_hand_offs.retain(|_, take| take.until > now);
+        if self.moves.count() == 0 {
+            return;
+        }
         for singleton in self.singletons.values_mut() {
             singleton.hand_off.take_if(|hand_off| hand_off.until <= now);
         }

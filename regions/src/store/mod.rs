@@ -50,3 +50,4 @@ pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
 pub use self::status::{ReplicaStatus, Role};
 pub use self::transport::{RPC_BYTES_MAX, RaftTransport, RpcFuture, RpcKind, TransportError};
 pub use crate::id::{RaftId, RaftNode};
+pub(crate) use transport::transfer_time;

@@ -5,7 +5,8 @@
 //! [`ENTRY_BYTES_MAX`]. A proposal is never split.
 //!
 //! Renewals are most of an idle region's proposals, and none is in a hurry. They wait for others,
-//! for one heartbeat at most, so that the renewals of all nodes share few entries.
+//! for one heartbeat at most, so that the renewals of all nodes share few entries. Not so after
+//! an election, which has used up most of the leases' time.
 //!
 //! Each proposal has a deadline. At the deadline its caller learns for certain whether the proposal
 //! reached the log: the caller and the submitting task compete for one flag, and the first to set
@@ -36,10 +37,11 @@ use super::settings::RaftTiming;
 pub const PROPOSALS_MAX: usize = 1_024;
 /// The most bytes of operations in one log entry: the largest saved state, with its name.
 pub const ENTRY_BYTES_MAX: usize = STATE_BYTES_MAX + (1 << 16);
-/// The most log entries that are under way at the same time.
-const IN_FLIGHT_MAX: usize = 4;
+/// The most log entries that are under way at the same time. An entry costs far more than an
+/// operation in it, so a slow region does better with few large ones.
+const IN_FLIGHT_MAX: usize = 2;
 
-/// The most renewals that wait for others. They fit into one entry with one more proposal.
+/// The most renewals that wait for others. They always fit into one entry.
 const RENEWALS_MAX: usize = 64;
 
 type Answer = Result<Vec<Outcome>, ProposeError>;
@@ -58,8 +60,7 @@ struct Proposal {
 
 impl Proposal {
     fn is_renewal(&self) -> bool {
-        let mut ops = self.ops.iter();
-        ops.all(|op| matches!(op.kind, OpKind::Renew))
+        matches!(&self.ops[..], [op] if op.kind == OpKind::Renew)
     }
 }
 
@@ -73,7 +74,7 @@ impl ProposalQueue {
     /// Starts the submitting task. It ends when all clones of the queue are dropped.
     pub(super) fn start(raft: Raft, formats: Arc<Formats>, timing: &RaftTiming) -> Self {
         let (queue, waiting) = mpsc::channel(PROPOSALS_MAX);
-        tokio::spawn(submit_all(raft, formats, waiting, timing.heartbeat));
+        tokio::spawn(submit_all(raft, formats, waiting, *timing));
         Self { queue }
     }
 
@@ -123,8 +124,10 @@ async fn submit_all(
     raft: Raft,
     formats: Arc<Formats>,
     mut waiting: mpsc::Receiver<Proposal>,
-    patience: Duration,
+    timing: RaftTiming,
 ) {
+    // The Raft term, and when this task first saw it.
+    let (mut term, mut elected_at) = (0, Instant::now());
     let mut in_flight = JoinSet::new();
     let mut held_back = None;
     loop {
@@ -136,6 +139,15 @@ async fn submit_all(
             None => waiting.recv().await,
         };
         let Some(first) = next else { break };
+        let present = raft.metrics().borrow_watched().current_term;
+        if present != term {
+            (term, elected_at) = (present, Instant::now());
+        }
+        let patience = if elected_at.elapsed() < timing.election_max {
+            Duration::ZERO
+        } else {
+            timing.heartbeat
+        };
         let gathered = gather_renewals(first, &mut waiting, patience).await;
         while in_flight.try_join_next().is_some() {}
         let (batch, left) = next_batch(gathered, &mut waiting);
@@ -183,7 +195,7 @@ async fn gather_renewals(
 }
 
 /// Takes waiting proposals for one entry, without those whose callers gave up: first those that
-/// were gathered. Returns the proposals that do not fit, too.
+/// were gathered. Returns the proposal that does not fit, too.
 fn next_batch(
     mut gathered: VecDeque<Proposal>,
     waiting: &mut mpsc::Receiver<Proposal>,

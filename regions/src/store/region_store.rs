@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
+use std::slice;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -236,6 +237,10 @@ impl RegionStore {
         self.inner.status.borrow().clone()
     }
 
+    fn role(&self) -> Role {
+        self.inner.status.borrow().role.clone()
+    }
+
     /// Returns the format version that this replica writes.
     ///
     /// A region changes to a newer one when all of its voters know it.
@@ -294,7 +299,20 @@ impl RegionStore {
         request: &Request,
         timeout: Duration,
     ) -> Result<Answer, ProposeError> {
-        match self.status().role {
+        let mut answers = self
+            .handle_requests(slice::from_ref(request), timeout)
+            .await?;
+        answers.pop().unwrap_or(Err(ProposeError::Unknown))
+    }
+
+    /// As [`handle_request`](Self::handle_request), for the requests of one message. They share a
+    /// log entry. The outer error says that this replica does not lead.
+    pub(crate) async fn handle_requests(
+        &self,
+        requests: &[Request],
+        timeout: Duration,
+    ) -> Result<Vec<Result<Answer, ProposeError>>, ProposeError> {
+        match self.role() {
             Role::Leader => {}
             Role::Follower { leader } | Role::Learner { leader } => {
                 return Err(ProposeError::NotLeader(leader));
@@ -302,34 +320,41 @@ impl RegionStore {
             Role::Stopped(cause) => return Err(ProposeError::Stopped(cause)),
         }
         // Without this check a leader could promise what a lost entry had promised to another.
-        let is_doubtful = || request.kind.is_vote() && !self.doubted_starts().is_empty();
-        if is_doubtful() {
-            return Err(ProposeError::Doubtful);
-        }
-        let reply = match self
-            .inner
-            .state
-            .with(|region_state, now| region_state.decide(request, now))
-        {
-            Decision::Answer(Reply::Members {
-                members,
-                saved_bytes,
-                ..
-            }) => Reply::Members {
-                members,
-                voters: self.voters(),
-                saved_bytes,
-            },
-            Decision::Answer(reply) => reply,
-            Decision::Propose(op) => {
-                let mut outcomes = self.propose(vec![op], timeout).await?;
-                if is_doubtful() {
-                    return Err(ProposeError::Unknown);
+        let was_doubted = !self.doubted_starts().is_empty();
+        let mut ops = Vec::new();
+        // `None` stands for the outcome of the next operation.
+        let replies: Vec<_> = self.inner.state.with(|region_state, now| {
+            let decide = |request: &Request| {
+                if was_doubted && request.kind.is_vote() {
+                    return Some(Err(ProposeError::Doubtful));
                 }
-                Reply::Outcome(outcomes.pop().ok_or(ProposeError::Unknown)?)
-            }
+                match region_state.decide(request, now) {
+                    Decision::Answer(reply) => Some(Ok(reply)),
+                    Decision::Propose(op) => {
+                        ops.push(op);
+                        None
+                    }
+                }
+            };
+            requests.iter().map(decide).collect()
+        });
+        let mut outcomes = match self.propose(ops, timeout).await {
+            Err(error @ ProposeError::NotLeader(_)) => return Err(error),
+            outcomes => outcomes.map(Vec::into_iter),
         };
-        Ok(self.read(|acceptor, _, _| Answer::new(acceptor, request, reply)))
+        let is_doubted = !self.doubted_starts().is_empty();
+        let answer = |(request, reply): (&Request, Option<Result<_, _>>)| {
+            let mut reply = reply.unwrap_or_else(|| {
+                let outcome = outcomes.as_mut().map_err(|error| error.clone())?.next();
+                let outcome = outcome.filter(|_| !(is_doubted && request.kind.is_vote()));
+                outcome.map(Reply::Outcome).ok_or(ProposeError::Unknown)
+            })?;
+            if let Reply::Members { voters, .. } = &mut reply {
+                *voters = self.voters();
+            }
+            Ok(self.read(|acceptor, _, _| Answer::new(acceptor, request, reply)))
+        };
+        Ok(requests.iter().zip(replies).map(answer).collect())
     }
 
     /// Proposes operations in one log entry, and returns the results of applying them, in their
@@ -349,7 +374,7 @@ impl RegionStore {
         timeout: Duration,
     ) -> Result<Vec<Outcome>, ProposeError> {
         let outcomes = self.inner.proposals.propose(ops, timeout).await;
-        match (outcomes, self.status().role) {
+        match (outcomes, self.role()) {
             // The engine does not say why it stopped, but the status does.
             (Err(ProposeError::Stopped(_)), Role::Stopped(cause)) => {
                 Err(ProposeError::Stopped(cause))

@@ -108,3 +108,8 @@ pub trait RaftTransport: Send + Sync + 'static {
         timeout: Duration,
     ) -> RpcFuture;
 }
+
+/// Returns the time that so many bytes take on the slowest link that nodes may have: 8 Mbit/s.
+pub(crate) fn transfer_time(bytes: usize) -> Duration {
+    Duration::from_micros(bytes as u64)
+}

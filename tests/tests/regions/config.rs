@@ -443,7 +443,7 @@ fn a_lease_must_outlast_the_loss_of_a_region_s_leader() {
         .timings;
     assert_eq!(
         timings.call_timeout,
-        Duration::from_millis(250),
+        Duration::from_millis(500),
         "its default follows the lease"
     );
 }

@@ -18,6 +18,7 @@ pub mod keyed;
 pub mod lease_sim;
 pub mod lost_region;
 pub mod operator;
+pub mod overrun;
 pub mod readme;
 pub mod restored_disks;
 pub mod slow_machine;

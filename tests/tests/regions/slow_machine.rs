@@ -1,5 +1,5 @@
-//! A cluster on machines with little processor time: it forms, and it recovers from a time with
-//! almost none.
+//! A cluster on machines with little processor time: it forms, it stays, and it recovers from a
+//! time with almost none.
 //!
 //! Each node is a process with a fixed share of one core. These variables change the test, for
 //! measurements: `QUORATE_SLOW_SHARE` in percent, `QUORATE_SLOW_NODES` in each region,
@@ -16,12 +16,16 @@ use std::time::{Duration, Instant, SystemTime};
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config, Status, generate_secret};
 use tests::processor_share::ProcessorShare;
-use tests::test_process::TestProcess;
+use tests::test_process::{Signal, TestProcess, signal};
 
 const CONFIG_VAR: &str = "QUORATE_TEST_SLOW_CONFIG";
 const NAMES_VAR: &str = "QUORATE_SLOW_NAMES";
 /// Begins a line in which a node says whether it finds the cluster whole.
 const WHOLE: &str = "whole: ";
+/// The line by which a node says that the status names a member with too little processor time.
+const STARVED: &str = "starved";
+/// A cluster has stayed when it was whole for so long. Leases that are not renewed end earlier.
+const STAYS: Duration = Duration::from_secs(6);
 const REGIONS: [&str; 3] = ["east", "south", "west"];
 /// The share of a core that a node gets while its machine has almost no time.
 const STALLED_PERCENT: u32 = 1;
@@ -75,6 +79,10 @@ async fn node_process() {
         let status = cluster.status().await.expect("it runs");
         let is_whole = cluster.is_ready() && is_whole(&status);
         println!("\n{WHOLE}{} {is_whole}", millis(at));
+        let mut problems = status.members.iter().flat_map(|it| &it.problems);
+        if problems.any(|problem| problem.contains("too little processor time")) {
+            println!("{STARVED}");
+        }
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
@@ -91,8 +99,9 @@ fn is_whole(status: &Status) -> bool {
 }
 
 struct Node {
-    process: TestProcess,
+    /// Dropped first: it may send signals to the process.
     share: ProcessorShare,
+    process: TestProcess,
 }
 
 impl Node {
@@ -111,16 +120,17 @@ impl Node {
     }
 }
 
-/// Waits until all nodes find the cluster whole at the same time.
+/// Waits until all nodes find the cluster whole, and it stays so. Returns when that began.
 async fn until_whole(nodes: &mut [Node]) -> Duration {
-    let begun = Instant::now();
+    let (begun, mut since) = (Instant::now(), None);
     loop {
         let (now, mut whole) = (SystemTime::now(), 0);
         for node in nodes.iter_mut() {
             whole += usize::from(node.finds_it_whole(now).await);
         }
-        if whole == nodes.len() {
-            return begun.elapsed();
+        since = (whole == nodes.len()).then(|| since.unwrap_or_else(Instant::now));
+        if let Some(since) = since.filter(|since| since.elapsed() >= STAYS) {
+            return since - begun;
         }
         let count = nodes.len();
         assert!(
@@ -157,7 +167,7 @@ fn config(dir: &Path, addresses: &[SocketAddr], node: usize) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_cluster_forms_on_slow_machines_and_recovers_when_they_had_no_time() {
     let (percent, count) = (
-        number("QUORATE_SLOW_SHARE", 20),
+        number("QUORATE_SLOW_SHARE", 12),
         3 * number("QUORATE_SLOW_NODES", 1) as usize,
     );
     let dir = tempfile::tempdir().expect("a directory");
@@ -178,7 +188,7 @@ async fn a_cluster_forms_on_slow_machines_and_recovers_when_they_had_no_time() {
         let path = path.to_str().expect("text");
         let process = TestProcess::start(node_process, &[(CONFIG_VAR, path)]);
         let share = ProcessorShare::new(process.id(), percent);
-        nodes.push(Node { process, share });
+        nodes.push(Node { share, process });
     }
     let formed = until_whole(&mut nodes).await;
     let method = nodes[0].share.method();
@@ -193,4 +203,14 @@ async fn a_cluster_forms_on_slow_machines_and_recovers_when_they_had_no_time() {
     }
     let recovered = until_whole(&mut nodes).await;
     println!("after {STALL:?} with {STALLED_PERCENT} %: whole again after {recovered:.1?}");
+
+    // A fast machine may have been on time even with so little. After this pause none is.
+    let Node { share, process } = nodes.remove(0);
+    drop(share);
+    signal(process.id(), Signal::STOP);
+    tokio::time::sleep(Duration::from_millis(1_500)).await;
+    signal(process.id(), Signal::CONT);
+    let told = async { while nodes[0].process.next_line().await != STARVED {} };
+    let told = tokio::time::timeout(PATIENCE, told).await;
+    told.expect("the status names the lack of processor time");
 }

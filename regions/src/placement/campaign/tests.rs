@@ -1,5 +1,6 @@
 //! Tests of the campaign.
 
+use super::super::pace::ATTEMPTS_MIN;
 use super::super::watched_resource::EXPIRY_MARGIN;
 use super::*;
 use crate::id::{Ballot, ConfigVersion, GroupId, ResourceName};
@@ -8,7 +9,7 @@ use crate::lease::{Drift, LiveGrant};
 struct Rank(Option<u32>);
 
 impl RankDelay for Rank {
-    fn delay(&self, _: Time, _: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn> {
+    fn delay(&self, _: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn> {
         assert!(last_holder.is_none_or(|last_holder| last_holder == ProcessId(7)));
         self.0.map(|better| Turn {
             delay: Duration::from_millis(100) * better,
@@ -54,7 +55,7 @@ fn result(remaining_ms: Option<u64>) -> ProbeResult {
 
 fn campaign() -> Campaign {
     let mut campaign = Campaign::new(Timing::DEFAULT);
-    campaign.watch(Time(0), billing());
+    campaign.watch(Time(0), billing(), None);
     campaign.handle_timeout(Time(0), &config());
     let probed_at: Vec<_> = std::iter::from_fn(|| campaign.poll_command()).collect();
     let probe = |name| CampaignCommand::Probe {
@@ -76,7 +77,7 @@ fn hear(
         now,
         &region(name),
         &[billing()],
-        vec![result(remaining_ms)],
+        &[result(remaining_ms)],
         &config(),
         &Rank(rank),
     );
@@ -108,6 +109,7 @@ fn the_first_in_rank_tries_as_soon_as_a_majority_is_open() {
 #[test]
 fn a_later_rank_lets_better_ones_go_first() {
     let mut campaign = campaign();
+    campaign.answered(&region("a"), Duration::from_millis(5));
     hear(&mut campaign, ms(5), "a", None, Some(2));
     hear(&mut campaign, ms(6), "c", None, Some(2));
     campaign.handle_timeout(ms(205), &config());
@@ -152,7 +154,7 @@ fn who_becomes_a_candidate_tries_without_asking_again() {
     hear(&mut campaign, ms(6), "c", None, None);
     campaign.handle_timeout(ms(10), &config());
     assert_eq!(campaign.poll_command(), None);
-    campaign.reconsider(ms(20), &config(), &Rank(Some(0)));
+    campaign.reconsider(ms(20), &Rank(Some(0)));
     campaign.handle_timeout(ms(20), &config());
     assert_eq!(
         campaign.poll_command(),
@@ -230,49 +232,165 @@ fn after_a_loss_it_probes_again() {
     assert_eq!(campaign.next_deadline(), Some(ms(70)));
 }
 
+/// A campaign for the shards of one name, whose probes all regions answer at once.
+struct Shards {
+    campaign: Campaign,
+    all: Vec<ResourceId>,
+    /// The number of shards that one region was asked about.
+    probed: usize,
+}
+
+impl Shards {
+    fn new(count: usize) -> Self {
+        let name = |n| ResourceName::new(&format!("a.shard-{n:03}")).unwrap();
+        let all: Vec<_> = (0..count).map(name).map(ResourceId::global).collect();
+        let mut campaign = Campaign::new(Timing::DEFAULT);
+        for shard in &all {
+            campaign.watch(ms(0), shard.clone(), Some("a".to_owned()));
+        }
+        Self {
+            campaign,
+            all,
+            probed: 0,
+        }
+    }
+
+    /// Does all that is due at `now`. Returns the resources that are tried.
+    fn step(
+        &mut self,
+        now: Time,
+        remaining_ms: Option<u64>,
+        rank: &impl RankDelay,
+    ) -> Vec<ResourceId> {
+        let mut tried = Vec::new();
+        while self.campaign.next_deadline().is_some_and(|at| at <= now) {
+            self.campaign.handle_timeout(now, &config());
+            while let Some(command) = self.campaign.poll_command() {
+                match command {
+                    CampaignCommand::Try(resource) => tried.push(resource),
+                    CampaignCommand::Probe { region, resources } => {
+                        self.probed += resources.len() * usize::from(region.as_str() == "a");
+                        let results = vec![result(remaining_ms); resources.len()];
+                        self.campaign.handle_probe_results(
+                            now,
+                            &region,
+                            &resources,
+                            &results,
+                            &config(),
+                            rank,
+                        );
+                    }
+                }
+            }
+        }
+        tried
+    }
+}
+
 #[test]
-fn fewer_attempts_begin_after_one_was_too_slow() {
-    let mut campaign = Campaign::new(Timing::DEFAULT);
-    let names: Vec<_> = (0..3 * ATTEMPTS_MAX).map(|n| format!("r{n:03}")).collect();
-    let resources = names.iter().map(|name| ResourceName::new(name).unwrap());
-    let resources: Vec<_> = resources.map(ResourceId::global).collect();
-    for resource in &resources {
-        campaign.watch(ms(0), resource.clone());
-        campaign.try_first(ms(0), resource, Duration::from_mins(1));
+fn quick_attempts_widen_the_window_and_slow_ones_halve_it() {
+    let mut shards = Shards::new(200);
+    let (mut now, mut waves) = (0, Vec::new());
+    for took in [5, 5, 1_500, 1_500, 1_500, 5] {
+        let tried = shards.step(ms(now), None, &Rank(Some(0)));
+        assert_eq!(
+            shards.campaign.next_deadline(),
+            None,
+            "the others wait for room"
+        );
+        now += took;
+        for shard in &tried {
+            shards.campaign.won(ms(now), shard);
+        }
+        waves.push(tried.len());
     }
-    let tried = |campaign: &mut Campaign, now| -> Vec<ResourceId> {
-        campaign.handle_timeout(now, &config());
-        let commands = std::iter::from_fn(|| campaign.poll_command());
-        let tried = commands.filter_map(|command| match command {
-            CampaignCommand::Try(resource) => Some(resource),
-            CampaignCommand::Probe { .. } => None,
-        });
-        tried.collect()
-    };
-    let first = tried(&mut campaign, ms(0));
-    assert_eq!(first.len(), ATTEMPTS_MAX);
+    assert_eq!(waves, [8, 16, 32, 16, 8, 8]);
+}
+
+#[test]
+fn a_singleton_does_not_wait_behind_shards() {
+    let mut shards = Shards::new(64);
+    shards.campaign.watch(ms(0), billing(), None);
+    assert_eq!(shards.step(ms(0), None, &Rank(Some(0)))[0], billing());
+}
+
+#[test]
+fn the_shards_of_one_holder_are_watched_by_one_and_tried_together() {
+    let (mut shards, first) = (Shards::new(ATTEMPTS_MIN), Rank(Some(0)));
+    let holder = |shards: &Shards, now| shards.campaign.holder(ms(now), &shards.all[5], &config());
+    for now in (0..=15_000).step_by(100) {
+        assert_eq!(shards.step(ms(now), Some(3_500), &first), []);
+        assert_eq!(holder(&shards, now), Some((ProcessId(7), Epoch(9))));
+    }
+    assert_eq!(shards.probed, ATTEMPTS_MIN + 5);
     assert_eq!(
-        campaign.next_deadline(),
+        holder(&shards, 19_500),
         None,
-        "the others wait for the end of one"
+        "without answers no holder is known"
     );
-    let late = ms(0).after(Timing::DEFAULT.attempt_timeout());
-    for resource in &first {
-        campaign.lost(late, resource, Duration::from_secs(1));
+    assert_eq!(shards.step(ms(18_000), None, &first), shards.all);
+}
+
+#[test]
+fn another_shard_is_watched_when_the_sample_has_moved() {
+    let (mut shards, first) = (Shards::new(4), Rank(Some(0)));
+    shards.step(ms(0), Some(3_500), &first);
+    shards.campaign.won(ms(10), &shards.all[0]);
+    shards.step(ms(10), Some(2_000), &first);
+    assert_eq!(shards.step(ms(2_020), None, &first), shards.all[1..]);
+}
+
+#[test]
+fn free_resources_are_probed_less_often_when_the_regions_are_slow() {
+    let probes = [1, 400].map(|round_trip| {
+        let mut shards = Shards::new(1);
+        shards
+            .campaign
+            .answered(&region("a"), Duration::from_millis(round_trip));
+        shards.campaign.set_urgent(ms(0), &shards.all[0], true);
+        for now in 0..12_000 {
+            shards.step(ms(now), None, &Rank(None));
+        }
+        shards.probed
+    });
+    assert_eq!(probes, [48, 4]);
+}
+
+#[test]
+fn shards_are_left_to_a_better_node_as_long_as_it_wins_others() {
+    let (mut shards, second) = (Shards::new(64), Rank(Some(1)));
+    shards
+        .campaign
+        .answered(&region("a"), Duration::from_millis(200));
+    for won in 0..10 {
+        let now = ms(won as u64 * 1_000);
+        shards.campaign.announced(now, &shards.all[won]);
+        assert_eq!(shards.step(now, None, &second), []);
     }
-    let second = tried(&mut campaign, late);
-    assert_eq!(
-        second.len(),
-        ATTEMPTS_MAX / 2,
-        "all of them were late together"
-    );
-    for resource in &second {
-        campaign.won(late.after(Duration::from_millis(5)), resource);
+    assert_eq!(shards.step(ms(11_000), None, &second).len(), ATTEMPTS_MIN);
+}
+
+#[test]
+fn the_last_holder_goes_first_again_when_it_has_come_back() {
+    /// The rank of the best node after the last holder.
+    struct Next;
+
+    impl RankDelay for Next {
+        fn delay(&self, resource: &ResourceId, last: Option<ProcessId>) -> Option<Turn> {
+            Rank(Some(last.is_none().into())).delay(resource, last)
+        }
     }
-    let third = tried(&mut campaign, late.after(Duration::from_millis(5)));
-    assert_eq!(
-        third.len(),
-        ATTEMPTS_MAX,
-        "each one that was won makes room"
-    );
+
+    let waves = [false, true].map(|has_come_back| {
+        let mut shards = Shards::new(2 * ATTEMPTS_MIN);
+        shards.step(ms(0), Some(500), &Next);
+        for shard in shards.step(ms(600), None, &Next) {
+            shards.campaign.won(ms(610), &shard);
+        }
+        if has_come_back {
+            shards.campaign.came_back(ms(610), ProcessId(7), &Next);
+        }
+        shards.step(ms(610), None, &Next).len()
+    });
+    assert_eq!(waves, [ATTEMPTS_MIN, 0]);
 }

@@ -28,30 +28,34 @@ pub(in crate::singleton) fn order_homes(resource: &ResourceId, homes: &mut [Regi
 impl SingletonManager {
     /// Hands over shards whose best node is another one, a few at a time.
     pub(in crate::singleton) fn spread_shards(&mut self, now: Time) {
-        if self.draining.is_some() {
+        // Shards without a holder need the regions more than those with a worse one.
+        if self.draining.is_some() || self.campaign.has_attempts() {
             return;
         }
-        let shards = self.singletons.iter().filter(|(_, it)| it.host.is_shard());
-        let free = MOVES_MAX.saturating_sub(self.moves.count());
-        let settled = shards.filter(|(_, shard)| {
+        let settled = self.singletons.iter().filter(|(_, shard)| {
             let lease = shard.lease.as_ref();
-            lease.is_some_and(|it| it.has_started && !it.is_stopping)
+            lease.is_some_and(|it| !it.is_best_here && it.has_started && !it.is_stopping)
+                && shard.host.is_shard()
                 && shard.move_at.is_none_or(|at| at <= now)
         });
         let settled = settled.map(|(resource, shard)| (shard.move_at, resource.clone()));
         let mut settled: Vec<_> = settled.collect();
         // Those that have waited longest come first, so that each has its turn.
         settled.sort();
-        let moves = settled.into_iter().filter_map(|(_, resource)| {
-            let better = self.better_nodes(now, &resource);
-            (!better.is_empty()).then_some((resource, better))
-        });
-        let moves: Vec<_> = moves.take(free).collect();
-        for (resource, better) in moves {
-            if let Some(shard) = self.singletons.get_mut(&resource) {
-                shard.move_at = Some(now.after(MOVE_PAUSE));
+        for (_, resource) in settled {
+            if self.moves.count() >= MOVES_MAX {
+                return;
             }
-            self.move_to_first(&resource, better, MoveCause::Spread);
+            let better = self.better_nodes(now, &resource);
+            let Some(shard) = self.singletons.get_mut(&resource) else {
+                continue;
+            };
+            if !better.is_empty() {
+                shard.move_at = Some(now.after(MOVE_PAUSE));
+                self.move_to_first(&resource, better, MoveCause::Spread);
+            } else if let Some(lease) = &mut shard.lease {
+                lease.is_best_here = true;
+            }
         }
     }
 

@@ -151,7 +151,9 @@ impl SingletonManager {
         let own = own.map(|lease| (self.process, lease.epoch));
         let known = own.or_else(|| self.campaign.holder(now, resource, self.holder.config()));
         let announced = self.history.holder(resource).filter(|(epoch, _)| {
-            singleton.is_reached(*epoch) && known.is_none_or(|(_, known)| known < *epoch)
+            singleton.is_reached(*epoch)
+                && known.is_none_or(|(_, known)| known < *epoch)
+                && !self.campaign.is_free(resource)
         });
         if let Some((epoch, node)) = announced {
             return Some(HolderStatus {
@@ -204,7 +206,7 @@ impl SingletonManager {
                     };
                     SingletonStatus {
                         resource: resource.clone(),
-                        home: self.homes(resource),
+                        home: singleton.homes.clone(),
                         overdue: singleton
                             .missing_since
                             .is_some_and(|since| now.since(since) > 2 * self.timing.term),

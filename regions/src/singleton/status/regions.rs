@@ -37,7 +37,7 @@ pub(in crate::singleton) struct RegionTable {
 impl RegionTables {
     pub(in crate::singleton) fn new(term: Duration) -> Self {
         Self {
-            silence_max: term * 5 / 16,
+            silence_max: term / 2,
             regions: BTreeMap::new(),
             exposed: None,
             is_nearly_full: false,

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
-use std::ops::RangeBounds;
+use std::ops::{Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
@@ -94,12 +94,12 @@ impl RaftLogReader<Types> for Log {
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        let bounds = (range.start_bound().cloned(), range.end_bound().cloned());
         let cache = self.cache();
+        // A map would panic for a range whose end lies before its start.
         let entries = cache
             .entries
-            .iter()
-            .filter(|(index, _)| bounds.contains(index));
+            .range((range.start_bound(), Bound::Included(&u64::MAX)));
+        let entries = entries.take_while(|(index, _)| range.contains(index));
         Ok(entries.map(|(_, logged)| logged.entry.clone()).collect())
     }
 

@@ -29,7 +29,7 @@ use crate::lease::{Answer, Request};
 
 use super::super::doubts::Doubts;
 use super::super::formats::Formats;
-use super::super::transport::{RaftTransport, RpcKind, TransportError};
+use super::super::transport::{RaftTransport, RpcKind, TransportError, transfer_time};
 use super::rpc_server::{RpcAnswer, RpcRefusal, RpcRequest, SnapshotChunk};
 use super::{Types, Vote};
 use crate::id::{RaftId, RaftNode};
@@ -41,9 +41,6 @@ const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 const ENTRIES_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// The longest time limit for a message, before the time for its bytes.
 const ENTRIES_TIMEOUT_MAX: Duration = Duration::from_secs(8);
-/// The slowest link on which a replica can follow, in bytes per second: 8 Mbit/s. Each message gets
-/// the time that its bytes need there.
-const SLOWEST_LINK: f64 = 1e6;
 
 /// Creates a client for each replica of the group.
 #[derive(Clone)]
@@ -108,7 +105,7 @@ impl RpcClient {
         };
         let body = format::encode(formats.written(), &request)
             .map_err(|error| NetworkError::new(&error))?;
-        let timeout = timeout + Duration::from_secs_f64(body.len() as f64 / SLOWEST_LINK);
+        let timeout = timeout + transfer_time(body.len());
         let answer = transport.rpc(self.target, &self.node, kind, body, timeout);
         let answer = match tokio::time::timeout(timeout, answer)
             .await

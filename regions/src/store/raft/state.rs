@@ -45,8 +45,8 @@ pub(in super::super) struct StateMachine {
 pub(crate) struct Freed {
     /// The resources that were released one by one.
     pub(crate) resources: BTreeSet<ResourceId>,
-    /// The last process that was reported dead. The region has released all that it held.
-    pub(crate) dead: Option<ProcessId>,
+    /// The processes that were reported dead. The region has released all that they held.
+    pub(crate) dead: Vec<ProcessId>,
 }
 
 struct Applied {
@@ -130,7 +130,7 @@ impl StateMachine {
         self.freed.send_modify(|freed| {
             for kind in released {
                 match kind {
-                    OpKind::ReleaseDead(dead) => freed.dead = Some(*dead),
+                    OpKind::ReleaseDead(dead) => freed.dead.push(*dead),
                     OpKind::Release { resource, .. } => {
                         freed.resources.insert(resource.clone());
                     }

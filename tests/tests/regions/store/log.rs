@@ -229,6 +229,8 @@ async fn a_replica_that_lacks_many_long_entries_catches_up() {
         "{refused:?}"
     );
 
+    // There, one message takes as long as several heartbeats.
+    region.behind_slow_link.set(away.id()).unwrap();
     let back = region.start(&name).await;
     wait_until_caught_up(&back, &leader).await;
     assert_eq!(acceptor(&back), acceptor(&leader));

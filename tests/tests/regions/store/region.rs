@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use quorate_regions::formation::{DiskId, FormationState, FormedGroup, InitialVoter};
@@ -32,6 +32,8 @@ pub(crate) struct Region {
     pub(crate) timing: RaftTiming,
     /// The number of pre-votes that each replica has asked for.
     pub(crate) pre_votes: BTreeMap<NodeName, watch::Sender<u64>>,
+    /// The replica that is behind a link of 100 Mbit/s.
+    pub(crate) behind_slow_link: Arc<OnceLock<RaftId>>,
     clock: Arc<AtomicU64>,
     home: TempDir,
 }
@@ -66,6 +68,7 @@ impl Region {
             stores: BTreeMap::new(),
             timing,
             pre_votes: BTreeMap::new(),
+            behind_slow_link: Arc::default(),
             clock: Arc::new(AtomicU64::new(1)),
             home: tempfile::tempdir().unwrap(),
         }
@@ -91,9 +94,10 @@ impl Region {
         let clock = self.clock.clone();
         let clock = Arc::new(move || Time(clock.load(Ordering::SeqCst)));
         let pre_votes = self.pre_votes.entry(name.clone()).or_default().clone();
-        let transport = PreVoteCounter {
+        let transport = TestTransport {
             network: self.network.transport(name.clone()),
             pre_votes,
+            behind_slow_link: Arc::clone(&self.behind_slow_link),
         };
         let store = RegionStore::start(dir, self.timing, Arc::new(transport), clock)
             .await
@@ -178,12 +182,14 @@ impl Region {
     }
 }
 
-struct PreVoteCounter {
+/// Counts pre-votes, and delays the messages to a replica behind a slow link.
+struct TestTransport {
+    behind_slow_link: Arc<OnceLock<RaftId>>,
     network: Arc<dyn RaftTransport>,
     pre_votes: watch::Sender<u64>,
 }
 
-impl RaftTransport for PreVoteCounter {
+impl RaftTransport for TestTransport {
     fn rpc(
         &self,
         id: RaftId,
@@ -195,7 +201,14 @@ impl RaftTransport for PreVoteCounter {
         if kind == RpcKind::PreVote {
             self.pre_votes.send_modify(|count| *count += 1);
         }
-        self.network.rpc(id, node, kind, body, timeout)
+        if self.behind_slow_link.get() != Some(&id) {
+            return self.network.rpc(id, node, kind, body, timeout);
+        }
+        let (network, node) = (Arc::clone(&self.network), node.clone());
+        Box::pin(async move {
+            tokio::time::sleep(Duration::from_nanos(80 * body.len() as u64)).await;
+            network.rpc(id, &node, kind, body, timeout).await
+        })
     }
 }
 

@@ -1,0 +1,41 @@
+//! The settings of a node's sessions with other nodes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::System;
+use quorate::remote::{ConnectOptions, Heartbeat};
+
+use crate::id::ClusterName;
+use crate::rpc::{AddressBook, Sessions};
+
+use super::identity::Identity;
+
+/// The heartbeat of the sessions that a node opens. A node has several with each other node, and
+/// with the usual heartbeat their pings would be a quarter of an idle node's work.
+const OPENED: Heartbeat = Heartbeat {
+    ping_after: Duration::from_secs(2),
+    dead_after: Duration::from_secs(5),
+};
+/// The heartbeat of the sessions that a node accepts. It is later, so that only one end pings.
+pub(super) const ACCEPTED: Heartbeat = Heartbeat {
+    ping_after: Duration::from_millis(2_500),
+    ..OPENED
+};
+
+/// The settings that all sessions of this node have in common.
+pub(super) struct Connections {
+    pub(super) identity: Identity,
+    pub(super) addresses: AddressBook,
+    pub(super) cluster: ClusterName,
+    pub(super) timeout: Duration,
+}
+
+impl Connections {
+    /// Returns an empty set of sessions from `system` to the systems `label` of other nodes.
+    pub(super) fn sessions(&self, system: System, label: &str) -> Arc<Sessions> {
+        let options = ConnectOptions::new(self.cluster.as_str(), label).timeout(self.timeout);
+        let options = self.identity.connect(options.heartbeat(OPENED));
+        Arc::new(Sessions::new(system, options, self.addresses.clone()))
+    }
+}

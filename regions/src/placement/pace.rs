@@ -1,0 +1,84 @@
+//! How fast the regions answer at present, and how many attempts may therefore be under way.
+//!
+//! An attempt must end within half a lease term, and renewals wait in the same queues. On a slow
+//! machine a thousand attempts at once would all be too late. So their number follows their
+//! duration, as the congestion window of TCP follows the delay. Pure code.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::id::RegionName;
+use crate::lease::{Time, Timing, majority};
+
+/// The first and smallest window. Attempts share messages, so fewer would save next to nothing.
+pub(super) const ATTEMPTS_MIN: usize = 8;
+/// The largest window.
+const ATTEMPTS_MAX: usize = 64;
+
+/// The measured round trips, and the window of attempts.
+#[derive(Debug)]
+pub(super) struct Pace {
+    /// The duration from which on an attempt is too slow.
+    slow: Duration,
+    round_trips: BTreeMap<RegionName, Duration>,
+    round_trip: Duration,
+    /// The number of attempts that are under way.
+    attempts: usize,
+    /// The number of attempts that may be under way.
+    window: usize,
+    halved_at: Time,
+}
+
+impl Pace {
+    pub(super) fn new(timing: &Timing) -> Self {
+        Self {
+            slow: timing.attempt_timeout() / 2,
+            round_trips: BTreeMap::new(),
+            round_trip: Duration::ZERO,
+            attempts: 0,
+            window: ATTEMPTS_MIN,
+            halved_at: Time::default(),
+        }
+    }
+
+    /// Records how long `region` took for an answer.
+    pub(super) fn answered(&mut self, region: &RegionName, took: Duration) {
+        let mean = self.round_trips.entry(region.clone()).or_insert(took);
+        *mean = (*mean + took) / 2;
+        let mut all: Vec<_> = self.round_trips.values().copied().collect();
+        all.sort_unstable();
+        self.round_trip = all[majority(all.len()) - 1];
+    }
+
+    /// Returns the time in which a majority of the regions answers.
+    pub(super) fn round_trip(&self) -> Duration {
+        self.round_trip
+    }
+
+    /// Returns the time in which a node wins a lease and says so: three requests and a message.
+    pub(super) fn attempt_time(&self) -> Duration {
+        4 * self.round_trip
+    }
+
+    /// Returns how many more attempts may begin.
+    pub(super) fn room(&self) -> usize {
+        self.window.saturating_sub(self.attempts)
+    }
+
+    pub(super) fn attempt_began(&mut self) {
+        self.attempts += 1;
+    }
+
+    /// Widens the window after a quick attempt, and halves it after a slow one.
+    pub(super) fn attempt_ended(&mut self, now: Time, began: Time) {
+        self.attempts = self.attempts.saturating_sub(1);
+        let took = now.since(began);
+        if took < self.slow / 2 {
+            self.window = (self.window + 1).min(ATTEMPTS_MAX);
+        } else if took >= self.slow && began >= self.halved_at {
+            // Attempts that began before the last halving say nothing new.
+            self.window = (self.window / 2).max(ATTEMPTS_MIN);
+            self.halved_at = now;
+        }
+    }
+}
