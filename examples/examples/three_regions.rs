@@ -2,9 +2,9 @@
 //! restarts some of them.
 //!
 //! ```text
-//! cargo run --release --example three_regions
-//! cargo run --release --example three_regions -- --live
-//! cargo run --release --example three_regions -- --report report.json
+//! cargo run --example three_regions
+//! cargo run --example three_regions -- --live
+//! cargo run --example three_regions -- --report report.json
 //! ```
 //!
 //! With `--live` it opens the live page of a node, and the cluster runs until Ctrl-C.

@@ -1,7 +1,7 @@
 //! Runs nine nodes in three regions, each node in its own network, and cuts these networks.
 //!
 //! ```text
-//! cargo run --release --bin cut_regions
+//! cargo run --bin cut_regions
 //! ```
 //!
 //! It needs Linux, root, iproute2 and util-linux for network namespaces, and bind9 and dnsmasq-base

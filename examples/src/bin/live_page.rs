@@ -1,7 +1,7 @@
 //! Checks the live page of a node in Chromium, while a region is lost, and takes pictures of it.
 //!
 //! ```text
-//! cargo run --release --bin live_page -- target/pictures
+//! cargo run --bin live_page -- target/pictures
 //! ```
 //!
 //! The README shows `readme-light.png` and `readme-dark.png`: copy new ones to

@@ -24,7 +24,7 @@ use super::report::End;
 pub static BILLING: Name<Billing> = Name::new(SINGLETON);
 
 /// The time between two saves of the total.
-const SAVE_EVERY: Duration = Duration::from_millis(250);
+const SAVE_EVERY: Duration = Duration::from_millis(500);
 
 /// The arguments of every instance on a node.
 #[derive(Clone, Debug)]

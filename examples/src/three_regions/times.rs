@@ -9,13 +9,14 @@ use super::timeline::Millis;
 
 /// The longest usual fail-over after the loss of a node or a region, with a lease of 4 s.
 const FAIL_OVER_MS: u64 = 6_000;
-/// The longest usual median after the death of a process with a guard.
-const PROCESS_KILLED_MS: u64 = 600;
+/// The longest usual median after the death of a process with a guard. Without optimisation, nine
+/// nodes keep two cores busy meanwhile.
+const PROCESS_KILLED_MS: u64 = if cfg!(debug_assertions) { 1_200 } else { 600 };
 /// The longest usual hand-off.
 const HAND_OFF_MS: u64 = 1_000;
-/// The longest usual time without work of an importer: a lease term and 2 s, and the 500 ms between
+/// The longest usual time without work of an importer: a lease term and 2 s, and the second between
 /// two items.
-const IMPORTER_MS: u64 = 6_500;
+const IMPORTER_MS: u64 = 7_000;
 
 /// A time that a run measured.
 #[derive(Clone, Debug, PartialEq, Eq)]

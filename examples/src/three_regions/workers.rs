@@ -32,7 +32,7 @@ pub const WORK_EXTENSION: &str = "work";
 /// The number of importers, and that of carts.
 pub const KEYS: usize = 8;
 /// The pause between two changes of carts.
-const CART_EVERY: Duration = Duration::from_millis(100);
+const CART_EVERY: Duration = Duration::from_millis(250);
 /// The deadline of a change. The cart may have to start first.
 const CART_DEADLINE: Duration = Duration::from_secs(2);
 
@@ -100,7 +100,7 @@ impl Importer {
         Self(Work::begin(log, key, items))
     }
 
-    #[tick(every = "500ms")]
+    #[tick(every = "1s")]
     async fn import(&mut self, cx: &mut Context<Self>) {
         self.0.state += 1;
         // After an error, this actor is made anew from its last saved state.

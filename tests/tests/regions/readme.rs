@@ -108,6 +108,7 @@ fn is_command(line: &str) -> bool {
     let runners = [
         ("cargo run --example ", "examples/examples"),
         ("cargo run --release --example ", "examples/examples"),
+        ("cargo run --bin ", "examples/src/bin"),
         ("cargo run --release --bin ", "examples/src/bin"),
         ("cargo run --release --bin ", "benches/src/bin"),
         ("cargo run --release -p benches --bin ", "benches/src/bin"),
@@ -213,7 +214,7 @@ fn the_configuration_places_billing_as_the_text_says() {
 #[test]
 fn the_main_commands_stand_on_lines_of_their_own() {
     for (page, command) in [
-        (README, "cargo run --release --example three_regions"),
+        (README, "cargo run --example three_regions"),
         (README, "cargo test --workspace"),
         (BENCHMARKS, "cargo bench"),
     ] {

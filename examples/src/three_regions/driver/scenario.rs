@@ -35,7 +35,7 @@ pub(crate) const STATUS_EVERY: Duration = Duration::from_millis(100);
 /// The deadline of a call, except during the hand-off.
 pub(crate) const DEADLINE_MS: u64 = 500;
 /// The TTL of DNS answers, in seconds.
-const TTL_SECS: u32 = 1;
+const TTL_SECS: u32 = 30;
 
 /// Runs the whole program.
 ///

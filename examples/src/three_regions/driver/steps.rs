@@ -21,9 +21,7 @@ use crate::three_regions::times::median;
 use crate::three_regions::workers::{KEYS, keys_since};
 
 /// How often the holder's process is killed alone.
-const CRASHES: usize = 20;
-/// The number of crashes after which a line tells how many there were.
-const CRASHES_PER_LINE: usize = 5;
+const CRASHES: usize = 5;
 /// The deadline of a call during the hand-off. So only a call that was lost can fail.
 const PATIENT_DEADLINE_MS: u64 = 60_000;
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
@@ -292,9 +290,13 @@ pub(super) async fn crash_the_holder(
     for _ in 0..CRASHES {
         let before = takeover::holder(testbed)?;
         observed.interesting = vec![before.node.clone()];
+        testbed.timeline.say(format_args!(
+            "the process of {} killed (SIGKILL)",
+            before.node
+        ));
         let crashed_ns = testbed.crash(&before.node).await;
         let (step, after) =
-            takeover::measure(testbed, Cause::ProcessKilled, &before, crashed_ns).await?;
+            takeover::fail_over(testbed, Cause::ProcessKilled, &before, crashed_ns).await?;
         observed.interesting.push(after.node.clone());
         times.push(step.unavailable_ms);
         observed.fail_overs.push(step);
@@ -302,12 +304,6 @@ pub(super) async fn crash_the_holder(
         let is_back = |testbed: &Testbed| testbed.is_ready(&before.node);
         let what = format!("{} as a member of the cluster", before.node);
         testbed.wait_for("cluster-forms", &what, is_back).await?;
-        if times.len().is_multiple_of(CRASHES_PER_LINE) {
-            let so_far = times.len();
-            testbed.timeline.say(format_args!(
-                "{so_far} of {CRASHES} times, and each time another node took over"
-            ));
-        }
         if times.len() == CRASHES {
             write_stale(testbed, observed, stale_writer, &before).await?;
         }

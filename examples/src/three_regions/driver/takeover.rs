@@ -54,22 +54,6 @@ pub(super) async fn fail_over(
     before: &Holder,
     signal_ns: u64,
 ) -> Result<(FailOver, Holder), BrokenPromise> {
-    let (step, after) = measure(testbed, cause, before, signal_ns).await?;
-    tell(testbed, &after, step.unavailable_ms, step.calls_failed);
-    Ok((step, after))
-}
-
-/// As [`fail_over`], without a line in the timeline.
-///
-/// # Errors
-///
-/// No other node took over.
-pub(super) async fn measure(
-    testbed: &mut Testbed,
-    cause: Cause,
-    before: &Holder,
-    signal_ns: u64,
-) -> Result<(FailOver, Holder), BrokenPromise> {
     let (after, first_ns) = successor(testbed, cause.as_str(), before).await?;
     let step = FailOver {
         cause,
@@ -81,6 +65,7 @@ pub(super) async fn measure(
         region_after: after.region.clone(),
         calls_failed: testbed.reported.calls.failed_between(signal_ns, first_ns),
     };
+    tell(testbed, &after, step.unavailable_ms, step.calls_failed);
     Ok((step, after))
 }
 
