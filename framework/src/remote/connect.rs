@@ -6,7 +6,8 @@
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
@@ -27,6 +28,9 @@ use crate::system::System;
 
 /// How much later the next address of a node is tried.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
+
+/// The instant at which the pings of all sessions are aligned that this process opens.
+static PINGS_FROM: LazyLock<Instant> = LazyLock::new(Instant::now);
 
 /// Options of [`System::connect`].
 #[derive(Clone, Debug)]
@@ -225,6 +229,7 @@ impl System {
             } = connect_first(&system, addrs, &options).await?;
             let ready = std::future::ready(Ok(connection));
             let session = driver::open(&system, node, options.heartbeat, ready, ());
+            session.session().align_pings(*PINGS_FROM);
             let session = SessionLink::new(session);
             system.nodes().add_session(&session);
             Ok(Peer::new(addr, session))

@@ -50,6 +50,8 @@ const YIELD_AFTER: usize = 64;
 const YIELDS: usize = 8;
 /// The length of each sleep, after which the reader tries again.
 const RETRY_EVERY: Duration = Duration::from_millis(1);
+/// How much too early the heartbeat's timer may be. A new timer for each read would cost more.
+const PULSE_EARLY_MAX: Duration = Duration::from_millis(400);
 /// The least number of tries, however long they take. On a busy machine the timeout can pass before
 /// the actor has run at all, and its messages must not be lost for that.
 const TRIES_MIN: usize = 24;
@@ -201,10 +203,11 @@ impl Reader {
                     if frames >= YIELD_AFTER || sign_of_life.is_some() {
                         tokio::task::yield_now().await;
                     }
-                    // An answered ping brings the next one forward.
-                    let deadline = self.next_deadline();
-                    if deadline < pulse.deadline() {
-                        pulse.as_mut().reset(deadline);
+                    // An answered ping brings the next one forward. A timer that is much too early
+                    // is replaced: after a reset, tokio would still wake the thread for it.
+                    let (deadline, planned) = (self.next_deadline(), pulse.deadline());
+                    if deadline < planned || deadline > planned + PULSE_EARLY_MAX {
+                        pulse.set(tokio::time::sleep_until(deadline));
                     }
                 }
                 () = &mut pulse => {

@@ -46,8 +46,8 @@ pub trait Handles {
 /// The intervals after which a silent session is checked, and ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Heartbeat {
-    /// A ping is sent after so long without a byte from the peer. An end that has written nothing
-    /// for as long tells the peer that it lives.
+    /// A ping is sent after so long without a byte from the peer, at the latest. An end that has
+    /// written nothing for as long tells the peer that it lives.
     pub ping_after: Duration,
     /// The session ends after so long without a byte from the peer.
     pub dead_after: Duration,
@@ -77,6 +77,8 @@ pub enum NotEntered {
 pub struct Session<H: Handles> {
     heartbeat: Heartbeat,
     heard_at: Instant,
+    /// An instant at which pings are aligned, if they are.
+    pings_from: Option<Instant>,
     /// Whether a ping was sent since `heard_at`.
     pinged: bool,
     /// The number of the last ping and the time when it was sent, until its pong comes.
@@ -98,6 +100,7 @@ impl<H: Handles> Session<H> {
         Self {
             heartbeat,
             heard_at: now,
+            pings_from: None,
             pinged: false,
             last_ping: None,
             written_at: now,
@@ -310,7 +313,7 @@ impl<H: Handles> Session<H> {
             Pulse::Quiet
         } else if silent >= self.heartbeat.dead_after {
             Pulse::Dead
-        } else if silent >= self.heartbeat.ping_after && !self.pinged {
+        } else if !self.pinged && now >= self.ping_at() {
             self.pinged = true;
             let nonce = self.number();
             self.last_ping = Some((nonce, now));
@@ -322,12 +325,26 @@ impl<H: Handles> Session<H> {
 
     /// Returns the time for the next [`Session::handle_timeout`].
     pub fn next_deadline(&self) -> Instant {
-        let after = if self.pinged {
-            self.heartbeat.dead_after
+        if self.pinged {
+            self.heard_at + self.heartbeat.dead_after
         } else {
-            self.heartbeat.ping_after
-        };
-        self.heard_at + after
+            self.ping_at()
+        }
+    }
+
+    /// Sends pings up to half of [`Heartbeat::ping_after`] early, at the same instants as other
+    /// sessions with this `origin`. Waking a thread costs more than a ping.
+    pub(crate) fn align_pings(&mut self, origin: Instant) {
+        self.pings_from = Some(origin);
+    }
+
+    fn ping_at(&self) -> Instant {
+        let after = self.heartbeat.ping_after;
+        let early = self.pings_from.and_then(|origin| {
+            let elapsed = self.heard_at.saturating_duration_since(origin);
+            elapsed.as_nanos().checked_rem((after / 2).as_nanos())
+        });
+        self.heard_at + after.saturating_sub(Duration::from_nanos(early.unwrap_or(0) as u64))
     }
 
     /// Ends the session and returns all that waited in it. Frames are ignored from now on.

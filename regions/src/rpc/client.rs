@@ -174,13 +174,11 @@ impl RegionClient {
                     let bytes = Arc::clone(&bytes);
                     Box::pin(self.call_voter(node.clone(), bytes, relays, deadline))
                 });
-                let result = match tokio::time::timeout(patience, &mut call).await {
-                    Ok(result) => result,
-                    Err(_) => {
-                        late.insert(node.clone(), call);
-                        CallResult::Failed
-                    }
-                };
+                let result = tokio::time::timeout(patience, &mut call).await;
+                let result = result.unwrap_or_else(|_| {
+                    late.insert(node.clone(), call);
+                    CallResult::Failed
+                });
                 if matches!(result, CallResult::Unreachable) {
                     unreachable.insert(node.clone());
                 }

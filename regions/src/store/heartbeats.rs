@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver as _;
-use tokio::time::{MissedTickBehavior, interval};
 
 use super::raft::Raft;
 use super::raft::rpc_server::RpcServer;
@@ -17,14 +16,10 @@ use super::settings::RaftTiming;
 
 /// Runs until the replica has stopped.
 pub(super) async fn run(raft: Raft, rpc_server: Arc<RpcServer>, timing: RaftTiming) {
-    let metrics = raft.server_metrics();
-    let mut beat = interval(timing.heartbeat);
-    // After a pause of the process, one heartbeat is as good as many.
-    beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut metrics, mut heard) = (raft.server_metrics(), rpc_server.watch_heard());
     // The engine starts with a running clock.
     let mut is_ticking = true;
     loop {
-        beat.tick().await;
         let state = metrics.borrow_watched().state;
         let ticks = needs_clock(state, &timing, |time| rpc_server.has_heard_within(time));
         if ticks != is_ticking {
@@ -38,19 +33,31 @@ pub(super) async fn run(raft: Raft, rpc_server: Arc<RpcServer>, timing: RaftTimi
         if !beaten {
             return;
         }
+        let pause = if state == ServerState::Leader {
+            timing.heartbeat
+        } else {
+            timing.election_min
+        };
+        // A follower's timer begins again with each message, so it wakes no thread by itself.
+        tokio::select! {
+            () = tokio::time::sleep(pause) => {}
+            _ = heard.changed() => {}
+            changed = metrics.changed() => if changed.is_err() {
+                return;
+            },
+        }
     }
 }
 
-/// Returns whether an election may be due before the next heartbeat.
+/// Returns whether an election may be due.
 fn needs_clock(
     state: ServerState,
     timing: &RaftTiming,
     has_heard_within: impl Fn(Duration) -> bool,
 ) -> bool {
-    let quiet = timing.election_min.saturating_sub(timing.heartbeat);
     match state {
         ServerState::Leader => false,
-        ServerState::Follower | ServerState::Learner => !has_heard_within(quiet),
+        ServerState::Follower | ServerState::Learner => !has_heard_within(timing.election_min),
         ServerState::Candidate | ServerState::Shutdown => true,
     }
 }
@@ -62,10 +69,9 @@ mod tests {
     #[test]
     fn the_clock_runs_when_no_leader_was_heard_for_long() {
         let timing = RaftTiming::default();
-        let silent_for = |silence: Duration| move |time: Duration| silence <= time;
+        let silent_for = |silence: Duration| move |time: Duration| silence < time;
         for state in [ServerState::Follower, ServerState::Learner] {
             assert!(!needs_clock(state, &timing, silent_for(timing.heartbeat)));
-            // The next look comes after one heartbeat, when the shortest election timeout is over.
             assert!(needs_clock(state, &timing, silent_for(timing.election_min)));
             assert!(needs_clock(state, &timing, |_| false));
         }

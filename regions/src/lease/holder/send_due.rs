@@ -12,6 +12,7 @@ use super::{Holder, HolderCommand};
 impl Holder {
     /// Sends all due requests to all regions.
     pub(super) fn send_due(&mut self, now: Time) {
+        self.align_renewals(now);
         let regions: Vec<RegionName> = self.regions.keys().cloned().collect();
         for region in &regions {
             self.send_due_to(now, region);
@@ -48,6 +49,21 @@ impl Holder {
             };
             self.commands
                 .push_back(HolderCommand::Send { region, request });
+        }
+    }
+
+    /// Brings renewals that are due soon forward to one that is due now. So the process wakes once
+    /// for all regions.
+    fn align_renewals(&mut self, now: Time) {
+        let interval = self.timing.renew_interval();
+        let is_due = self.regions.values().any(|it| {
+            let is_regular = !it.is_list_due && it.renew_interval(now, &self.timing) == interval;
+            it.renew_at <= now && is_regular && !it.grants.is_empty()
+        });
+        for progress in self.regions.values_mut() {
+            if is_due && progress.renew_at <= now.after(interval / 2) {
+                progress.renew_at = now;
+            }
         }
     }
 

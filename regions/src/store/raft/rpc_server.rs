@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::WatchReceiver as _;
@@ -12,6 +12,7 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotRespon
 use openraft::storage::Snapshot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::id::{GroupId, RaftId, StartId};
@@ -116,7 +117,7 @@ pub(in super::super) struct RpcServer {
     formats: Arc<Formats>,
     reported_version: Once,
     /// When the leader was last heard.
-    heard_at: Mutex<Option<Instant>>,
+    heard_at: watch::Sender<Option<Instant>>,
     log: Log,
     state: StateMachine,
     doubts: Arc<Doubts>,
@@ -138,7 +139,7 @@ impl RpcServer {
             other_groups: Mutex::default(),
             formats,
             reported_version: Once::new(),
-            heard_at: Mutex::default(),
+            heard_at: watch::Sender::default(),
             log,
             state,
             doubts,
@@ -298,17 +299,20 @@ impl RpcServer {
             return Err(RpcRefusal::Stopped);
         }
         let answer = self.raft.append_entries(request).await?;
-        *self.heard_at() = Some(Instant::now());
+        self.heard_at.send_replace(Some(Instant::now()));
         Ok(answer)
     }
 
     /// Returns whether a leader was heard within this time.
     pub(in super::super) fn has_heard_within(&self, time: Duration) -> bool {
-        self.heard_at().is_some_and(|at| at.elapsed() <= time)
+        self.heard_at
+            .borrow()
+            .is_some_and(|at| at.elapsed() <= time)
     }
 
-    fn heard_at(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.heard_at.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Returns a receiver that is notified when a leader is heard.
+    pub(in super::super) fn watch_heard(&self) -> watch::Receiver<Option<Instant>> {
+        self.heard_at.subscribe()
     }
 
     /// Returns whether the log of the present leader lacks an entry that this replica has applied.
