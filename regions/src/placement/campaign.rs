@@ -17,7 +17,7 @@
 mod samples;
 
 use std::cell::OnceCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crate::id::{Epoch, ProcessId, RegionName, ResourceId};
@@ -34,6 +34,8 @@ pub(crate) struct Campaign {
     watched: BTreeMap<ResourceId, WatchedResource>,
     /// The shard that stands for all of one holder and one name.
     samples: BTreeMap<(ProcessId, String), ResourceId>,
+    /// The last holders of free resources, which planned attempts do not wait for.
+    passed_over: BTreeSet<ProcessId>,
     pace: Pace,
     /// When another node last announced that it has won a lease.
     announced_at: Time,
@@ -71,6 +73,7 @@ impl Campaign {
             timing,
             watched: BTreeMap::new(),
             samples: BTreeMap::new(),
+            passed_over: BTreeSet::new(),
             pace: Pace::new(&timing),
             announced_at: Time::default(),
             deadline: OnceCell::new(),
@@ -237,7 +240,8 @@ impl Campaign {
             if !watched.evaluate(now, (voters, quorum), times) {
                 continue;
             }
-            if watched.try_at.is_none() {
+            if watched.free_since.is_some() && watched.try_at.is_none() {
+                self.passed_over.extend(watched.last_holder);
                 watched.plan_attempt(now, times, |last| rank_delay.delay(resource, last));
             }
             let holder = watched.steady_holder(quorum);
@@ -249,6 +253,8 @@ impl Campaign {
 
     /// Plans the attempts for all free resources again, because the ranks have changed.
     pub(crate) fn reconsider(&mut self, now: Time, rank_delay: &impl RankDelay) {
+        let free = self.watched.values().filter(|it| it.free_since.is_some());
+        self.passed_over = free.filter_map(|it| it.last_holder).collect();
         self.deadline.take();
         let times = (&self.timing, &self.pace);
         for (resource, watched) in &mut self.watched {
@@ -260,10 +266,13 @@ impl Campaign {
     /// because it has just won a lease. After a pause of all nodes, each would else compete with
     /// the next best one for all its shards.
     pub(crate) fn came_back(&mut self, now: Time, process: ProcessId, rank_delay: &impl RankDelay) {
+        if !self.passed_over.remove(&process) {
+            return;
+        }
         self.deadline.take();
         let times = (&self.timing, &self.pace);
         for (resource, watched) in &mut self.watched {
-            if watched.try_at.is_some() && watched.last_holder == Some(process) {
+            if watched.free_since.is_some() && watched.last_holder == Some(process) {
                 watched.last_holder = None;
                 watched.plan_attempt(now, times, |last| rank_delay.delay(resource, last));
             }

@@ -13,15 +13,18 @@ use crate::lease::{Time, Timing, majority};
 /// The first and smallest window. Attempts share messages, so fewer would save next to nothing.
 pub(super) const ATTEMPTS_MIN: usize = 8;
 /// The largest window.
-const ATTEMPTS_MAX: usize = 64;
+const ATTEMPTS_MAX: usize = 1_024;
 
 /// The measured round trips, and the window of attempts.
 #[derive(Debug)]
 pub(super) struct Pace {
-    /// The duration from which on an attempt is too slow.
-    slow: Duration,
-    round_trips: BTreeMap<RegionName, Duration>,
+    attempt_timeout: Duration,
+    /// The mean and the shortest round trip to each region.
+    round_trips: BTreeMap<RegionName, [Duration; 2]>,
+    /// The mean round trip to a majority of the regions.
     round_trip: Duration,
+    /// The shortest one. It comes from the distance, and fewer attempts would not shorten it.
+    shortest: Duration,
     /// The number of attempts that are under way.
     attempts: usize,
     /// The number of attempts that may be under way.
@@ -32,7 +35,8 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn new(timing: &Timing) -> Self {
         Self {
-            slow: timing.attempt_timeout() / 2,
+            attempt_timeout: timing.attempt_timeout(),
+            shortest: Duration::ZERO,
             round_trips: BTreeMap::new(),
             round_trip: Duration::ZERO,
             attempts: 0,
@@ -43,11 +47,15 @@ impl Pace {
 
     /// Records how long `region` took for an answer.
     pub(super) fn answered(&mut self, region: &RegionName, took: Duration) {
-        let mean = self.round_trips.entry(region.clone()).or_insert(took);
-        *mean = (*mean + took) / 2;
-        let mut all: Vec<_> = self.round_trips.values().copied().collect();
-        all.sort_unstable();
-        self.round_trip = all[majority(all.len()) - 1];
+        let [mean, shortest] = self.round_trips.entry(region.clone()).or_insert([took; 2]);
+        // One answer that waited for an election or for the end of a cut says little.
+        let counted = took.min(4 * *mean + self.attempt_timeout / 16);
+        (*mean, *shortest) = ((*mean + counted) / 2, took.min(*shortest));
+        [self.round_trip, self.shortest] = [0, 1].map(|which| {
+            let mut all: Vec<_> = self.round_trips.values().map(|it| it[which]).collect();
+            all.sort_unstable();
+            all[majority(all.len()) - 1]
+        });
     }
 
     /// Returns the time in which a majority of the regions answers.
@@ -69,13 +77,17 @@ impl Pace {
         self.attempts += 1;
     }
 
-    /// Widens the window after a quick attempt, and halves it after a slow one.
+    /// Widens the window after a quick attempt, and halves it after a slow one. After one that was
+    /// too late it begins anew.
     pub(super) fn attempt_ended(&mut self, now: Time, began: Time) {
         self.attempts = self.attempts.saturating_sub(1);
         let took = now.since(began);
-        if took < self.slow / 2 {
+        let queued = took.saturating_sub(3 * self.shortest);
+        if took >= self.attempt_timeout {
+            self.window = ATTEMPTS_MIN;
+        } else if queued < self.attempt_timeout / 4 {
             self.window = (self.window + 1).min(ATTEMPTS_MAX);
-        } else if took >= self.slow && began >= self.halved_at {
+        } else if queued >= self.attempt_timeout / 2 && began >= self.halved_at {
             // Attempts that began before the last halving say nothing new.
             self.window = (self.window / 2).max(ATTEMPTS_MIN);
             self.halved_at = now;

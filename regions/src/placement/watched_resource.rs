@@ -13,7 +13,7 @@ use super::rank::Turn;
 pub(super) const EXPIRY_MARGIN: Duration = Duration::from_millis(3);
 /// Shortest time between two probes, even for an urgent resource.
 const PROBE_EVERY_MIN: Duration = Duration::from_millis(25);
-/// The round trips between two regular probes. So probes take a fixed part of a slow machine's
+/// The round trips between two probes of a shard. So probes take a fixed part of a slow machine's
 /// time.
 const ROUND_TRIPS_PER_PROBE: u32 = 8;
 /// The most lease terms for which a free shard is left to better nodes that are busy with others.
@@ -75,6 +75,9 @@ impl WatchedResource {
             _ if is_held => return longest,
             _ => timing.renew_interval(),
         };
+        if self.shard_of.is_none() {
+            return interval;
+        }
         let slowed = ROUND_TRIPS_PER_PROBE * pace.round_trip();
         interval.max(slowed).min(longest)
     }

@@ -287,11 +287,14 @@ impl Shards {
     }
 }
 
-#[test]
-fn quick_attempts_widen_the_window_and_slow_ones_halve_it() {
+/// Returns how many attempts begin together, when those before took these times.
+fn waves(round_trip: u64, times: &[u64]) -> Vec<usize> {
     let mut shards = Shards::new(200);
+    shards
+        .campaign
+        .answered(&region("a"), Duration::from_millis(round_trip));
     let (mut now, mut waves) = (0, Vec::new());
-    for took in [5, 5, 1_500, 1_500, 1_500, 5] {
+    for took in times {
         let tried = shards.step(ms(now), None, &Rank(Some(0)));
         assert_eq!(
             shards.campaign.next_deadline(),
@@ -304,7 +307,21 @@ fn quick_attempts_widen_the_window_and_slow_ones_halve_it() {
         }
         waves.push(tried.len());
     }
-    assert_eq!(waves, [8, 16, 32, 16, 8, 8]);
+    waves
+}
+
+#[test]
+fn quick_attempts_widen_the_window_and_slow_ones_narrow_it() {
+    assert_eq!(
+        waves(1, &[5, 5, 1_500, 1_500, 1_500, 5]),
+        [8, 16, 32, 16, 8, 8]
+    );
+    assert_eq!(waves(1, &[5, 5, 2_000, 5]), [8, 16, 32, 8]);
+}
+
+#[test]
+fn distant_regions_do_not_count_as_slow_ones() {
+    assert_eq!(waves(300, &[1_000; 3]), [8, 16, 32]);
 }
 
 #[test]
@@ -341,7 +358,7 @@ fn another_shard_is_watched_when_the_sample_has_moved() {
 }
 
 #[test]
-fn free_resources_are_probed_less_often_when_the_regions_are_slow() {
+fn free_shards_are_probed_less_often_when_the_regions_are_slow() {
     let probes = [1, 400].map(|round_trip| {
         let mut shards = Shards::new(1);
         shards
