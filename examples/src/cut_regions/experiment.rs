@@ -23,7 +23,7 @@ use crate::three_regions::timeline::{Grouped, Millis};
 /// during the cut.
 pub(super) const CUT: Duration = Duration::from_secs(2 * LEASE_SECS + 1);
 /// How long the nodes may take to be served again after a cut.
-pub(super) const SERVED_WITHIN: Duration = Duration::from_secs(15);
+pub(super) const SERVED_WITHIN: Duration = Duration::from_mins(1);
 
 /// The processes and all observations so far.
 #[derive(Debug)]

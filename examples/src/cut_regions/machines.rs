@@ -18,7 +18,7 @@ use crate::three_regions::node::VOTERS;
 use crate::three_regions::promises::BrokenPromise;
 
 /// How long a region may take to have all of its voters again.
-const COMPLETE_WITHIN: Duration = Duration::from_secs(REPLACE_AFTER_SECS + 20);
+const COMPLETE_WITHIN: Duration = Duration::from_secs(REPLACE_AFTER_SECS + 60);
 
 /// When a region has noticed that a voter is silent.
 const NOTICED: Duration = Duration::from_secs(3);

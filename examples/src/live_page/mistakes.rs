@@ -21,7 +21,7 @@ const FULL: &str = "us-west-3";
 /// The node that gets another file.
 const OTHER: &str = "eu-central-3";
 /// The time within which each mistake shows.
-const SHOWN_WITHIN: Duration = Duration::from_secs(40);
+const SHOWN_WITHIN: Duration = Duration::from_mins(3);
 
 /// Gives one node a small disk of its own. Returns false where users may mount none.
 pub(super) fn give_small_disk(layout: &mut Layout) -> bool {

@@ -1,5 +1,5 @@
-//! Calls `billing`, or the till of a region, every 20 ms, and reports the outcome of each call. No
-//! call is repeated.
+//! Calls `billing`, or the till of a region, at a fixed rate, and reports the outcome of each call.
+//! No call is repeated.
 
 use std::time::Duration;
 
@@ -14,8 +14,6 @@ use super::clock::now_ns;
 use super::protocol::Line;
 use super::till::Till;
 
-/// The time between two calls.
-const EVERY: Duration = Duration::from_millis(20);
 /// The bound on calls in flight: twice as many as the longest deadline needs.
 const IN_FLIGHT_MAX: usize = 512;
 /// The sum that each call charges.
@@ -24,6 +22,8 @@ const CENTS: u64 = 100;
 /// Settings that the driver can change while the calls go on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CallerSettings {
+    /// The time between two calls, which is read once.
+    pub every: Duration,
     /// The deadline of each call.
     pub deadline: Duration,
     /// Whether to make more calls.
@@ -64,7 +64,7 @@ async fn call_repeatedly<One: Future<Output = Outcome> + Send + 'static>(
     mut settings: watch::Receiver<CallerSettings>,
     lines: &mpsc::Sender<Line>,
 ) {
-    let mut ticks = interval(EVERY);
+    let mut ticks = interval(settings.borrow().every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut calls = JoinSet::new();
     let mut seq = 0;
@@ -74,7 +74,9 @@ async fn call_repeatedly<One: Future<Output = Outcome> + Send + 'static>(
             Some(_) = calls.join_next() => continue,
             changed = settings.changed() => if changed.is_err() { break },
         }
-        let CallerSettings { deadline, calling } = *settings.borrow_and_update();
+        let CallerSettings {
+            deadline, calling, ..
+        } = *settings.borrow_and_update();
         if !calling {
             break;
         }

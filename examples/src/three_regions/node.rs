@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, watch};
 use super::args::NodeArgs;
 use super::billing::{BILLING, Billing, Setup};
 use super::caller::{self, CallerSettings};
-use super::layout::{OPERATOR, SINGLETON};
+use super::layout::{CALLER, OPERATOR, SINGLETON};
 use super::protocol::{Line, Order};
 use super::record::Recorder;
 use super::stdio::Orders;
@@ -25,6 +25,10 @@ use super::workers::{self, CARTS, Cart, IMPORTERS, Importer, WORK_EXTENSION, Wor
 pub const LED_BY: &str = "; led by ";
 /// The text before the voters of a region that answer.
 pub const VOTERS: &str = "; voters ";
+/// The time between two calls of the node by which fail-overs are measured.
+const CALLER_EVERY: Duration = Duration::from_millis(20);
+/// The same for other nodes that call. All nine would else keep a small machine busy.
+const OTHERS_EVERY: Duration = Duration::from_millis(200);
 /// The deadline of calls until the driver sets another one.
 const DEADLINE: Duration = Duration::from_millis(500);
 
@@ -51,6 +55,11 @@ pub async fn run(
     };
     let node = setup.node.clone();
     let is_operator = node == OPERATOR;
+    let every = if node == CALLER {
+        CALLER_EVERY
+    } else {
+        OTHERS_EVERY
+    };
     let log = WorkLog::create(&arguments.record.with_extension(WORK_EXTENSION))?;
     let importers = log.clone();
     let mut builder = Cluster::builder(config)
@@ -65,6 +74,7 @@ pub async fn run(
     let cluster = builder.join().await?;
     lines.send(Line::Ready).await?;
     let (settings, wished) = watch::channel(CallerSettings {
+        every,
         deadline: DEADLINE,
         calling: true,
     });
