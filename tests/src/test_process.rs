@@ -2,8 +2,8 @@
 //! tests that need a whole process.
 
 use std::any::type_name;
-use std::env;
 use std::process::{ExitStatus, Stdio};
+use std::{env, fs, thread};
 
 use rustix::process::{Pid, kill_process};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader, Lines};
@@ -39,6 +39,7 @@ const ALONE_VAR: &str = "QUORATE_TEST_ALONE";
 pub fn run_alone<Test: Fn()>(_test: Test) -> bool {
     let name = test_name::<Test>();
     if env::var(ALONE_VAR).is_ok_and(|alone| alone == name) {
+        wait_for_harness();
         return false;
     }
     let output = command(name).env(ALONE_VAR, name).output();
@@ -49,6 +50,15 @@ pub fn run_alone<Test: Fn()>(_test: Test) -> bool {
     assert!(output.status.success() && has_run, "{text}{errors}");
     print!("{text}{errors}");
     true
+}
+
+/// Waits until the main thread of the test harness sleeps, where the system tells. It allocates
+/// when it begins to wait for the test, which on a busy machine would fall into a measurement.
+fn wait_for_harness() {
+    let is_awake = || fs::read_to_string("/proc/self/stat").is_ok_and(|it| !it.contains(") S "));
+    while thread::current().name() != Some("main") && is_awake() {
+        thread::yield_now();
+    }
 }
 
 /// Asserts that [`run_alone`] has started this process.
