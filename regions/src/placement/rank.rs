@@ -54,7 +54,8 @@ pub(crate) struct Turn {
     pub(crate) better: u32,
 }
 
-/// Returns the delay of [`turn`].
+/// Returns how long the process `own` waits before it tries, or `None` if it may not run
+/// `resource`.
 pub fn rank_delay(
     resource: &ResourceId,
     homes: &[RegionName],
