@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::test_process::{Signal, signal};
 
@@ -155,10 +155,13 @@ impl Pulse {
         let thread = thread::spawn(move || {
             while !end.load(Ordering::Relaxed) {
                 let (run, period) = times(share.load(Ordering::Relaxed));
+                let continued = Instant::now();
                 signal(process, Signal::CONT);
                 thread::sleep(run);
                 signal(process, Signal::STOP);
-                thread::sleep(period.saturating_sub(run));
+                // On a busy machine this thread is late, and the process has run longer.
+                let stretch = continued.elapsed().div_duration_f64(run);
+                thread::sleep(period.saturating_sub(run).mul_f64(stretch));
             }
             signal(process, Signal::CONT);
         });
