@@ -2,7 +2,7 @@
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
 //! that discovery knows. Every request of the lease protocol may be repeated, so the client goes on
-//! until one succeeds or the time is up. A leader that is only slow gets no request twice: while
+//! until one succeeds or the time is up. A leader that is only slow gets only renewals twice: while
 //! the client asks others who leads, its request stays under way. If the leader cannot be reached
 //! or stays silent, another voter passes the request on. Requests of one kind that are made at the
 //! same time travel in one message.
@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore, watch};
 use tokio::time::Instant;
 
@@ -120,15 +121,17 @@ impl RegionClient {
         requests: &[Request],
         timeout: Duration,
     ) -> Vec<Option<Answer>> {
-        let is_renewal =
-            |request: &Request| matches!(request.kind, RequestKind::Renew | RequestKind::List);
         let permit = self.in_flight.try_acquire();
-        if permit.is_err() && !requests.iter().all(is_renewal) {
+        if permit.is_err() && !has_renewal(requests) {
             return Vec::new();
         }
         let transfer = transfer_time(requests.iter().map(state_bytes).sum());
         let timeout = timeout + transfer;
-        let patience = (3 * *self.round_trip()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer;
+        let patience = if has_renewal(requests) {
+            PATIENCE_MIN
+        } else {
+            (3 * *self.round_trip()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
+        };
         let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
         let answered = tokio::time::timeout(timeout, answered).await;
         answered.ok().flatten().unwrap_or_default()
@@ -141,11 +144,11 @@ impl RegionClient {
         deadline: Instant,
         patience: Duration,
     ) -> Option<Vec<Option<Answer>>> {
-        let mut pause = PAUSE_MIN;
+        let (mut pause, is_urgent) = (PAUSE_MIN, has_renewal(requests));
         let mut late: BTreeMap<HostPort, VoterCall<'_>> = BTreeMap::new();
         loop {
             let mut finding = None;
-            if self.leader().is_none() {
+            if !is_urgent && self.leader().is_none() {
                 let found = self.finding.lock().await;
                 finding = self.leader().is_none().then_some(found);
             }
@@ -156,9 +159,7 @@ impl RegionClient {
             let mut others: Option<Vec<HostPort>> = None;
             let (mut tried, mut astray) = (BTreeSet::new(), None);
             let mut unreachable = BTreeSet::new();
-            let is_relayed = self
-                .relay_until()
-                .is_some_and(|until| Instant::now() < until);
+            let is_relayed = self.is_relayed();
             // The voter that is asked to pass the requests on.
             let mut relay = next.clone().filter(|_| is_relayed);
             while let Some(node) = next
@@ -193,6 +194,15 @@ impl RegionClient {
                         astray = Some(answers);
                     }
                     CallResult::Answered(answers) => {
+                        // A leader that was only slow has answered by now, too.
+                        let direct = late.into_iter().find_map(|(leader, call)| {
+                            matches!(call.now_or_never()?, CallResult::Answered(_))
+                                .then_some(leader)
+                        });
+                        let (node, relays) = match direct {
+                            Some(leader) if relays => (leader, false),
+                            _ => (node, relays),
+                        };
                         // Only a voter that has reached the leader goes on passing requests. After
                         // the death of a leader, requests go straight to the next one.
                         if relays != is_relayed {
@@ -204,6 +214,8 @@ impl RegionClient {
                     }
                     CallResult::NotLeader(Some(named))
                         if tried.contains(&named)
+                            && !is_urgent
+                            && !self.is_relayed()
                             && !unreachable.contains(&named)
                             && self.heard_at().elapsed() < SILENT_MIN =>
                     {
@@ -241,6 +253,11 @@ impl RegionClient {
         let silent = self.silent();
         contacts.sort_by_key(|node| !silent.contains(node));
         contacts
+    }
+
+    fn is_relayed(&self) -> bool {
+        self.relay_until()
+            .is_some_and(|until| Instant::now() < until)
     }
 
     fn leader(&self) -> MutexGuard<'_, Option<HostPort>> {
@@ -339,6 +356,13 @@ impl RegionClient {
         let view = format::decode(&bytes).map(|(_, view)| view);
         view.map_err(|_| "its region has not formed yet, or has no leader".to_owned())
     }
+}
+
+/// Returns whether leases depend on the answer. Such messages are few, so they wait for nothing:
+/// neither for other requests nor for a leader that may be only slow.
+fn has_renewal(requests: &[Request]) -> bool {
+    let mut kinds = requests.iter().map(|request| &request.kind);
+    kinds.any(|kind| matches!(kind, RequestKind::Renew | RequestKind::List))
 }
 
 /// Returns the size of the state that the request carries.
