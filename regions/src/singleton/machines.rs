@@ -59,6 +59,11 @@ impl<M: Machine> Machines<M> {
         Some(machine)
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&ResourceId, &M)> {
+        let all = self.all.iter();
+        all.map(|(resource, (machine, _))| (resource, machine))
+    }
+
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = (&ResourceId, &mut M)> {
         self.changed = self.all.keys().cloned().collect();
         let all = self.all.iter_mut();

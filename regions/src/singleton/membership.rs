@@ -223,6 +223,7 @@ impl SingletonManager {
         own.chain(certificates)
             .chain(discovery)
             .chain(absent)
+            .chain(self.nearly_full())
             .collect()
     }
 

@@ -3,6 +3,7 @@
 //! The actor sees a [`StateStore`], which passes each request to the manager. There a
 //! [`Saver`] decides what the regions must hear.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate::{SaveError, StateStore, StoredState, Storing};
@@ -18,6 +19,10 @@ use crate::os::clock::ValidityCell;
 use super::event::{Event, Requester};
 use super::machines::Machine;
 use super::manager::SingletonManager;
+use super::shard::name_of;
+
+/// A state is a problem in the status from this share of its limit on.
+const WARN_PERCENT: usize = 80;
 
 /// The answer to an actor that loads or saves its state.
 pub(crate) type Done<T> = oneshot::Sender<Result<T, SaveError>>;
@@ -28,8 +33,17 @@ pub(super) struct LeaseState {
     start: Start,
     /// The shape of the state that was loaded or saved last.
     pub(super) shape: Option<u64>,
+    /// The size of that state.
+    bytes: usize,
     /// The save under way, with its version.
     saving: Option<(u64, Done<()>)>,
+}
+
+impl LeaseState {
+    fn measure(&mut self, state: Option<&State>) {
+        self.shape = state.map(|it| it.shape);
+        self.bytes = state.map_or(0, |it| it.bytes.len());
+    }
 }
 
 impl Machine for LeaseState {
@@ -114,6 +128,7 @@ impl SingletonManager {
             saver,
             start: Start::Loading,
             shape: None,
+            bytes: 0,
             saving: None,
         };
         self.states.insert(won.resource.clone(), state);
@@ -159,10 +174,26 @@ impl SingletonManager {
         }
         let state = self.states.get_mut(resource);
         if let Some(state) = state.filter(|state| state.saver.epoch() == epoch) {
-            state.shape = saved.as_ref().map(|it| it.shape);
+            state.measure(saved.as_ref());
             let version = state.saver.save(now, saved);
             state.saving = Some((version, done));
         }
+    }
+
+    /// Returns a sentence for each name whose saves may soon be refused for their size.
+    pub(super) fn nearly_full(&self) -> BTreeSet<String> {
+        let states = self.states.iter();
+        let full = states.filter(|(_, it)| it.bytes > STATE_BYTES_MAX * WARN_PERCENT / 100);
+        let sentences = full.map(|(resource, _)| {
+            let is_shard = self.singletons[resource].host.is_shard();
+            format!(
+                "{}{} has saved more than {WARN_PERCENT} % of {} MiB, and saves beyond that are refused; save less",
+                if is_shard { "a shard of " } else { "" },
+                name_of(resource),
+                STATE_BYTES_MAX >> 20,
+            )
+        });
+        sentences.collect()
     }
 
     /// Returns the saver of this singleton, and whether its lease is valid.
@@ -214,7 +245,7 @@ impl SingletonManager {
                 self.outbox.add(region, Requester::Saver(resource), request);
             }
             SaverCommand::Loaded(loaded) => {
-                state.shape = loaded.as_ref().map(|it| it.shape);
+                state.measure(loaded.as_ref());
                 match std::mem::replace(&mut state.start, Start::Taken) {
                     Start::Awaited(done) => drop(done.send(Ok(loaded.map(stored)))),
                     _ => state.start = Start::Loaded(loaded),

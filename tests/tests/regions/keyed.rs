@@ -245,6 +245,24 @@ async fn a_cart_whose_saves_fail_disturbs_no_other_one() {
     tokio::join!(others, fail);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shard_is_a_problem_while_it_is_nearly_full() {
+    let site = TestCluster::start(&[("east", 1)], program).await;
+    let site = site.expect("it starts");
+    let node = site.node("east", 0);
+    for (bytes, is_problem) in [(900_000, true), (800_000, false)] {
+        until("the cart saves", async || {
+            node.keyed(CARTS).get("a").annotate(bytes).await.ok()?.ok()
+        })
+        .await;
+        until("the status follows the size of the shard", async || {
+            let problems = node.cluster().status().await?.problems().join("\n");
+            (problems.contains("a shard of global/carts has saved") == is_problem).then_some(())
+        })
+        .await;
+    }
+}
+
 /// Changes so many carts ten times each. No change may fail.
 async fn change_all_of(carts: &KeyedActors<Cart>, count: u64) {
     let mut tasks = tokio::task::JoinSet::new();
