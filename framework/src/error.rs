@@ -4,9 +4,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::exit::ExitReason;
+use crate::actor::request::{CallError, CastError};
+use crate::header::exit::ExitReason;
 use crate::id::ActorId;
-use crate::request::{CallError, CastError};
 use crate::supervision::pool::PoolError;
 use crate::supervision::{SpecProblem, UncleanExit};
 

@@ -177,19 +177,18 @@ extern crate self as quorate;
 #[doc(hidden)]
 pub mod __private;
 mod actor;
-mod cell;
 mod error;
 #[doc = include_str!("../docs/glossary.md")]
 pub mod glossary {}
+mod header;
 mod id;
+mod lease;
 pub mod message;
 mod metrics;
 pub mod prelude;
 pub mod registry;
 pub mod remote;
-mod request;
 mod runtime;
-mod singleton;
 pub mod supervision;
 mod system;
 #[cfg(feature = "test-util")]
@@ -200,29 +199,30 @@ pub use quorate_macros::{actor, message, supervisor};
 
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
-pub use crate::actor::exit::ExitReason;
-pub use crate::actor::link::{ExitError, Info, LinkError};
-pub use crate::actor::monitor::{Down, MonitorId};
-pub use crate::actor::policy::{Backoff, Policy, Restart, Shutdown};
+pub use crate::actor::names::Name;
 pub use crate::actor::raw_ref::RawRef;
+pub use crate::actor::redirect::Redirector;
+pub use crate::actor::request::reply::ReplyPort;
+pub use crate::actor::request::{
+    Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method, Request,
+};
 pub use crate::actor::saved::{
     FileStore, MemoryStore, SaveError, Saving, StateStore, Stateful, StoredState, Storing,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
-pub use crate::cell::mailbox::MAILBOX_MAX;
 pub use crate::error::{Error, StartError};
+pub use crate::header::deadlock::WaitStep;
+pub use crate::header::exit::ExitReason;
+pub use crate::header::link::{ExitError, Info, LinkError};
+pub use crate::header::monitor::{Down, MonitorId};
+pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::id::{ActorId, NodeId};
+pub use crate::lease::{Lease, Validity};
 pub use crate::message::{Archive, Archived, IntoArchived, Message};
-pub use crate::registry::{Name, Registry};
-pub use crate::request::deadlock::WaitStep;
-pub use crate::request::reply::ReplyPort;
-pub use crate::request::{
-    Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method, Request,
-};
+pub use crate::registry::Registry;
 pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
-pub use crate::singleton::lease::{Lease, Validity};
-pub use crate::singleton::redirect::Redirector;
+pub use crate::runtime::mailbox::MAILBOX_MAX;
 pub use crate::supervision::pool::{
     POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
 };

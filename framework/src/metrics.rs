@@ -1,8 +1,8 @@
 //! The numbers that the framework gives to the program's recorder of the crate `metrics`.
 //!
 //! Without a recorder they cost nearly nothing: most of them change only when something goes wrong,
-//! and the others are measured for [few messages](crate::cell::sampler). The page `operating` of
-//! `quorate-regions` describes each.
+//! and the others are measured for [few messages](crate::actor::cell::sampler). The page
+//! `operating` of `quorate-regions` describes each.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap};
@@ -16,9 +16,9 @@ use ::metrics::{
     describe_counter, describe_gauge, describe_histogram, gauge, histogram, with_recorder,
 };
 
-use crate::actor::exit::ExitReason;
-use crate::cell::header::Type;
-use crate::request::CallError;
+use crate::actor::request::CallError;
+use crate::header::Type;
+use crate::header::exit::ExitReason;
 
 const MESSAGES: &str = "quorate_messages_total";
 const HANDLER: &str = "quorate_handler_seconds";

@@ -48,7 +48,7 @@ const PURE: [&str; 16] = [
     "framework/src/remote/handshake",
     "framework/src/remote/header",
     "framework/src/remote/session",
-    "framework/src/remote/shape",
+    "framework/src/message/shape",
     "regions/src/config/check",
     "regions/src/discovery/cache",
     "regions/src/formation",
@@ -98,7 +98,7 @@ fn the_runtime_knows_no_other_module_of_the_framework() {
     );
     allows(
         rule,
-        &[("framework/src/cell/x.rs", "use crate::actor::Actor;")],
+        &[("framework/src/actor/x.rs", "use crate::actor::Actor;")],
     );
 }
 

@@ -17,12 +17,12 @@ use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Place, Portable};
 
 use crate::actor::Actor;
+use crate::actor::request::reply::ReplyPort;
 use crate::actor::spec::{ChildSpec, Spec};
 use crate::message::collections::{Collected, Collection};
 use crate::message::{
     Archiver, Argument, Arguments, Body, DecodeError, EncodeError, FrameBuf, Message,
 };
-use crate::request::reply::ReplyPort;
 use crate::supervision::Supervisor;
 
 /// Names the type of argument number `INDEX` of a message method. The one place that requires it to

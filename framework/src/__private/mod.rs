@@ -12,24 +12,23 @@ pub use self::macro_support::{
 };
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
-pub use crate::actor::exit::ExitReason;
 pub use crate::actor::handler::Handler;
-pub use crate::actor::link::Info;
-pub use crate::actor::monitor::Down;
-pub use crate::actor::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::actor::raw_ref::RawRef;
+pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
+pub use crate::actor::request::{ActorWire, IncomingMethod, Method, MethodWire, Request};
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::error::StartError;
+pub use crate::header::exit::ExitReason;
+pub use crate::header::link::Info;
+pub use crate::header::monitor::Down;
+pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+pub use crate::lease::shared_log::SharedLog;
 pub use crate::message::collections::{Collected, Collection};
 pub use crate::message::{
     Archive, Archived, Argument, Arguments, Body, Bytes, DecodeError, EncodeError, FrameBuf,
-    IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply,
+    IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,
 };
-pub use crate::remote::shape;
-pub use crate::request::reply::{Port, RemotePort, ReplyPort};
-pub use crate::request::{ActorWire, IncomingMethod, Method, MethodWire, Request};
-pub use crate::singleton::shared_log::SharedLog;
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };

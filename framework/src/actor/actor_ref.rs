@@ -11,15 +11,15 @@ use std::ops::Deref;
 use tokio::sync::oneshot;
 
 use crate::actor::context::Context;
-use crate::actor::exit::ExitReason;
-use crate::actor::link::ExitError;
-use crate::actor::monitor::{MonitorId, Watcher};
 use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::redirect::{RedirectTarget, Redirector};
+use crate::actor::request::CastError;
 use crate::actor::{Actor, ActorHandle};
-use crate::cell::signals::Signal;
+use crate::header::exit::ExitReason;
+use crate::header::link::ExitError;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::signals::Signal;
 use crate::id::ActorId;
-use crate::request::CastError;
-use crate::singleton::redirect::{RedirectTarget, Redirector};
 
 /// The typed address of an actor in this process or on another node.
 ///

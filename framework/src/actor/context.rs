@@ -13,19 +13,19 @@ use tokio::task::JoinSet;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::exit::ExitReason;
-use crate::actor::link::{self, LinkEnd, LinkError};
-use crate::actor::monitor::{Down, MonitorId, Watcher};
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::exit_hooks::{ExitHook, ExitHooks, IncarnationId};
+use crate::actor::cell::sampler::Sampler;
+use crate::actor::names::Name;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::saved::StateStore;
-use crate::cell::ActorCell;
-use crate::cell::current::{self, Current};
-use crate::cell::exit_hooks::{ExitHook, ExitHooks, IncarnationId};
-use crate::cell::header::Header;
-use crate::cell::sampler::Sampler;
-use crate::registry::Name;
-use crate::singleton::fencing::FencingToken;
-use crate::singleton::lease::Lease;
+use crate::header::Header;
+use crate::header::current::{self, Current};
+use crate::header::exit::ExitReason;
+use crate::header::link::{self, LinkEnd, LinkError};
+use crate::header::monitor::{Down, MonitorId, Watcher};
+use crate::lease::Lease;
+use crate::lease::fencing::FencingToken;
 use crate::system::System;
 
 /// The greatest number of tasks that one incarnation may run at a time, see [`Context::spawn`].

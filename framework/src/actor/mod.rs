@@ -16,14 +16,14 @@
 //! ```
 
 pub(crate) mod actor_ref;
+pub(crate) mod cell;
+pub(crate) mod child;
 pub(crate) mod context;
-pub(crate) mod exit;
 pub(crate) mod handler;
-pub(crate) mod label;
-pub(crate) mod link;
-pub(crate) mod monitor;
-pub(crate) mod policy;
+pub(crate) mod names;
 pub(crate) mod raw_ref;
+pub(crate) mod redirect;
+pub(crate) mod request;
 pub(crate) mod saved;
 pub(crate) mod spec;
 pub(crate) mod start_fn;
@@ -31,14 +31,14 @@ use std::future::Future;
 use std::time::Duration;
 
 use crate::actor::context::Context;
-use crate::actor::exit::ExitReason;
 use crate::actor::handler::Handler;
-use crate::actor::link::Info;
-use crate::actor::monitor::Down;
-use crate::actor::policy::Policy;
 use crate::actor::raw_ref::RawRef;
-use crate::request::ActorWire;
-use crate::request::reply::Port;
+use crate::actor::request::ActorWire;
+use crate::actor::request::reply::Port;
+use crate::header::exit::ExitReason;
+use crate::header::link::Info;
+use crate::header::monitor::Down;
+use crate::header::policy::Policy;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The settings of an actor's type. `#[actor]` on the struct implements this.

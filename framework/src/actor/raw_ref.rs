@@ -1,31 +1,30 @@
 //! The address inside an [`ActorRef`](crate::ActorRef), and the way of a cast to its actor.
 //!
 //! A ref is local, remote, or redirected: the address of a singleton, whose target changes. The way
-//! of a call is in [`request`](crate::request).
+//! of a call is in [`request`](crate::actor::request).
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use crate::actor::Actor;
-use crate::actor::exit::ExitReason;
-use crate::actor::link::ExitError;
-use crate::actor::monitor::{MonitorId, Watcher};
+use crate::actor::cell::envelope::{Item, MessageExt};
+use crate::actor::cell::{ActorCell, NoRoom};
+use crate::actor::redirect::RedirectTarget;
+use crate::actor::request::reply::ReplyPort;
+use crate::actor::request::transport::{RemoteActor, RequestHead, SendError};
+use crate::actor::request::{CastError, Method};
 use crate::actor::spec::type_of;
-use crate::cell::current;
-use crate::cell::envelope::{Item, MessageExt};
-use crate::cell::header::HeaderRef;
-use crate::cell::mailbox::MessageNode;
-use crate::cell::signals::Signal;
-use crate::cell::{ActorCell, NoRoom};
+use crate::header::exit::ExitReason;
+use crate::header::link::ExitError;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::ref_name::RefName;
+use crate::header::signals::Signal;
+use crate::header::{HeaderRef, current};
 use crate::id::ActorId;
+use crate::lease::fencing::FencingToken;
 use crate::metrics;
-use crate::remote::RefName;
-use crate::remote::link::{RemoteActor, RequestHead, SendError};
-use crate::request::reply::ReplyPort;
-use crate::request::{CastError, Method};
-use crate::singleton::fencing::FencingToken;
-use crate::singleton::redirect::RedirectTarget;
+use crate::runtime::mailbox::MessageNode;
 use crate::supervision::client::SupervisorClient;
 use crate::trace;
 

@@ -11,12 +11,11 @@ use std::task::{self, Poll};
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::exit::ExitReason;
-use crate::cell::header::Header;
-use crate::message::{Archive, Body, DecodeError, Message};
-use crate::remote::{fingerprint, shape};
+use crate::header::Header;
+use crate::header::exit::ExitReason;
+use crate::lease::shared_log::log_failure;
+use crate::message::{Archive, Body, DecodeError, Message, fingerprint, shape};
 use crate::runtime::sync::{Mutex, lock};
-use crate::singleton::shared_log::log_failure;
 
 /// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when
 /// `#[init]` has a parameter with `#[saved]`.

@@ -7,22 +7,22 @@ use std::time::Duration;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::cell::ActorCell;
+use crate::actor::child::Child;
 use crate::actor::context::Context;
-use crate::actor::exit::ExitReason;
-use crate::actor::label::Label;
-use crate::actor::policy::{Backoff, Policy, Restart, Shutdown};
+use crate::actor::names::Name;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::saved::{self, StateStore, Stateful};
 use crate::actor::start_fn::StartFn;
-use crate::cell::ActorCell;
-use crate::cell::header::{Header, Type};
 use crate::error::StartError;
+use crate::header::exit::ExitReason;
+use crate::header::label::Label;
+use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+use crate::header::ref_name::RefName;
+use crate::header::{Header, Type};
+use crate::lease::Lease;
 use crate::message::Message;
-use crate::registry::Name;
-use crate::remote::RefName;
 use crate::runtime::inline::InlineCalls;
-use crate::singleton::lease::Lease;
-use crate::supervision::child::Child;
 use crate::system::System;
 
 /// The future of an async start.

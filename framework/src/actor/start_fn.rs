@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::exit::ExitReason;
 use crate::actor::saved::{StateStore, StoredState};
 use crate::actor::spec::{Start, StartFuture};
+use crate::header::exit::ExitReason;
 
 type SyncFn<A> = dyn Fn(&mut Context<A>) -> Result<Start<A>, ExitReason> + Send + Sync;
 type AsyncFn<A> = dyn for<'c> Fn(&'c mut Context<A>) -> StartFuture<'c, A> + Send + Sync;

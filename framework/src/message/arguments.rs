@@ -8,7 +8,7 @@ use rkyv::bytecheck::CheckBytes;
 use rkyv::rancor::{BoxedError, Error, Source};
 
 use super::{Archive, Archiver, Body, Bytes, DecodeError, EncodeError, FrameBuf, Message, Text};
-use crate::remote::shape;
+use crate::message::shape;
 
 /// The type that an argument has while its message waits.
 #[diagnostic::on_unimplemented(

@@ -8,7 +8,7 @@ use rkyv::rancor::{BoxedError, Fallible};
 use rkyv::with::{ArchiveWith, AsVec, DeserializeWith, SerializeWith};
 
 use super::{Archiver, Message};
-use crate::remote::shape;
+use crate::message::shape;
 
 /// A map or a set that can be a field of a message.
 pub trait Collection: Sized {

@@ -7,7 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use super::Message;
-use crate::remote::shape::{number, start};
+use crate::message::shape::{number, start};
 
 macro_rules! plain {
     ($($type:ty = $tag:literal),* $(,)?) => {

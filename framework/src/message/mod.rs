@@ -21,7 +21,9 @@ mod archive;
 mod arguments;
 mod body;
 pub(crate) mod collections;
+pub mod fingerprint;
 mod impls;
+pub mod shape;
 mod slices;
 #[cfg(test)]
 mod tests;

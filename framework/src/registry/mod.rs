@@ -7,7 +7,6 @@
 //!   its `#[init]`.
 //!
 //! ```text
-//! names      names of specs, unique in a system
 //! table      the registrations of a registry, in partitions
 //! listener   bounded queues of events for those that watch a registry
 //! error      the errors of registering and updating
@@ -16,7 +15,6 @@
 
 mod error;
 mod listener;
-mod names;
 mod table;
 
 use std::fmt;
@@ -27,13 +25,12 @@ use std::sync::Arc;
 
 pub use self::error::{RegisterError, UpdateError};
 pub use self::listener::{LISTENER_MAX, Listener, RegistryEvent};
-pub use self::names::Name;
-pub(crate) use self::names::Names;
 use self::table::Table;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::cell::exit_hooks::IncarnationId;
 use crate::actor::context::Context;
-use crate::cell::exit_hooks::IncarnationId;
+pub use crate::actor::names::Name;
 
 /// The kind of a [`Registry`]: [`Unique`] or [`Duplicate`] keys.
 pub trait Keys: sealed::Sealed + 'static {}

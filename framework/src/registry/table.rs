@@ -18,8 +18,8 @@ use super::error::{RegisterError, UpdateError};
 use super::listener::{Listener, Listeners, RegistryEvent};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::cell::exit_hooks::{ExitHook, IncarnationId};
 use crate::actor::context::Context;
-use crate::cell::exit_hooks::{ExitHook, IncarnationId};
 
 struct Registration<A: Actor, V> {
     /// Grows with each registration. It orders the registrations of one key, and identifies them.

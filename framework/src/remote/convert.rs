@@ -9,8 +9,8 @@ use std::sync::Arc;
 use super::code;
 use super::code::{exit, refusal};
 use super::frame::{ARCHIVE_BYTES_MAX, Outcome, Refused};
-use crate::actor::exit::ExitReason;
-use crate::request::{CallError, Failure, Refusal};
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::header::exit::ExitReason;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.
 pub(crate) fn refused(request: u64, target: u64, id: u64, failure: &Failure) -> Refused {

@@ -20,24 +20,22 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
 
-use super::code;
-use super::convert;
 use super::frame::{Frame, Outcome, Refused, Request};
 use super::incoming::Incoming;
-use super::link::{Answer, Endpoint, RequestHead, RequestId};
 use super::open_session::{DriverHandles, FLUSH_TIMEOUT, OpenSession, PeerWatch};
-use super::refs;
 use super::session::{Action, CloseReason, Heartbeat, Pulse};
 use super::socket::Connection;
-use crate::actor::exit::ExitReason;
-use crate::actor::monitor::{MonitorId, Watcher};
+use super::{code, convert, refs};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::transport::{Answer, Endpoint, RequestHead, RequestId};
+use crate::actor::request::{CallError, Failure, Refusal, probe};
+use crate::header::exit::ExitReason;
+use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::metrics;
-use crate::request::reply::RemotePort;
-use crate::request::{CallError, Failure, Refusal, probe};
 use crate::runtime::log_limiter::LogLimiter;
-use crate::singleton::fencing::FencingToken;
 use crate::system::System;
 
 /// How long a message waits for room in a full mailbox. Its session reads nothing meanwhile.

@@ -62,23 +62,19 @@ pub mod code;
 mod connect;
 mod convert;
 mod driver;
-pub mod fingerprint;
 pub mod frame;
 pub mod handshake;
 mod header;
 pub mod incoming;
-pub(crate) mod link;
 mod listener;
 pub(crate) mod node_table;
 mod open_session;
 pub mod outgoing;
 mod peer;
 mod peer_check;
-pub(crate) mod ref_name;
 pub(crate) mod refs;
 mod refusal_log;
 pub mod session;
-pub mod shape;
 mod socket;
 mod tcp;
 #[cfg(feature = "tls")]
@@ -96,8 +92,10 @@ pub use self::node_table::{NodeFinder, SESSIONS_MAX};
 pub use self::open_session::FLUSH_TIMEOUT;
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
 pub use self::peer_check::{PeerCheck, PeerInfo};
-pub use self::ref_name::RefName;
 pub use self::refs::ActorAddress;
 pub use self::session::{CloseReason, Heartbeat};
 #[cfg(feature = "tls")]
 pub use self::tls::{Pem, Tls, TlsError};
+pub use crate::header::ref_name::RefName;
+#[doc(inline)]
+pub use crate::message::{fingerprint, shape};

@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
-use super::link::{DeadEnd, Endpoint, Link};
 use super::open_session::SessionLink;
-use super::ref_name::Resolvers;
 use super::refs::Form;
 use super::session::Heartbeat;
 use super::socket::Connection;
-use crate::actor::exit::ExitReason;
+use crate::actor::request::transport::{DeadEnd, Endpoint, Link};
+use crate::header::exit::ExitReason;
+use crate::header::ref_name::Resolvers;
 use crate::id::NodeId;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::system::System;
@@ -66,7 +66,7 @@ pub(crate) struct NodeTable {
     sessions: Mutex<HashMap<NodeId, Weak<SessionLink>>>,
     has_peers: AtomicBool,
     finder: OnceLock<NodeFinder>,
-    pub(super) resolvers: Resolvers,
+    pub(crate) resolvers: Resolvers,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,
 }

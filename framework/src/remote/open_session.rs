@@ -16,18 +16,20 @@ use tokio::sync::{Notify, oneshot, watch};
 
 use super::convert;
 use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, Request};
-use super::link::{Answer, Encode, Endpoint, Link, ReplySender, RequestHead, RequestId, SendError};
 use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
 use super::refs::Form;
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::writer::Writer;
-use crate::actor::exit::ExitReason;
-use crate::actor::monitor::{MonitorId, Watcher};
+use crate::actor::request::transport::{
+    Answer, Encode, Endpoint, Link, ReplySender, RequestHead, RequestId, SendError,
+};
+use crate::actor::request::{CallError, Failure};
+use crate::header::exit::ExitReason;
+use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
 use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
-use crate::request::{CallError, Failure};
-use crate::singleton::fencing::FencingToken;
 use crate::trace;
 
 /// The longest time for writing the last frames of a session.

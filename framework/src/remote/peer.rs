@@ -9,7 +9,6 @@ use tokio::sync::oneshot;
 
 use super::code;
 use super::frame::NAME_BYTES_MAX;
-use super::link::{Link, RemoteActor};
 use super::open_session::SessionLink;
 use super::outgoing::OUTGOING_BYTES_MAX;
 #[cfg(doc)]
@@ -17,9 +16,10 @@ use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::names::Name;
 use crate::actor::raw_ref::RawRef;
+use crate::actor::request::transport::{Link, RemoteActor};
 use crate::id::NodeId;
-use crate::registry::Name;
 
 /// [`Peer::lookup`] waits so long for an answer.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);

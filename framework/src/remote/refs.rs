@@ -2,7 +2,8 @@
 //!
 //! A ref travels as an [`ActorAddress`]. The receiver makes a ref of it: to its own actor, or over
 //! a session to the actor's node. The [`NodeTable`](super::node_table::NodeTable) of its system
-//! knows both. A ref with a [name](super::ref_name) becomes the receiver's own ref of that name.
+//! knows both. A ref with a [name](crate::header::ref_name) becomes the receiver's own ref of that
+//! name.
 //!
 //! In a saved state only the name counts. The state outlives the nodes that addresses lead to.
 
@@ -17,16 +18,15 @@ use rkyv::string::{ArchivedString, StringResolver};
 use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
-use super::link::{DeadEnd, Endpoint, Link, RemoteActor};
-use super::ref_name::{Named, SEPARATOR};
-use super::shape;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::exit::ExitReason;
+use crate::actor::cell::ActorCell;
 use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::request::transport::{DeadEnd, Endpoint, Link, RemoteActor};
 use crate::actor::{Actor, Addressable};
-use crate::cell::ActorCell;
+use crate::header::exit::ExitReason;
+use crate::header::ref_name::{Named, SEPARATOR};
 use crate::id::NodeId;
-use crate::message::Message;
+use crate::message::{Message, shape};
 use crate::runtime::log_limiter::LogLimiter;
 use crate::system::System;
 

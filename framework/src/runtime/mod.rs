@@ -10,7 +10,9 @@
 
 pub(crate) mod inline;
 pub(crate) mod log_limiter;
+pub(crate) mod mailbox;
 pub(crate) mod memory;
+pub(crate) mod oneshot;
 pub(crate) mod panics;
 pub(crate) mod scheduler;
 pub(crate) mod stopwatch;

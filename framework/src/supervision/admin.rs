@@ -9,8 +9,8 @@ use super::request::{ChildError, ChildSelector, RestartError, SupervisorRequest}
 use super::spec::Supervisor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::spec::Spec;
-use crate::cell::current;
 use crate::error::StartError;
+use crate::header::current;
 
 impl<S: Supervisor> ActorRef<S> {
     /// Starts a child behind the others, and waits until it has started.

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use super::child::Child;
 use super::state::ChildState;
+use crate::actor::child::Child;
 use crate::id::ActorId;
 
 /// Whether a child is an actor or has children itself.

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use super::Flags;
-use super::child::{Child, ChildPolicy};
 use super::child_info::ChildInfo;
 use super::request::{ChildError, ChildSelector, RequestSender, SupervisorRequest};
 use super::spec::check_child;
 use super::state::Kind;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::child::{Child, ChildPolicy};
 use crate::actor::spec::Spec;
-use crate::cell::current;
 use crate::error::StartError;
+use crate::header::current;
 use crate::system::System;
 
 /// Sends requests to a supervisor, and knows which children it may have.

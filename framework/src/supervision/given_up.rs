@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio::sync::broadcast;
 
 use super::root::Root;
-use crate::actor::exit::ExitReason;
-use crate::cell::header::Header;
+use crate::header::Header;
+use crate::header::exit::ExitReason;
 use crate::id::ActorId;
 
 /// The greatest number of events that wait in a [`GivenUpWatch`]. One more drops the oldest.

@@ -129,7 +129,6 @@
 //!
 //! ```text
 //! spec, intensity             the children, the restart limits, and the checks of both
-//! child                       a child as its supervisor sees it
 //! builtin, dynamic, partition the supervisors of this crate
 //! tasks, pool                 futures that run once; workers that are lent to callers
 //! client, request, admin      changes to the children of a running supervisor
@@ -143,7 +142,6 @@
 
 mod admin;
 mod builtin;
-pub(crate) mod child;
 mod child_info;
 pub(crate) mod client;
 pub(crate) mod driver;

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::child::Child;
 use super::child_info::ListedChild;
 use super::state::ChildBusy;
-use crate::cell::header::{HeaderRef, WeakHeaderRef};
+use crate::actor::child::Child;
 use crate::error::StartError;
+use crate::header::{HeaderRef, WeakHeaderRef};
 
 /// Requests that wait in a supervisor's queue. As many again wait in the supervisor itself during a
 /// boot or a group restart. Further callers wait for room.
@@ -41,7 +41,7 @@ pub(crate) enum SupervisorRequest {
     /// Stops a child. The reply comes when it has ended.
     Terminate {
         child: ChildSelector,
-        /// The [lineage](crate::cell::current::lineage) of the caller.
+        /// The [lineage](crate::header::current::lineage) of the caller.
         waiting: Vec<HeaderRef>,
         reply: ChildReply,
     },

@@ -20,7 +20,6 @@ use tokio::sync::{Notify, broadcast, oneshot};
 use tokio::time::Instant;
 
 use super::Flags;
-use super::child::{Child, Event, ReportTo};
 use super::child_info::ListedChild;
 use super::driver::{Driver, Ended};
 use super::given_up::{GIVEN_UP_MAX, GivenUp};
@@ -29,10 +28,11 @@ use super::server::{next_signal, wait_until};
 use super::state::{Key, Kind};
 use super::unclean_exits::UncleanExits;
 use crate::actor::Actor;
-use crate::actor::exit::ExitReason;
-use crate::actor::label::Label;
-use crate::cell::header::{Header, HeaderRef, Parent, Type};
-use crate::cell::{ActorCell, current};
+use crate::actor::cell::ActorCell;
+use crate::actor::child::{Child, Event, ReportTo};
+use crate::header::exit::ExitReason;
+use crate::header::label::Label;
+use crate::header::{Header, HeaderRef, Parent, Type, current};
 
 const ROOT: &Type = &Type {
     name: "quorate::Root",
@@ -147,7 +147,7 @@ impl Root {
     /// Otherwise returns false, and the caller must report the exit to
     /// [`handle_event`](Self::handle_event).
     #[inline]
-    pub(super) fn remove_exited<A: Actor>(
+    pub(crate) fn remove_exited<A: Actor>(
         &self,
         cell: &ActorCell<A>,
         key: Key,
@@ -168,16 +168,16 @@ impl Root {
     }
 
     /// Handles the report of a child.
-    pub(super) fn handle_event(&self, event: Event) {
+    pub(crate) fn handle_event(&self, event: Event) {
         self.update(|driver| driver.handle_event(event));
     }
 
     /// Returns the runtime of the system.
-    pub(super) fn runtime(&self) -> &Handle {
+    pub(crate) fn runtime(&self) -> &Handle {
         &self.runtime
     }
 
-    pub(super) fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.has_ended.load(Ordering::Acquire)
     }
 

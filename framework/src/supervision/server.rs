@@ -12,20 +12,20 @@ use tokio::time::{Instant, sleep_until};
 use tracing::{Instrument, Span};
 
 use super::Flags;
-use super::child::{
-    Child, Event, Happened, Report, ReportTo, SharedPolicy, begin_when_vacant, span,
-};
 use super::child_info::ChildKind;
 use super::driver::{Driver, Ended};
 use super::request::{REQUESTS_MAX, RequestSender, SupervisorRequest};
 use super::spec::Supervisor;
 use super::state::{Kind, Outcome};
 use super::unclean_exits::UncleanExits;
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::Restart;
-use crate::cell::ActorCell;
-use crate::cell::header::{Header, HeaderRef, Parent};
-use crate::cell::signals::Signal;
+use crate::actor::cell::ActorCell;
+use crate::actor::child::{
+    Child, Event, Happened, Report, ReportTo, SharedPolicy, begin_when_vacant, span,
+};
+use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
+use crate::header::signals::Signal;
+use crate::header::{Header, HeaderRef, Parent};
 use crate::runtime::log_limiter::log_limited;
 
 /// Reports of children that wait for the supervisor's task. Further children wait for room.

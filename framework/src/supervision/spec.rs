@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tokio::sync::{Mutex, mpsc};
 
-use super::child::{Child, ChildPolicy};
 use super::client::SupervisorClient;
 use super::request::{REQUESTS_MAX, RequestSender};
 use super::server::SupervisorChild;
@@ -16,13 +15,14 @@ use super::state::Kind;
 use super::{AutoShutdown, Flags};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::label::Label;
-use crate::actor::policy::{Backoff, Policy, Restart, Shutdown};
+use crate::actor::cell::ActorCell;
+use crate::actor::child::{Child, ChildPolicy};
+use crate::actor::request::reply::Port;
 use crate::actor::spec::{Built, Spec, type_of};
-use crate::cell::ActorCell;
-use crate::cell::header::Header;
 use crate::error::StartError;
-use crate::request::reply::Port;
+use crate::header::Header;
+use crate::header::label::Label;
+use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 use crate::runtime::inline::InlineCalls;
 use crate::system::System;
 

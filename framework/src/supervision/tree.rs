@@ -7,7 +7,7 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use crate::actor::exit::ExitReason;
+use crate::header::exit::ExitReason;
 use crate::supervision::child_info::{ChildInfo, ChildKind, ChildStatus, ListedChild};
 use crate::supervision::request::SupervisorRequest;
 use crate::supervision::root::Root;

@@ -5,8 +5,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::child::StuckActor;
-use crate::cell::header::Header;
+use crate::actor::child::StuckActor;
+use crate::header::Header;
 
 /// The greatest number of actors that a [`ShutdownReport`] lists. Further ones are only counted.
 pub const UNCLEAN_EXITS_MAX: usize = 1_024;

@@ -9,9 +9,9 @@ use tokio::time::{sleep, timeout};
 use super::WAIT_TIMEOUT;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::exit::ExitReason;
-use crate::actor::monitor::{MonitorId, Watcher};
-use crate::cell::header::HeaderRef;
+use crate::header::HeaderRef;
+use crate::header::exit::ExitReason;
+use crate::header::monitor::{MonitorId, Watcher};
 
 /// The interval at which conditions without a notification are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);

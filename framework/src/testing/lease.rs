@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::singleton::lease::{Lease, Validity};
+use crate::lease::{Lease, Validity};
 
 /// The lease of a singleton that expires when the test says so, and not by a clock.
 ///

@@ -12,18 +12,18 @@ use tokio::time::timeout;
 use super::WAIT_TIMEOUT;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::exit::ExitReason;
-use crate::actor::label::Label;
-use crate::actor::policy::{Policy, Restart};
+use crate::actor::cell::envelope::Item;
+use crate::actor::cell::incarnation::Incarnation;
+use crate::actor::cell::{ActorCell, Inbox};
+use crate::actor::child::{Child, Report, SharedPolicy, begin_when_vacant, span};
+use crate::actor::request::Refusal;
 use crate::actor::spec::{Built, Spec, type_of};
-use crate::cell::envelope::Item;
-use crate::cell::header::{Header, HeaderRef};
-use crate::cell::incarnation::Incarnation;
-use crate::cell::signals::Signal;
-use crate::cell::{ActorCell, Inbox};
 use crate::error::StartError;
-use crate::request::Refusal;
-use crate::supervision::child::{Child, Report, SharedPolicy, begin_when_vacant, span};
+use crate::header::exit::ExitReason;
+use crate::header::label::Label;
+use crate::header::policy::{Policy, Restart};
+use crate::header::signals::Signal;
+use crate::header::{Header, HeaderRef};
 use crate::system::System;
 
 /// The greatest number of messages that a [`Probe`] keeps. Further ones wait in its mailbox, until

@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{ChildEntry, Driver};
-use crate::actor::policy::Shutdown;
-use crate::cell::signals::Signal;
+use crate::actor::child::{ReportTo, StuckActor};
+use crate::header::policy::Shutdown;
+use crate::header::signals::Signal;
+use crate::lease::shared_log::log_failure;
 use crate::metrics;
 use crate::runtime::log_limiter::log_limited;
-use crate::singleton::shared_log::log_failure;
-use crate::supervision::child::{ReportTo, StuckActor};
 use crate::supervision::request::ChildError;
 use crate::supervision::state::{ChildState, Command, Key};
 use crate::supervision::{DEFAULT_INTENSITY, DEFAULT_PERIOD};

@@ -5,10 +5,10 @@
 
 use std::sync::Arc;
 
-use crate::actor::exit::ExitReason;
-use crate::cell::header::HeaderRef;
+use crate::actor::child::Child;
 use crate::error::StartError;
-use crate::supervision::child::Child;
+use crate::header::HeaderRef;
+use crate::header::exit::ExitReason;
 use crate::supervision::request::{ChildError, ChildReply, StartReply};
 use crate::supervision::root::Root;
 

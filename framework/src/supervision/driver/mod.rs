@@ -24,13 +24,13 @@ use tokio::time::Instant;
 use self::deferred::DeferredActions;
 use self::entry::ChildEntry;
 use super::Flags;
-use super::child::{Child, Event, Happened, ReportTo, StuckActor};
 use super::state::{Command, Key, Kind, Outcome, State};
 use super::unclean_exits::UncleanExits;
-use crate::actor::exit::ExitReason;
-use crate::cell::header::{Header, Parent};
-use crate::cell::signals::Signal;
+use crate::actor::child::{Child, Event, Happened, ReportTo, StuckActor};
 use crate::error::StartError;
+use crate::header::exit::ExitReason;
+use crate::header::signals::Signal;
+use crate::header::{Header, Parent};
 
 pub(crate) struct Driver {
     state: State<ChildEntry>,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::{ChildEntry, Driver};
-use crate::cell::header::{Header, HeaderRef};
+use crate::actor::child::{Child, ReportTo};
 use crate::error::StartError;
-use crate::supervision::child::{Child, ReportTo};
+use crate::header::{Header, HeaderRef};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
 use crate::supervision::request::{
     ChildError, ChildReply, ChildSelector, StartReply, SupervisorRequest,

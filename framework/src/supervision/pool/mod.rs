@@ -15,11 +15,11 @@ use tokio::sync::oneshot;
 use self::queue::{Checkin, Queue, Ticket};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::policy::Restart;
 use crate::actor::raw_ref::RawRef;
+use crate::actor::request::DEFAULT_CALL_TIMEOUT;
 use crate::actor::spec::ChildSpec;
 use crate::error::StartError;
-use crate::request::DEFAULT_CALL_TIMEOUT;
+use crate::header::policy::Restart;
 use crate::supervision::builtin::builtin_supervisor;
 use crate::supervision::{SpecProblem, SupervisorSpec};
 

@@ -5,7 +5,7 @@
 
 use super::restart::should_restart;
 use super::{ChildRecord, ChildState, Key, Kind, Phase, State};
-use crate::actor::exit::ExitReason;
+use crate::header::exit::ExitReason;
 
 impl<E> State<E> {
     /// Forgets a child that has ended and does not come back, as by
@@ -39,7 +39,7 @@ mod tests {
 
     use super::super::{ChildPolicy, Command};
     use super::*;
-    use crate::actor::policy::{Restart, Shutdown};
+    use crate::header::policy::{Restart, Shutdown};
     use crate::supervision::Flags;
 
     const NOTHING: &[Command] = &[];

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::{Cause, ChildState, Command, Key, Phase, State};
-use crate::actor::policy::Restart;
+use crate::header::policy::Restart;
 use crate::supervision::Strategy;
 
 /// A group restart in progress.

@@ -50,8 +50,8 @@ use self::record::ChildRecord;
 use self::table::Table;
 use super::Flags;
 use super::intensity::RestartWindow;
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::Restart;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
 
 /// Time between a kill and the report that the child is stuck.
 pub(crate) const STUCK_AFTER: Duration = Duration::from_millis(500);

@@ -5,8 +5,8 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Backoff, Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Backoff, Restart, Shutdown};
 
 /// The number of a child within its supervisor. Keys grow in start order and are never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

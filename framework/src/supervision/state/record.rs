@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::{Cause, ChildPolicy, ChildState, SharedPolicy};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::Policy;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Policy;
 use crate::supervision::intensity::RestartWindow;
 
 /// Fills the field for the type's policy when a child has a policy of its own.

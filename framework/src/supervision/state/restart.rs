@@ -9,8 +9,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::{Cause, ChildState, Command, Key, Kind, Outcome, State};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::Restart;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
 use crate::supervision::intensity::RestartWindow;
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 

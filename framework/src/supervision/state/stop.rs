@@ -3,7 +3,7 @@
 use tokio::time::Instant;
 
 use super::{ChildState, Command, Key, Kind, Outcome, Phase, STUCK_AFTER, State};
-use crate::actor::policy::Shutdown;
+use crate::header::policy::Shutdown;
 
 impl<E> State<E> {
     /// Stops all children in reverse order, each with its own timeout, then ends. The children of a

@@ -8,16 +8,13 @@ use tokio::sync::oneshot;
 use tracing::{Instrument, Span};
 
 use super::TaskResult;
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{DEFAULT_SHUTDOWN, Restart, Shutdown};
-use crate::cell::current::Current;
-use crate::cell::header::{Header, HeaderRef};
-use crate::cell::panics;
-use crate::cell::signals::Signal;
+use crate::actor::child::{Child, ChildPolicy, Report, SharedPolicy, begin_when_vacant, span};
+use crate::header::current::Current;
+use crate::header::exit::ExitReason;
+use crate::header::policy::{DEFAULT_SHUTDOWN, Restart, Shutdown};
+use crate::header::signals::Signal;
+use crate::header::{Header, HeaderRef, panics};
 use crate::runtime::log_limiter::log_limited;
-use crate::supervision::child::{
-    Child, ChildPolicy, Report, SharedPolicy, begin_when_vacant, span,
-};
 
 /// The task's future. It sends its own result, and returns the exit reason.
 type Work = Pin<Box<dyn Future<Output = ExitReason> + Send>>;

@@ -23,12 +23,11 @@ use super::builtin::builtin_supervisor;
 use super::child_info::ChildCounts;
 use super::client::SupervisorClient;
 use super::spec::{Dynamic, SupervisorSpec};
-use crate::actor::exit::ExitReason;
-use crate::actor::label::Label;
 use crate::actor::raw_ref::RawRef;
-use crate::cell::current;
-use crate::cell::header::{Header, HeaderRef, Type};
 use crate::error::StartError;
+use crate::header::exit::ExitReason;
+use crate::header::label::Label;
+use crate::header::{Header, HeaderRef, Type, current};
 
 /// A supervisor of tasks (Elixir: `Task.Supervisor`).
 ///

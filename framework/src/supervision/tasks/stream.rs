@@ -6,9 +6,9 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use super::{LinkedTask, Task, TaskSupervisor, start};
-use crate::actor::exit::ExitReason;
 use crate::actor::raw_ref::RawRef;
 use crate::error::StartError;
+use crate::header::exit::ExitReason;
 
 /// An error in the place of one result of a [`TaskStream`].
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -8,10 +8,9 @@ use std::task::{Context, Poll};
 use tokio::sync::oneshot;
 
 use super::TaskResult;
-use crate::actor::exit::ExitReason;
-use crate::cell::header::HeaderRef;
-use crate::cell::panics;
-use crate::cell::signals::Signal;
+use crate::header::exit::ExitReason;
+use crate::header::signals::Signal;
+use crate::header::{HeaderRef, panics};
 
 /// A running task. Awaiting it returns the output of its future, or the reason why it ended early.
 ///

@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use proptest::strategy::Strategy as Generator;
 
 use super::harness::WORKER;
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Backoff, Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Backoff, Restart, Shutdown};
 use crate::supervision::state::{ChildPolicy, Kind};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 

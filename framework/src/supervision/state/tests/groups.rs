@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Backoff, Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Backoff, Restart, Shutdown};
 use crate::supervision::state::admin::{ChildBusy, TooManyChildren};
 use crate::supervision::state::{
     Cause, ChildPolicy, ChildState, Command, Key, Kind, Outcome, STUCK_AFTER,

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Restart, Shutdown};
 use crate::supervision::state::{ChildPolicy, ChildState, Command, Key, Kind, State};
 use crate::supervision::{Flags, Strategy};
 

@@ -17,8 +17,8 @@ use proptest::prelude::*;
 use tokio::time::Instant;
 
 use super::arbitrary::{Case, Step, cases};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Restart, Shutdown};
 use crate::supervision::Strategy;
 use crate::supervision::state::{
     Cause, ChildPolicy, ChildState, Command, Key, Kind, Outcome, Phase, State,

@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Backoff, Restart, Shutdown};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Backoff, Restart, Shutdown};
 use crate::supervision::intensity::RestartWindow;
 use crate::supervision::state::{
     Cause, ChildPolicy, ChildState, Command, Kind, Outcome, STUCK_AFTER,

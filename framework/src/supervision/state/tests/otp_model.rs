@@ -15,8 +15,8 @@ use tokio::time::Instant;
 
 use super::arbitrary::{all_flags, kinds, policies, reasons};
 use super::harness::WORKER;
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::Restart;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
 use crate::supervision::state::{ChildPolicy, ChildState, Command, Key, Kind, Outcome, State};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 

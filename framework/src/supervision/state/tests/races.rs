@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
-use crate::actor::exit::ExitReason;
-use crate::actor::policy::{Backoff, Restart};
+use crate::header::exit::ExitReason;
+use crate::header::policy::{Backoff, Restart};
 use crate::supervision::intensity::RestartWindow;
 use crate::supervision::state::{ChildPolicy, ChildState, Command, Kind, Outcome, STUCK_AFTER};
 use crate::supervision::{AutoShutdown, Flags, Strategy};

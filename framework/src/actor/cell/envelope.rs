@@ -1,0 +1,141 @@
+//! The entries of a mailbox: messages, `Down`s and exit signals, in the order of their sending.
+//!
+//! Sender and actor may run on two cores, and then each cache line of an item moves from one to the
+//! other. So an item is small. With one `u64` as argument a message takes 40 bytes, and lies in one
+//! line of 64 together with its link to the next. Arguments of up to 24 bytes, as of a `String`,
+//! keep it there. Data that few messages have is in a [`MessageExt`]; the deadline of a call is
+//! with its reply port.
+
+use std::time::Instant;
+
+use crate::actor::Actor;
+use crate::header::link::ExitSignal;
+use crate::header::monitor::Down;
+use crate::lease::fencing::FencingToken;
+use crate::runtime::memory::pool_box::PoolBox;
+use crate::runtime::oneshot;
+use crate::trace::TraceParent;
+
+/// An entry of a mailbox.
+pub(crate) enum Item<A: Actor> {
+    Message {
+        envelope: A::Envelope,
+        /// `None` when all its fields would be empty.
+        ext: Option<PoolBox<MessageExt<A>>>,
+    },
+    Down(Box<Down>),
+    Exit(Box<ExitSignal>),
+    /// The end mark of an incarnation, with its number: the messages behind it are for the next
+    /// incarnation. See [`ActorCell::mark_end`](crate::actor::cell::ActorCell::mark_end).
+    End(u32),
+}
+
+/// When a message was sent, and within which trace.
+pub(crate) struct Stamp {
+    /// The time of the sending, if the wait in the mailbox is measured.
+    pub(crate) sent: Option<Instant>,
+    pub(crate) trace: Option<TraceParent>,
+    pub(crate) trace_state: Option<Box<str>>,
+}
+
+/// The data that comes with few messages.
+pub(crate) struct MessageExt<A: Actor> {
+    /// The fencing token of the sender.
+    pub(crate) token: FencingToken,
+    pub(crate) stamp: Option<PoolBox<Stamp>>,
+    /// The only incarnation that may handle the message, when the ref was pinned; else 0.
+    pub(crate) incarnation: u64,
+    /// Takes the envelope back when it is certain that nobody has handled it: a caller through a
+    /// ref that follows a singleton then sends it elsewhere.
+    pub(crate) bounce: Option<oneshot::Sender<A::Envelope>>,
+}
+
+impl<A: Actor> MessageExt<A> {
+    /// Returns `None` when all fields would be empty.
+    #[inline]
+    pub(crate) fn of(
+        token: FencingToken,
+        stamp: Option<PoolBox<Stamp>>,
+        incarnation: u64,
+        bounce: Option<oneshot::Sender<A::Envelope>>,
+    ) -> Option<PoolBox<Self>> {
+        let is_empty =
+            token == FencingToken::NONE && stamp.is_none() && incarnation == 0 && bounce.is_none();
+        (!is_empty).then(|| {
+            PoolBox::new(Self {
+                token,
+                stamp,
+                incarnation,
+                bounce,
+            })
+        })
+    }
+}
+
+impl<A: Actor> Item<A> {
+    /// Makes the item of a message.
+    #[inline]
+    pub(crate) fn message(
+        envelope: A::Envelope,
+        token: FencingToken,
+        stamp: Option<PoolBox<Stamp>>,
+        incarnation: u64,
+        bounce: Option<oneshot::Sender<A::Envelope>>,
+    ) -> Self {
+        let ext = MessageExt::of(token, stamp, incarnation, bounce);
+        Self::Message { envelope, ext }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::prelude::*;
+    use crate::runtime::mailbox::Mailbox;
+
+    /// Has messages with one number each.
+    #[actor]
+    #[derive(Default)]
+    pub(super) struct Counter {
+        total: u64,
+    }
+
+    #[actor]
+    impl Counter {
+        /// Adds.
+        pub fn add(&mut self, n: u64) -> u64 {
+            self.total += n;
+            self.total
+        }
+
+        /// Takes away.
+        pub async fn less(&mut self, n: u64) -> u64 {
+            self.total -= std::future::ready(n).await;
+            self.total
+        }
+    }
+
+    /// Has messages with a text.
+    #[actor]
+    #[derive(Default)]
+    pub(super) struct Greeter;
+
+    #[actor]
+    impl Greeter {
+        /// Greets.
+        pub fn greet(&mut self, name: String) -> String {
+            name
+        }
+
+        /// Is silent.
+        pub fn wait(&mut self) {}
+    }
+
+    #[test]
+    fn a_message_with_a_number_or_a_text_takes_one_cache_line_in_the_mailbox() {
+        assert_eq!(size_of::<Item<Counter>>(), 40);
+        assert_eq!(Mailbox::<Item<Counter>>::MESSAGE_TAKES, 64);
+        assert_eq!(size_of::<Item<Greeter>>(), 48);
+        assert_eq!(Mailbox::<Item<Greeter>>::MESSAGE_TAKES, 64);
+    }
+}

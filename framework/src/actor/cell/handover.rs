@@ -1,0 +1,207 @@
+//! The handover from one incarnation to the next: it gets the messages that are not the last one's,
+//! and the function that makes its state.
+//!
+//! ```text
+//! mailbox:  a  b  [end mark]  c  d
+//!           |  |              |  |
+//!           |  |              +--+--> wait for the next incarnation
+//!           +--+--> answered for by the incarnation that ends
+//! ```
+//! The mark is put into the mailbox in the turn in which the actor panics or asks for its end,
+//! before anybody can hear of that: a caller that is told of the end and calls again reaches the
+//! successor.
+//!
+//! When no successor is coming, the cell is *gone*. The messages in it are answered `Gone`, by the
+//! supervisor that closes it and by senders that come at the same time: see [`Handover::sweep`].
+
+use std::sync::atomic::Ordering;
+
+use super::{ActorCell, Inbox, refuse};
+use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::request::Refusal;
+use crate::actor::start_fn::StartFn;
+use crate::header::life::Life;
+use crate::header::panics;
+use crate::runtime::mailbox::{Batch, Mailbox};
+use crate::runtime::sync::{Mutex, lock};
+
+/// The messages and the start function that a cell keeps between two incarnations, under a lock.
+pub(super) struct Handover<T, S>(Mutex<Kept<T, S>>);
+
+struct Kept<T, S> {
+    /// Messages that the last incarnation has taken out of the mailbox and left to the next one.
+    /// `None` while an incarnation has them: then no other thread takes messages out.
+    inbox: Option<Batch<T>>,
+    /// Makes the state of each incarnation. `None` when no other incarnation will start.
+    start: Option<S>,
+}
+
+impl<T, S> Handover<T, S> {
+    pub(super) fn new(start: Option<S>) -> Self {
+        Self(Mutex::new(Kept {
+            inbox: Some(Batch::NONE),
+            start,
+        }))
+    }
+
+    /// Takes the messages, for the incarnation that begins.
+    pub(super) fn take_inbox(&self) -> Batch<T> {
+        lock(&self.0).inbox.take().unwrap_or(Batch::NONE)
+    }
+
+    /// Leaves messages to the next incarnation. The caller then [sweeps](Self::sweep).
+    pub(super) fn return_inbox(&self, inbox: Batch<T>) {
+        lock(&self.0).inbox = Some(inbox);
+    }
+
+    /// Gives the messages in a cell that is gone to `refuse`. Does nothing in any other.
+    ///
+    /// Called after each step that may leave a message behind: by the supervisor after closing the
+    /// cell, by a sender after sending, by an incarnation after returning its inbox. Of two of them
+    /// the later one sees what the other has done, so no message stays unanswered.
+    #[inline]
+    pub(super) fn sweep(&self, life: &Life, mailbox: &Mailbox<T>, refuse: impl Fn(T)) {
+        if life.load().is_gone() {
+            self.refuse_all(mailbox, refuse);
+        }
+    }
+
+    #[cold]
+    fn refuse_all(&self, mailbox: &Mailbox<T>, refuse: impl Fn(T)) {
+        // Refused when the lock is free again: to drop a message may run any code.
+        while let Some(mut abandoned) = self.take_abandoned(mailbox) {
+            while let Some(message) = mailbox.next_in(&mut abandoned) {
+                refuse(message);
+            }
+            mailbox.release_capacity(&mut abandoned);
+        }
+    }
+
+    /// Takes some of the messages. `None` when there are none, or when an incarnation has the
+    /// inbox: that one sweeps as it ends.
+    fn take_abandoned(&self, mailbox: &Mailbox<T>) -> Option<Batch<T>> {
+        let mut kept = lock(&self.0);
+        let inbox = kept.inbox.as_mut()?;
+        if inbox.is_empty() {
+            mailbox.take(inbox);
+        }
+        (!inbox.is_empty()).then(|| std::mem::replace(inbox, Batch::NONE))
+    }
+
+    fn return_start(&self, start: S) {
+        lock(&self.0).start = Some(start);
+    }
+
+    /// Takes the start function out.
+    pub(super) fn take_start(&self) -> Option<S> {
+        lock(&self.0).start.take()
+    }
+}
+
+impl<T, S: Clone> Handover<T, S> {
+    fn start(&self) -> Option<S> {
+        lock(&self.0).start.clone()
+    }
+}
+
+impl<A: Actor> ActorCell<A> {
+    /// Returns the start function for an incarnation. `None` when the spec was forgotten meanwhile.
+    /// For the last incarnation the function is taken out: refs may keep the cell for long.
+    pub(crate) fn start_fn(&self, is_last: bool) -> Option<StartFn<A>> {
+        if !is_last {
+            return self.handover.start();
+        }
+        let start = self.handover.take_start();
+        if let Some(saved @ StartFn::Saved(..)) = &start {
+            // The incarnation may have to make the actor anew.
+            self.handover.return_start(saved.clone());
+        }
+        start
+    }
+
+    /// Forgets the spec: frees the name and the start function.
+    pub(crate) fn forget(&self) {
+        if let Some(name) = self.header.registered_name() {
+            self.system.registry().remove(name, self.header.id);
+        }
+        self.forget_start();
+    }
+
+    pub(super) fn forget_start(&self) {
+        drop_start(self.handover.take_start());
+    }
+
+    /// Takes the messages that the last incarnation has left. Only an incarnation may call this,
+    /// and it must [return](Self::return_inbox) them.
+    pub(crate) fn take_inbox(&self) -> Inbox<A> {
+        self.handover.take_inbox()
+    }
+
+    /// Returns the messages that are for the next incarnation.
+    pub(crate) fn return_inbox(&self, inbox: Inbox<A>) {
+        self.handover.return_inbox(inbox);
+        self.sweep();
+    }
+
+    /// Puts the end mark into the mailbox: messages that are sent from now on are for the next
+    /// incarnation. By the holder of the turn, when the actor panics or asks for its end. Does
+    /// nothing when the actor has not started, or when the mark is there.
+    pub(crate) fn mark_end(&self) {
+        if self.header.life.mark_end() {
+            let mark = self.end_marks.load(Ordering::Relaxed).wrapping_add(1);
+            self.end_marks.store(mark, Ordering::Relaxed);
+            self.was_sent(self.mailbox.send_beyond(Item::End(mark)));
+        }
+    }
+
+    /// Answers for the messages up to the end mark, which the ending incarnation will not handle.
+    /// By the holder of the turn. Does nothing for an incarnation that has no messages, or none any
+    /// more.
+    pub(crate) fn drain(&self, inbox: &mut Inbox<A>, refusal: &Refusal) {
+        let life = self.header.life.load();
+        if !life.has_messages() {
+            return;
+        }
+        // Without a message there is no need for a mark: all that comes from now on is for the next
+        // incarnation.
+        if life.is_ending() || !self.mailbox.is_empty(inbox) {
+            self.mark_end();
+            let last = self.end_marks.load(Ordering::Relaxed);
+            while let Some(item) = self.mailbox.try_next(inbox) {
+                // An earlier mark is of an end that did not come: see `Life::resume`.
+                if matches!(item, Item::End(mark) if mark == last) {
+                    break;
+                }
+                refuse(item, refusal);
+            }
+        }
+        self.header.life.stop();
+        self.mailbox.release_capacity(inbox);
+    }
+
+    /// Notes that no successor is coming for now: all messages, those that are sent from now on
+    /// too, are answered `Gone`.
+    pub(crate) fn close(&self) {
+        self.header.close();
+        self.sweep();
+    }
+
+    /// Answers the messages in a cell that is gone: see [`Handover::sweep`].
+    #[inline]
+    pub(super) fn sweep(&self) {
+        let refuse = |item| refuse(item, &Refusal::Gone);
+        self.handover
+            .sweep(&self.header.life, &self.mailbox, refuse);
+    }
+}
+
+/// Drops a start function, which may hold the last reference to any value.
+pub(super) fn drop_start<A: Actor>(start: Option<StartFn<A>>) {
+    if panics::caught(|| drop(start)).is_err() {
+        tracing::error!(
+            target: "quorate::exit", actor = A::NAME,
+            "dropping the arguments that an actor was started with panicked"
+        );
+    }
+}

@@ -1,0 +1,296 @@
+//! One run of an actor, from start to end.
+//!
+//! ```text
+//! Dormant --> New --> Starting --> Running --> Stopping --> exit
+//!    |                   |                                   ^
+//!    +--- a signal ------+--- the start failed, or ignored --+
+//! ```
+//! - `Dormant` waits for a message. Only the successor of an idle end begins here.
+//! - `Starting` runs `#[init]`, then tells the supervisor.
+//! - `Running` is the [message loop](message_loop): one message at a time.
+//! - `Stopping` runs `#[stopped]` and drops the state. The mailbox is drained before it.
+//!
+//! These are the futures that an incarnation runs; the [phases](crate::header::life) of its life
+//! say what the rest of the system sees. Futures lie in [pooled
+//! memory](crate::runtime::memory::pooled_future) that the actor has only while it waits, so an
+//! idle actor is small.
+//!
+//! A panic of the actor's code ends the incarnation. Signals are checked before each message; a
+//! kill or an expired lease also while a handler waits.
+
+mod message_loop;
+mod runner;
+mod start;
+mod timers;
+
+use std::sync::Arc;
+use std::task::{Context, Poll, ready};
+
+use tracing::Span;
+
+use self::message_loop::MessageLoop;
+use self::runner::Runner;
+pub(crate) use self::timers::Timers;
+use crate::actor::Actor;
+use crate::actor::cell::state::{ActorState, drop_state};
+use crate::actor::cell::{ActorCell, Inbox};
+use crate::actor::child::Report;
+use crate::actor::request::Refusal;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Restart;
+use crate::header::signals::Signal;
+use crate::header::{Header, current};
+use crate::lease::shared_log::log_failure;
+use crate::metrics;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+/// One run of an actor; see the [module](self). It lies in the actor's cell.
+pub(crate) struct Incarnation<A: Actor> {
+    span: Option<Arc<Span>>,
+    report: Report,
+    /// Messages that were taken out of the mailbox. `None` before the start.
+    inbox: Option<Inbox<A>>,
+    stage: Stage,
+}
+
+enum Stage {
+    Dormant,
+    New,
+    Starting(PooledFuture<'static, Result<(), Exit>>),
+    /// The actor's state is in its cell.
+    Running(MessageLoop),
+    Stopping(PooledFuture<'static, Exit>),
+    /// A test probe, which takes the messages itself.
+    #[cfg(feature = "test-util")]
+    Probing(std::pin::Pin<Box<dyn Future<Output = ExitReason> + Send>>),
+}
+
+/// How an incarnation has ended.
+pub(crate) enum Exit {
+    Ended(ExitReason),
+    /// There was no message for `stop_after_idle`.
+    Idle,
+    /// The start answered that the actor is not wanted.
+    Ignored,
+    NotStarted(ExitReason),
+}
+
+impl Exit {
+    pub(crate) fn reason(&self) -> &ExitReason {
+        match self {
+            Self::Ended(reason) | Self::NotStarted(reason) => reason,
+            Self::Idle => &ExitReason::Shutdown,
+            Self::Ignored => &ExitReason::Normal,
+        }
+    }
+}
+
+impl<A: Actor> Incarnation<A> {
+    /// Makes an incarnation that runs in this span, if the span is enabled.
+    pub(crate) fn new(span: Option<Arc<Span>>, report: Report) -> Self {
+        Self {
+            span,
+            report,
+            inbox: None,
+            stage: Stage::New,
+        }
+    }
+
+    /// Makes an incarnation that starts when it has a message.
+    pub(crate) fn dormant(span: Option<Arc<Span>>, report: Report) -> Self {
+        Self {
+            stage: Stage::Dormant,
+            ..Self::new(span, report)
+        }
+    }
+
+    /// Makes an incarnation that runs a test probe in place of the actor.
+    #[cfg(feature = "test-util")]
+    pub(crate) fn probe(
+        span: Option<Arc<Span>>,
+        report: Report,
+        probe: impl Future<Output = ExitReason> + Send + 'static,
+    ) -> Self {
+        Self {
+            stage: Stage::Probing(Box::pin(probe)),
+            ..Self::new(span, report)
+        }
+    }
+
+    /// The supervisor's address for reports.
+    pub(crate) fn report(&self) -> &Report {
+        &self.report
+    }
+
+    /// Runs the actor until it waits. Ready when the incarnation has ended.
+    #[inline]
+    pub(crate) fn poll(&mut self, cell: &Arc<ActorCell<A>>, task: &mut Context<'_>) -> Poll<Exit> {
+        let span = self.span.clone();
+        let _in_span = span.as_deref().map(Span::enter);
+        let _running = cell.header.begin_leased_code();
+        current::enter(&**cell, || self.poll_stages(cell, task))
+    }
+
+    #[inline]
+    fn poll_stages(&mut self, cell: &Arc<ActorCell<A>>, task: &mut Context<'_>) -> Poll<Exit> {
+        loop {
+            match &mut self.stage {
+                // First, as most turns are here.
+                Stage::Running(messages) => {
+                    let inbox = self.inbox.as_mut().expect("`start` has taken it");
+                    let exit = ready!(messages.poll(&Runner::new(cell), inbox, task));
+                    self.stop(cell, exit);
+                }
+                Stage::Dormant => {
+                    if let Some(signal) = Runner::new(cell).interruption(Signal::Stop) {
+                        return Poll::Ready(Exit::Ended(signal.reason()));
+                    }
+                    ready!(self.poll_first_message(cell));
+                    self.stage = Stage::New;
+                }
+                Stage::New => self.start(cell),
+                Stage::Starting(starting) => match ready!(starting.as_mut().poll(task)) {
+                    Ok(()) => {
+                        self.stage = Stage::Running(MessageLoop::new(cell.handler_time()));
+                    }
+                    Err(exit) => return Poll::Ready(exit),
+                },
+                Stage::Stopping(stopping) => return stopping.as_mut().poll(task),
+                #[cfg(feature = "test-util")]
+                Stage::Probing(probe) => return probe.as_mut().poll(task).map(Exit::Ended),
+            }
+        }
+    }
+
+    /// Ready when a dormant incarnation has a message. The sender of a message wakes the loop.
+    #[cold]
+    fn poll_first_message(&mut self, cell: &ActorCell<A>) -> Poll<()> {
+        let inbox = self.inbox.get_or_insert_with(|| cell.take_inbox());
+        let is_dormant = cell.mailbox().is_empty(inbox);
+        cell.header.life.set_dormant(is_dormant);
+        if is_dormant {
+            cell.mailbox().wait_for_message();
+            return Poll::Pending;
+        }
+        Poll::Ready(())
+    }
+
+    fn start(&mut self, cell: &Arc<ActorCell<A>>) {
+        self.inbox.get_or_insert_with(|| cell.take_inbox());
+        // Only a root forgets its temporary children: those of another supervisor may start again
+        // with it.
+        let is_last = self.report.is_to_root() && cell.policy().restart == Restart::Temporary;
+        let starting = start::start(
+            Arc::clone(cell),
+            cell.start_fn(is_last),
+            self.span.clone(),
+            self.report.clone(),
+        );
+        self.stage = Stage::Starting(PooledFuture::new(starting));
+    }
+
+    /// Ends the message loop: answers for the messages that the actor will not handle any more.
+    fn stop(&mut self, cell: &Arc<ActorCell<A>>, exit: Exit) {
+        // SAFETY: the loop has the turn while it is polled, and no reference to the handler.
+        unsafe { cell.state().drop_suspended_handler() };
+        cell.header.set_ending(exit.reason());
+        if matches!(exit, Exit::Idle) {
+            // The mailbox was empty. A message that has come since is for the next incarnation.
+            cell.header.life.stop();
+            report_lost_ticks::<A>(&cell.header);
+        } else if let Some(inbox) = &mut self.inbox {
+            // After a request of the supervisor, the waiting calls of a redirected ref go to the
+            // next location, even if the last handler was killed or panicked.
+            let refusal = Refusal::Exited(if cell.header.signals.has_shutdown() {
+                ExitReason::Shutdown
+            } else {
+                exit.reason().clone()
+            });
+            cell.drain(inbox, &refusal);
+        }
+        self.stage = Stage::Stopping(PooledFuture::new(stop(Arc::clone(cell), exit)));
+    }
+
+    /// Drops what is left of the actor, on behalf of the actor itself, and returns its inbox. After
+    /// a regular exit nothing but the inbox is left. `exit` is `None` when the runtime has been
+    /// dropped.
+    pub(super) fn drop_in(self, cell: &ActorCell<A>, exit: Option<&Exit>) {
+        let Self {
+            span, inbox, stage, ..
+        } = self;
+        let _in_span = span.as_deref().map(Span::enter);
+        current::enter(cell, || {
+            // First, as it may borrow the state.
+            drop_state::<A>(stage);
+            // SAFETY: this is called in the loop's last turn, and the references to the state and
+            // to its handler were in `stage`.
+            if let Some(state) = unsafe { cell.state().take() } {
+                drop_state::<A>(state);
+            }
+            if let Some(mut inbox) = inbox {
+                // Without its runtime the actor's messages are answered when its supervisor closes
+                // the cell.
+                if let Some(exit) = exit {
+                    cell.drain(&mut inbox, &Refusal::Exited(exit.reason().clone()));
+                }
+                cell.return_inbox(inbox);
+            }
+            if let Some(exit) = exit {
+                log_exit(&cell.header, exit);
+            }
+        });
+    }
+}
+
+/// Runs `#[stopped]`, drops the actor's state, and waits until its tasks have ended.
+async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
+    // SAFETY: the loop has the turn while this is polled. The suspended handler was dropped before,
+    // and nobody else has a reference to the state.
+    let Some(state) = (unsafe { cell.state().take() }) else {
+        return exit;
+    };
+    let ActorState {
+        mut actor, mut cx, ..
+    } = state;
+    let runner = Runner::new(&cell);
+    if A::STOPPED && runner.interruption(Signal::LeaseExpired).is_none() {
+        let stopped = runner
+            .run(actor.stopped(exit.reason(), &mut cx), Signal::LeaseExpired)
+            .await;
+        if let Err(ExitReason::Panic { message, location }) = stopped {
+            tracing::error!(target: "quorate::exit", actor = A::NAME, %message, %location, "`stopped` panicked");
+        }
+    }
+    drop_state::<A>(actor);
+    cx.end_tasks().await;
+    exit
+}
+
+/// Counts the next run of each `#[tick]` method as lost, at an idle end.
+#[cold]
+fn report_lost_ticks<A: Actor>(header: &Header) {
+    let ticks = A::TICKS.len();
+    if ticks > 0 {
+        (0..ticks).for_each(|_| metrics::lost(A::NAME, "idle_tick"));
+        tracing::debug!(
+            target: "quorate::dead_letter", name = header.name(), actor = A::NAME, ticks,
+            "ticks are lost: the actor ends by `stop_after_idle`, and a tick does not start it again"
+        );
+    }
+}
+
+#[inline]
+fn log_exit(header: &Header, exit: &Exit) {
+    let actor = header.type_name();
+    match exit {
+        Exit::Ended(reason) if !reason.is_expected() => {
+            metrics::failed(actor, reason);
+            log_failure!(header, ERROR, "an actor ended", %reason);
+        }
+        Exit::NotStarted(reason) => {
+            metrics::failed(actor, reason);
+            log_failure!(header, ERROR, "an actor was not started", %reason);
+        }
+        Exit::Ended(_) | Exit::Idle | Exit::Ignored => {}
+    }
+}

@@ -1,0 +1,222 @@
+//! Runs the actor's own code: which messages are admitted, which signals interrupt a handler, and
+//! what follows from a panic.
+
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::task::Poll;
+
+use crate::actor::Actor;
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::envelope::{MessageExt, Stamp};
+use crate::actor::cell::state::{ActorState, log_handler_drop_panic};
+use crate::actor::context::Context;
+use crate::actor::request::Refusal;
+use crate::actor::request::reply::Answerer;
+use crate::header::exit::ExitReason;
+use crate::header::link::{ExitSignal, Info, Via};
+use crate::header::signals::Signal;
+use crate::header::{Header, panics};
+use crate::lease::fencing::FencingToken;
+use crate::metrics;
+use crate::runtime::stopwatch;
+use crate::trace;
+
+/// Runs the code of one actor, for the holder of its turn.
+pub(super) struct Runner<'a, A: Actor> {
+    pub(super) cell: &'a ActorCell<A>,
+    pub(super) header: &'a Header,
+}
+
+impl<'a, A: Actor> Runner<'a, A> {
+    #[inline]
+    pub(super) fn new(cell: &'a ActorCell<A>) -> Self {
+        Self {
+            cell,
+            header: &cell.header,
+        }
+    }
+
+    /// Returns the actor's state.
+    ///
+    /// # Safety
+    ///
+    /// As for [`StateCell::get`](crate::actor::cell::state::StateCell::get).
+    ///
+    /// # Panics
+    ///
+    /// When the actor has not started or has ended.
+    #[allow(clippy::mut_from_ref, reason = "the turn makes the access exclusive")]
+    #[inline]
+    pub(super) unsafe fn state(&self) -> &'a mut ActorState<A> {
+        // SAFETY: the caller answers for the conditions, which are the same.
+        unsafe { self.cell.state().get() }
+            .as_mut()
+            .expect("an actor that handles messages has a state")
+    }
+
+    /// Returns what an exit signal comes to: an `Info` for an actor that traps exits, nothing when
+    /// the signal is normal or its link was taken back, and else the reason for which the actor
+    /// ends, too.
+    pub(super) fn exit_signal(
+        &self,
+        signal: ExitSignal,
+        cx: &Context<A>,
+    ) -> Result<Option<Info>, ExitReason> {
+        let ExitSignal { via, actor, reason } = signal;
+        let is_addressed = match via {
+            Via::Link(link) => {
+                let links = self.header.known_links();
+                links.is_some_and(|links| links.take_link(actor, link))
+            }
+            Via::Incarnation(incarnation) => incarnation == self.header.incarnation(),
+        };
+        if !is_addressed {
+            return Ok(None);
+        }
+        match reason {
+            reason if cx.traps_exits() => Ok(Some(Info::Exit { actor, reason })),
+            ExitReason::Normal => Ok(None),
+            // The expired lease is the linked actor's. This actor may start again.
+            ExitReason::LeaseExpired => Err(ExitReason::error(format_args!(
+                "a linked actor {}",
+                ExitReason::LeaseExpired
+            ))),
+            reason => Err(reason),
+        }
+    }
+
+    /// Admits a message that is to be handled, and returns the fencing token of its sender.
+    ///
+    /// # Errors
+    /// The message is too late, is for another incarnation, or comes from a holder that was
+    /// superseded.
+    #[inline(always)]
+    pub(super) fn admit(
+        &self,
+        cx: &Context<A>,
+        envelope: &mut A::Envelope,
+        ext: Option<&MessageExt<A>>,
+    ) -> Result<FencingToken, Refusal> {
+        if A::port(envelope)
+            .deadline()
+            .is_some_and(stopwatch::has_passed)
+        {
+            self.note_expired(ext);
+            return Err(Refusal::Expired);
+        }
+        let token = match ext {
+            None => FencingToken::NONE,
+            Some(ext) => self.admit_ext(cx, envelope, ext)?,
+        };
+        self.header.set_handling(A::method_index(envelope));
+        if self.header.lease().is_some() {
+            A::port(envelope).bind(&Answerer(self.cell.header_ref()));
+        }
+        Ok(token)
+    }
+
+    #[cold]
+    fn admit_ext(
+        &self,
+        cx: &Context<A>,
+        envelope: &A::Envelope,
+        ext: &MessageExt<A>,
+    ) -> Result<FencingToken, Refusal> {
+        if ext.incarnation != 0 && ext.incarnation != self.header.incarnation() {
+            return Err(Refusal::Gone);
+        }
+        if !cx.system().highest().admit(ext.token) {
+            return Err(Refusal::Superseded);
+        }
+        if let Some(stamp) = &ext.stamp {
+            self.read_stamp(envelope, stamp);
+        }
+        Ok(ext.token)
+    }
+
+    /// Notes how long a message has waited that is not handled for that reason.
+    #[cold]
+    fn note_expired(&self, ext: Option<&MessageExt<A>>) {
+        let stamp = ext.and_then(|ext| ext.stamp.as_ref());
+        if let Some(sent) = stamp.and_then(|stamp| stamp.sent) {
+            metrics::waited(A::NAME, sent.elapsed());
+        }
+        self.cell.handler_time().ask_for_time();
+    }
+
+    /// Notes how long a message has waited, and makes its span if it was sent within a trace.
+    fn read_stamp(&self, envelope: &A::Envelope, stamp: &Stamp) {
+        if let Some(sent) = stamp.sent {
+            metrics::waited(A::NAME, sent.elapsed());
+        }
+        if let Some(parent) = stamp.trace {
+            let method = A::METHODS.get(A::method_index(envelope));
+            let method = method.copied().unwrap_or_default();
+            let state = stamp.trace_state.as_deref();
+            let span = Box::new(trace::message_span(A::NAME, method, parent, state));
+            // SAFETY: the caller has the turn, and no message is being handled.
+            unsafe { self.cell.state().set_message_span(Some(span)) };
+        }
+    }
+
+    /// Runs code of the actor to its end, to a panic, or to a signal of at least this rank.
+    pub(super) async fn run<F: Future>(
+        &self,
+        code: F,
+        least: Signal,
+    ) -> Result<F::Output, ExitReason> {
+        let mut code = pin!(Some(code));
+        let result = poll_fn(|task| {
+            let running = code.as_mut().as_pin_mut();
+            self.poll(running.expect("there until it has ended"), least, task)
+        })
+        .await;
+        self.finish(result.as_ref().err());
+        if panics::caught(|| code.set(None)).is_err() {
+            log_handler_drop_panic::<A>();
+        }
+        result
+    }
+
+    /// Polls code of the actor, unless a signal of at least this rank was sent. The caller then
+    /// [finishes](Self::finish) it.
+    pub(super) fn poll<F: Future + ?Sized>(
+        &self,
+        code: Pin<&mut F>,
+        least: Signal,
+        task: &mut std::task::Context<'_>,
+    ) -> Poll<Result<F::Output, ExitReason>> {
+        if let Some(signal) = self.interruption(least) {
+            return Poll::Ready(Err(signal.reason()));
+        }
+        if let Poll::Ready(result) = panics::poll_caught(code, task) {
+            return Poll::Ready(result);
+        }
+        // Sent while the code ran: the wake-up for it may have come before.
+        match self.interruption(least) {
+            Some(signal) => Poll::Ready(Err(signal.reason())),
+            None => Poll::Pending,
+        }
+    }
+
+    /// Notes that code of the actor has ended: by itself, or because the actor ends for this
+    /// reason.
+    #[inline]
+    pub(super) fn finish(&self, ends: Option<&ExitReason>) {
+        self.header.end_handler();
+        if let Some(reason) = ends {
+            // Before the code is dropped: its reply ports answer this.
+            self.header.set_ending(reason);
+        }
+    }
+
+    /// Returns the signal that interrupts code of this rank, if there is one.
+    #[inline]
+    pub(super) fn interruption(&self, least: Signal) -> Option<Signal> {
+        match self.header.signals.signal() {
+            Some(signal) if signal >= least => Some(signal),
+            _ if !self.header.has_valid_lease() => Some(Signal::LeaseExpired),
+            _ => None,
+        }
+    }
+}

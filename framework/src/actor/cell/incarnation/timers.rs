@@ -1,0 +1,185 @@
+//! The timers of an incarnation: those of `#[tick]` methods, and those of an idle actor.
+//!
+//! Ticks run in rounds, in which each due tick runs once. After a round, waiting messages come
+//! first for as long as the round took. So neither slow ticks nor a backlog starve the other.
+//!
+//! The idle time begins at the end of the last message, queued or inline. Ticks do not end it.
+
+use std::pin::Pin;
+use std::task::Context;
+use std::time::Duration;
+
+use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep};
+
+use crate::actor::Actor;
+use crate::actor::cell::IdleTimes;
+
+/// The timers of an actor that ticks, or that does something when it is idle.
+pub(crate) struct Timers {
+    ticks: Ticks,
+    hibernate: Idle,
+    stop: Idle,
+}
+
+/// The work that a timer asks for.
+pub(super) enum Due {
+    /// Run the `#[tick]` method of this index.
+    Tick(usize),
+    Hibernate,
+    Stop,
+}
+
+impl Timers {
+    /// Starts the timers. `None` for an actor that needs none.
+    pub(super) fn new<A: Actor>(idle: IdleTimes) -> Option<Box<Self>> {
+        let is_needed = !A::TICKS.is_empty() || idle.hibernate.or(idle.stop).is_some();
+        is_needed.then(|| {
+            Box::new(Self {
+                ticks: Ticks::new(A::TICKS),
+                hibernate: Idle::new(idle.hibernate),
+                stop: Idle::new(idle.stop),
+            })
+        })
+    }
+
+    /// Returns the work that comes before the next message.
+    ///
+    /// With `has_messages`, no timer needs to wake the task: the loop asks again after the message.
+    pub(super) fn poll(&mut self, has_messages: bool, task: &mut Context<'_>) -> Option<Due> {
+        if has_messages {
+            return self.ticks.poll_before_message(task).map(Due::Tick);
+        }
+        if let Some(index) = self.ticks.poll_round(task) {
+            return Some(Due::Tick(index));
+        }
+        // Between two rounds, as ticks that are always late must not keep the actor alive.
+        if self.stop.poll(task) {
+            return Some(Due::Stop);
+        }
+        if self.hibernate.poll(task) {
+            return Some(Due::Hibernate);
+        }
+        self.ticks.poll_round(task).map(Due::Tick)
+    }
+
+    /// Notes that the actor is not idle any more. The loop starts the idle time again.
+    pub(crate) fn end_idle(&mut self) {
+        self.hibernate.end();
+        self.stop.end();
+    }
+
+    /// Starts the idle time again after an inline call, which the loop does not see.
+    #[cold]
+    pub(crate) fn restart_idle(&mut self) {
+        self.hibernate.restart();
+        self.stop.restart();
+    }
+}
+
+/// Tells when an actor has been idle for so long.
+struct Idle {
+    after: Option<Duration>,
+    sleep: Option<Pin<Box<Sleep>>>,
+    is_over: bool,
+}
+
+impl Idle {
+    fn new(after: Option<Duration>) -> Self {
+        Self {
+            after,
+            sleep: None,
+            is_over: false,
+        }
+    }
+
+    fn end(&mut self) {
+        self.sleep = None;
+        self.is_over = false;
+    }
+
+    /// Moves the deadline. The timer keeps the waker of the loop, or has woken the loop already.
+    fn restart(&mut self) {
+        if let (Some(after), Some(sleep)) = (self.after, &mut self.sleep)
+            && let Some(deadline) = Instant::now().checked_add(after)
+        {
+            sleep.as_mut().reset(deadline);
+        }
+    }
+
+    /// Returns true once, when the actor has been idle for long enough.
+    fn poll(&mut self, task: &mut Context<'_>) -> bool {
+        let Some(after) = self.after.filter(|_| !self.is_over) else {
+            return false;
+        };
+        let sleep = self.sleep.get_or_insert_with(|| Box::pin(sleep(after)));
+        if sleep.as_mut().poll(task).is_ready() {
+            self.sleep = None;
+            self.is_over = true;
+        }
+        self.is_over
+    }
+}
+
+/// The timers of the `#[tick]` methods. A late tick is not made up for.
+struct Ticks {
+    intervals: Box<[Interval]>,
+    priority: Priority,
+}
+
+/// The work that comes first.
+#[derive(Clone, Copy)]
+enum Priority {
+    /// Any due tick, which begins a round.
+    Ticks,
+    /// The due ticks from the index `next` on.
+    Round {
+        began: Instant,
+        next: usize,
+    },
+    Messages {
+        until: Instant,
+    },
+}
+
+impl Ticks {
+    fn new(periods: &[Duration]) -> Self {
+        let interval = |period| {
+            let mut interval = interval_at(Instant::now() + period, period);
+            interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            interval
+        };
+        Self {
+            intervals: periods.iter().copied().map(interval).collect(),
+            priority: Priority::Ticks,
+        }
+    }
+
+    /// Returns the index of a tick that comes before a waiting message.
+    fn poll_before_message(&mut self, task: &mut Context<'_>) -> Option<usize> {
+        if let Priority::Messages { until } = self.priority {
+            if Instant::now() < until {
+                return None;
+            }
+            self.priority = Priority::Ticks;
+        }
+        self.poll_round(task)
+    }
+
+    /// Returns the index of the next due tick of this round, or of a new one. `None` ends a round.
+    fn poll_round(&mut self, task: &mut Context<'_>) -> Option<usize> {
+        let (began, first) = match self.priority {
+            Priority::Round { began, next } => (Some(began), next),
+            Priority::Ticks | Priority::Messages { .. } => (None, 0),
+        };
+        let due = (first..self.intervals.len())
+            .find(|index| self.intervals[*index].poll_tick(task).is_ready());
+        if let Some(index) = due {
+            let (began, next) = (began.unwrap_or_else(Instant::now), index + 1);
+            self.priority = Priority::Round { began, next };
+        } else if let Some(began) = began {
+            let until = Instant::now() + began.elapsed();
+            self.priority = Priority::Messages { until };
+        }
+        due
+    }
+}

@@ -1,0 +1,395 @@
+//! One actor in memory, from its first start to its last end: the object behind an `ActorRef`.
+//!
+//! ```text
+//! life         where the actor is in its life: the state machine, drawn there
+//! header/      the untyped half: identity, life, signals, observers
+//! mailbox/     the message queue, and the turn: the exclusive right to run the actor
+//! handover     from one incarnation to the next: which messages are for whom
+//! incarnation/ one run of the actor: start, messages, end
+//! state        the actor's state while it runs
+//! sampler      which messages are measured
+//! schedule     the cell as the scheduler runs it
+//! current      the actor on whose behalf this thread runs
+//! signals      stop, shut down, expire, kill
+//! envelope     the content of the mailbox
+//! panics       panics of the actor's code as exit reasons
+//! refuse       answers for messages that nobody handles
+//! exit_hooks   callbacks at the end of an incarnation
+//! endpoint     the cell as other nodes reach it
+//! ```
+//! The cell outlives its incarnations, so a ref stays good across restarts. Messages that come
+//! between two incarnations wait for the next one. When none is coming, they are answered `Gone`.
+
+mod endpoint;
+pub(crate) mod envelope;
+pub(crate) mod exit_hooks;
+mod handover;
+pub(crate) mod incarnation;
+#[cfg(all(test, quorate_loom))]
+mod loom_tests;
+mod refuse;
+pub(crate) mod sampler;
+mod schedule;
+pub(crate) mod state;
+
+use std::any::Any;
+use std::cell::UnsafeCell;
+use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, OnceLock, Weak};
+use std::task::Waker;
+use std::time::Duration;
+
+use self::handover::Handover;
+pub(crate) use self::refuse::refuse;
+use self::schedule::SelfPtr;
+use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::cell::incarnation::Incarnation;
+use crate::actor::cell::state::StateCell;
+use crate::actor::child::SharedPolicy;
+use crate::actor::request::Refusal;
+use crate::actor::start_fn::StartFn;
+use crate::header::current::ActingActor;
+use crate::header::exit::ExitReason;
+use crate::header::link::{ExitError, ExitSignal, LinkEnd, Via};
+use crate::header::monitor::Down;
+use crate::header::policy::Policy;
+use crate::header::signals::Signal;
+use crate::header::{HasHeader, Header, HeaderRef};
+use crate::id::ActorId;
+use crate::runtime::inline::{self, HandlerTime};
+use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Sent};
+use crate::runtime::scheduler::Scheduler;
+use crate::supervision::client::SupervisorClient;
+use crate::system::System;
+use crate::trace;
+
+/// Why a message is not accepted now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NoRoom {
+    Full,
+    Gone,
+}
+
+/// The messages that an incarnation has taken out of the mailbox.
+pub(crate) type Inbox<A> = Batch<Item<A>>;
+/// A message that was not accepted, and why.
+pub(crate) type Unsent<A> = (NoRoom, MessageNode<Item<A>>);
+/// A wait for room in the mailbox.
+pub(crate) type ReserveRoom<A> = Reserve<Item<A>, Arc<ActorCell<A>>>;
+
+impl From<NoRoom> for Refusal {
+    fn from(no_room: NoRoom) -> Self {
+        match no_room {
+            NoRoom::Full => Self::Full,
+            NoRoom::Gone => Self::Gone,
+        }
+    }
+}
+
+/// An actor in memory; see the [module](self).
+///
+/// The order of the fields avoids false sharing. Senders write the first fields with each message,
+/// and the loop writes the last ones. Between them are the fields that both only read.
+#[repr(C)]
+pub(crate) struct ActorCell<A: Actor> {
+    mailbox: Mailbox<Item<A>>,
+    self_ptr: SelfPtr<A>,
+    system: System,
+    /// `None` when the policy is that of the actor's type.
+    custom_policy: Option<Box<CustomPolicy>>,
+    supervisor: OnceLock<Box<SupervisorParts>>,
+    pub(crate) header: Header,
+    handler_time: HandlerTime,
+    handover: Handover<Item<A>, StartFn<A>>,
+    /// The number of the last [`Item::End`]. Written by the holder of the turn.
+    end_marks: AtomicU32,
+    /// The present incarnation. For the thread that begins it, and then for the loop in its turn.
+    incarnation: UnsafeCell<Option<Incarnation<A>>>,
+    state: StateCell<A>,
+}
+
+// SAFETY: an incarnation is `Send`, and so are all other fields.
+unsafe impl<A: Actor> Send for ActorCell<A> {}
+// SAFETY: `incarnation` is used by one thread at a time, as its doc says, and an atomic operation
+// orders two of them: `Life::begin` after `Life::vacate`, and those on the mailbox's word between
+// two turns. So the incarnation, which is `Send`, is never shared. All other fields are `Sync`.
+unsafe impl<A: Actor> Sync for ActorCell<A> {}
+
+/// The times after which an idle actor hibernates, and ends.
+#[derive(Clone, Copy)]
+pub(crate) struct IdleTimes {
+    pub(crate) hibernate: Option<Duration>,
+    pub(crate) stop: Option<Duration>,
+}
+
+impl IdleTimes {
+    fn of(policy: &Policy) -> Self {
+        Self {
+            hibernate: policy.hibernate_after,
+            stop: policy.stop_after_idle,
+        }
+    }
+}
+
+/// A policy that is not that of the actor's type.
+struct CustomPolicy {
+    policy: SharedPolicy,
+    idle_times: IdleTimes,
+}
+
+/// The parts that only the cell of a supervisor has.
+struct SupervisorParts {
+    /// The refs to its children, in the type that its handle expects.
+    children: Box<dyn Any + Send + Sync>,
+    client: SupervisorClient,
+}
+
+impl<A: Actor> ActorCell<A> {
+    /// Makes a cell without an incarnation.
+    ///
+    /// `policy` is `None` when it is that of the actor's type. `start` is `None` for a cell that
+    /// runs no actor: that of a supervisor or a test probe.
+    pub(crate) fn new(
+        header: Header,
+        system: &System,
+        mailbox: usize,
+        policy: Option<&Policy>,
+        start: Option<StartFn<A>>,
+    ) -> Arc<Self> {
+        Arc::new_cyclic(|this: &Weak<Self>| Self {
+            mailbox: Mailbox::new(mailbox),
+            self_ptr: SelfPtr(this.as_ptr()),
+            system: system.clone(),
+            custom_policy: policy.map(|policy| {
+                Box::new(CustomPolicy {
+                    policy: SharedPolicy::of::<A>(policy),
+                    idle_times: IdleTimes::of(policy),
+                })
+            }),
+            supervisor: OnceLock::new(),
+            header,
+            handler_time: system.handler_time(policy.unwrap_or(&A::POLICY).inline_calls),
+            handover: Handover::new(start),
+            end_marks: AtomicU32::new(0),
+            incarnation: UnsafeCell::new(None),
+            state: StateCell::new(),
+        })
+    }
+
+    /// Returns a counted reference to the header.
+    pub(crate) fn header_ref(&self) -> HeaderRef {
+        let cell: Arc<Self> = Arc::clone(&self.arc());
+        HeaderRef::new(cell)
+    }
+
+    pub(crate) fn mailbox(&self) -> &Mailbox<Item<A>> {
+        &self.mailbox
+    }
+
+    pub(crate) fn state(&self) -> &StateCell<A> {
+        &self.state
+    }
+
+    pub(crate) fn handler_time(&self) -> &HandlerTime {
+        &self.handler_time
+    }
+
+    pub(crate) fn system(&self) -> &System {
+        &self.system
+    }
+
+    #[inline]
+    pub(crate) fn scheduler(&self) -> &Arc<Scheduler> {
+        self.system.scheduler()
+    }
+
+    /// Whether a caller may try to run the actor inline.
+    #[inline]
+    pub(crate) fn may_run_inline(&self, caller: &Waker) -> bool {
+        // In a trace, each message has a span of its own.
+        self.allows_inline() && self.scheduler().is_current(caller) && !trace::is_traced()
+    }
+
+    #[inline]
+    fn allows_inline(&self) -> bool {
+        self.header.lease().is_none() && self.handler_time.allows_inline()
+    }
+
+    /// Waits until the actor has ended and no successor is coming. Its last turn may run here.
+    pub(crate) async fn gone(&self) {
+        let is_gone = || self.header.is_gone() && self.header.is_vacant();
+        if !trace::is_traced() {
+            inline::run_queued_before_wait(self.scheduler(), is_gone).await;
+        }
+        self.header.gone().await;
+    }
+
+    /// Returns the policy by which the supervisor restarts and stops the actor.
+    pub(crate) fn policy(&self) -> SharedPolicy {
+        match &self.custom_policy {
+            None => SharedPolicy::of_type::<A>(),
+            Some(custom) => custom.policy.clone(),
+        }
+    }
+
+    pub(crate) fn idle_times(&self) -> IdleTimes {
+        match &self.custom_policy {
+            None => IdleTimes::of(&A::POLICY),
+            Some(custom) => custom.idle_times,
+        }
+    }
+
+    /// Turns this into the cell of a supervisor.
+    pub(crate) fn set_supervising(
+        &self,
+        children: Box<dyn Any + Send + Sync>,
+        client: SupervisorClient,
+    ) {
+        self.supervisor
+            .get_or_init(|| Box::new(SupervisorParts { children, client }));
+    }
+
+    pub(crate) fn children(&self) -> Option<&(dyn Any + Send + Sync)> {
+        self.supervisor.get().map(|parts| &*parts.children)
+    }
+
+    pub(crate) fn supervisor_client(&self) -> Option<&SupervisorClient> {
+        self.supervisor.get().map(|parts| &parts.client)
+    }
+
+    /// Signals the present incarnation.
+    #[inline]
+    pub(crate) fn signal(&self, signal: Signal) {
+        if self.header.signal(signal) {
+            self.system.notify_lease_expired();
+        }
+        self.notify();
+    }
+
+    /// Wakes the loop for something else than a message. Does nothing between two incarnations.
+    #[inline]
+    pub(crate) fn notify(&self) {
+        if self.mailbox.notify() {
+            // SAFETY: `notify` has just taken the turn for the loop.
+            unsafe { self.schedule() };
+        }
+    }
+
+    /// Whether there is room for a message now, or why not.
+    pub(crate) fn room(&self) -> Result<(), NoRoom> {
+        if self.header.is_gone() {
+            Err(NoRoom::Gone)
+        } else if self.mailbox.has_room() {
+            Ok(())
+        } else {
+            Err(NoRoom::Full)
+        }
+    }
+
+    /// Sends an item. Gives it back when it is not accepted now.
+    #[inline]
+    pub(crate) fn send(&self, item: MessageNode<Item<A>>) -> Result<(), Unsent<A>> {
+        if self.header.is_gone() {
+            return Err((NoRoom::Gone, item));
+        }
+        self.send_now(item).map_err(|item| (NoRoom::Full, item))
+    }
+
+    /// The same for a caller that has just seen that there is [room](Self::room).
+    #[inline]
+    pub(crate) fn send_now(&self, item: MessageNode<Item<A>>) -> Result<(), MessageNode<Item<A>>> {
+        self.mailbox.try_send(item).map(|sent| self.was_sent(sent))
+    }
+
+    /// Sends an item for which room was granted. If no successor is coming, the item is answered.
+    pub(crate) fn send_granted(permit: Permit<Item<A>, Arc<Self>>, item: MessageNode<Item<A>>) {
+        let (cell, sent) = permit.send(item);
+        cell.was_sent(sent);
+    }
+
+    /// Waits for room, in the order of arrival.
+    pub(crate) fn reserve(self: &Arc<Self>) -> ReserveRoom<A> {
+        Reserve::new(Arc::clone(self))
+    }
+
+    #[inline]
+    fn was_sent(&self, sent: Sent) {
+        if sent == Sent::Asleep {
+            // SAFETY: the message has just taken the turn for the loop.
+            unsafe { self.schedule() };
+        }
+        self.sweep();
+    }
+
+    pub(crate) fn deliver_down(self: &Arc<Self>, down: Down) {
+        self.send_or_wait(Item::Down(Box::new(down)));
+    }
+
+    /// Sends an exit signal to the present incarnation, without a link.
+    pub(crate) fn send_exit(&self, actor: ActorId, reason: ExitReason) -> Result<(), ExitError> {
+        if self.children().is_some() {
+            return Err(ExitError::Supervisor);
+        }
+        let life = self.header.life.load();
+        if !life.is_alive() {
+            return Err(ExitError::Gone);
+        }
+        let signal = ExitSignal {
+            via: Via::Incarnation(life.incarnation()),
+            actor,
+            reason,
+        };
+        self.send(MessageNode::new(Item::Exit(Box::new(signal))))
+            .map_err(|(no_room, _)| match no_room {
+                NoRoom::Full => ExitError::Full,
+                NoRoom::Gone => ExitError::Gone,
+            })
+    }
+
+    /// Sends an item. When there is no room, a task waits for it.
+    fn send_or_wait(self: &Arc<Self>, item: Item<A>) {
+        if let Err((NoRoom::Full, item)) = self.send(MessageNode::new(item))
+            && let Ok(runtime) = tokio::runtime::Handle::try_current()
+        {
+            let room = self.reserve();
+            runtime.spawn(async move { Self::send_granted(room.await, item) });
+        }
+    }
+}
+
+impl<A: Actor> HasMailbox<Item<A>> for Arc<ActorCell<A>> {
+    fn mailbox(&self) -> &Mailbox<Item<A>> {
+        &self.mailbox
+    }
+}
+
+impl<A: Actor> HasHeader for ActorCell<A> {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+}
+
+impl<A: Actor> ActingActor for ActorCell<A> {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn header_ref(&self) -> HeaderRef {
+        self.header_ref()
+    }
+
+    fn mark_end(&self) {
+        self.mark_end();
+    }
+}
+
+impl<A: Actor> LinkEnd for ActorCell<A> {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn deliver_exit(self: Arc<Self>, signal: ExitSignal) {
+        self.send_or_wait(Item::Exit(Box::new(signal)));
+    }
+}

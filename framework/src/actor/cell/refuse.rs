@@ -1,0 +1,37 @@
+//! Answers for messages that nobody handles.
+
+use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::request::reply::Unhandled;
+use crate::actor::request::{Failure, Refusal};
+use crate::header::panics;
+use crate::metrics;
+
+/// Answers for one message that is not handled. A caller that can go elsewhere gets the message
+/// back, any other caller gets an error. A cast is given to `undelivered`. A panic in all that is
+/// logged, and goes no further.
+pub(crate) fn refuse<A: Actor>(item: Item<A>, refusal: &Refusal) {
+    if panics::caught(|| refuse_now(item, refusal)).is_err() {
+        tracing::error!(target: "quorate::dead_letter", actor = A::NAME, "dropping a message, or `undelivered`, panicked");
+    }
+}
+
+fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
+    let Item::Message { mut envelope, ext } = item else {
+        return;
+    };
+    let failure = Failure::Refused(refusal.clone());
+    if let Some(bounce) = ext.and_then(|ext| ext.into_inner().bounce)
+        && failure.may_redirect()
+    {
+        bounce.send(envelope);
+        return;
+    }
+    let port = A::port(&mut envelope);
+    if port.is_call() {
+        port.refuse(&Unhandled(failure));
+    } else {
+        metrics::lost(A::NAME, refusal.label());
+        A::undelivered(A::into_message(envelope));
+    }
+}

@@ -1,0 +1,172 @@
+//! The actor cell as the [scheduler](crate::runtime::scheduler) sees it: an object that runs in
+//! turns.
+//!
+//! The turn is a state of the mailbox's word, so that sending a message and waking the loop are one
+//! step. The thread that takes the turn for the loop queues the cell, once.
+
+use std::mem::ManuallyDrop;
+use std::sync::Arc;
+use std::task::{Context, Poll, Wake, Waker};
+
+use super::ActorCell;
+use crate::actor::Actor;
+use crate::actor::cell::incarnation::{Exit, Incarnation};
+use crate::header::exit::ExitReason;
+use crate::header::{Begun, panics};
+use crate::runtime::scheduler::{Runnable, Schedulable, Scheduler, TurnEnd};
+
+/// Turns that a caller runs after an inline call, while messages come and come.
+const TURNS_MAX: u32 = 4;
+
+/// The address of an actor cell in its `Arc`.
+pub(super) struct SelfPtr<A: Actor>(pub(super) *const ActorCell<A>);
+
+// SAFETY: it gives access to an actor cell, which is `Send` and `Sync`.
+unsafe impl<A: Actor> Send for SelfPtr<A> {}
+// SAFETY: it gives access to an actor cell, which is `Send` and `Sync`.
+unsafe impl<A: Actor> Sync for SelfPtr<A> {}
+
+impl<A: Actor> ActorCell<A> {
+    /// Returns the `Arc` of this cell, not counted: it is not dropped, and may be used as long as
+    /// `self` is borrowed.
+    #[inline]
+    pub(crate) fn arc(&self) -> ManuallyDrop<Arc<Self>> {
+        // SAFETY: `ActorCell::new` is the only constructor. It has put the cell into an `Arc`, and
+        // noted the address that `Arc::as_ptr` returns for it. The `Arc` is not dropped here, so
+        // its count stays as it is.
+        ManuallyDrop::new(unsafe { Arc::from_raw(self.self_ptr.0) })
+    }
+
+    /// Returns the waker of the loop, not counted: as for [`arc`](Self::arc).
+    #[inline]
+    pub(crate) fn waker(&self) -> ManuallyDrop<Waker> {
+        ManuallyDrop::new(Waker::from(ManuallyDrop::into_inner(self.arc())))
+    }
+
+    /// Runs an incarnation that [has begun](Begun). The cell stays alive until it has ended.
+    pub(crate) fn launch(self: &Arc<Self>, _: Begun, incarnation: Incarnation<A>) {
+        // Given up here, and taken back by `end_incarnation`.
+        std::mem::forget(Arc::clone(self));
+        // SAFETY: no other reference to the slot exists. The holder of `Begun` is the only thread
+        // between `begin`, which needs a vacant cell, and the first turn, which begins here.
+        unsafe {
+            *self.incarnation.get() = Some(incarnation);
+            self.schedule();
+        }
+    }
+
+    /// Queues the loop.
+    ///
+    /// # Safety
+    ///
+    /// The caller has taken the turn for the loop, and calls this once for it.
+    #[inline]
+    pub(crate) unsafe fn schedule(&self) {
+        // SAFETY: the turn is the caller's, who makes one `Runnable` of it. `launch` has given up a
+        // reference that keeps the cell until the incarnation ends in a turn or is cancelled.
+        let runnable = unsafe { Runnable::new(&self.arc()) };
+        self.scheduler().schedule(runnable);
+    }
+
+    /// Runs the loop for a few turns, on a thread of its runtime.
+    ///
+    /// # Safety
+    ///
+    /// As for [`schedule`](Self::schedule).
+    #[inline]
+    pub(crate) unsafe fn run_now(&self) {
+        // SAFETY: as in `schedule`: the turn is the caller's, and `launch` keeps the cell alive.
+        unsafe { Runnable::new(&self.arc()) }.run_up_to(TURNS_MAX);
+    }
+
+    /// Ends the incarnation: drops what is left of it, lets the next one begin, and tells the
+    /// observers. Returns the reference that has kept the cell alive.
+    ///
+    /// `exit` is `None` when the runtime has been dropped.
+    ///
+    /// # Safety
+    ///
+    /// The caller has the loop's turn, no reference to the incarnation, and uses the turn no more.
+    unsafe fn end_incarnation(&self, exit: Option<&Exit>) -> Option<Arc<Self>> {
+        // SAFETY: the caller has the turn and no other reference.
+        let incarnation = unsafe { &mut *self.incarnation.get() }.take()?;
+        step("dropping an actor", || incarnation.drop_in(self, exit));
+        let reason = exit.map_or(&ExitReason::Killed, Exit::reason);
+        // From here on another thread may begin the next incarnation, and use the slot.
+        step("telling the observers of an actor", || {
+            self.header.end(reason);
+        });
+        // `launch` has given it up.
+        Some(ManuallyDrop::into_inner(self.arc()))
+    }
+}
+
+/// Runs one step of an end. A panic in it must not keep the next step from running.
+fn step(what: &str, step: impl FnOnce()) {
+    if let Err(reason) = panics::caught(step) {
+        tracing::error!(target: "quorate::exit", %reason, "{what} panicked");
+    }
+}
+
+impl<A: Actor> Schedulable for ActorCell<A> {
+    fn scheduler(&self) -> &Arc<Scheduler> {
+        self.system.scheduler()
+    }
+
+    /// # Safety
+    ///
+    /// The caller has the cell's [`Runnable`].
+    unsafe fn run_turn(&self) -> TurnEnd {
+        self.mailbox.begin_turn();
+        // SAFETY: the caller has the `Runnable`, which is the loop's turn. So no other reference to
+        // the slot exists; this one is not used after the turn has ended.
+        let Some(incarnation) = (unsafe { &mut *self.incarnation.get() }) else {
+            return TurnEnd::Idle;
+        };
+        let (cell, waker) = (self.arc(), self.waker());
+        let task = &mut Context::from_waker(&waker);
+        let exit = match panics::caught(|| incarnation.poll(&cell, task)) {
+            Ok(Poll::Pending) if self.mailbox.end_turn() => return TurnEnd::Again,
+            Ok(Poll::Pending) => return TurnEnd::Idle,
+            Ok(Poll::Ready(exit)) => exit,
+            // The actor's own code has a boundary of its own. This was a subscriber of the log, or
+            // the framework.
+            Err(reason) => Exit::Ended(*reason),
+        };
+        let report = incarnation.report().clone();
+        // SAFETY: the turn is this thread's, and neither `incarnation` nor the turn is used any
+        // more.
+        let cell = unsafe { self.end_incarnation(Some(&exit)) };
+        step("telling the supervisor of an actor", || {
+            report.ended(self, exit);
+        });
+        TurnEnd::Ended(cell.map(|cell| cell as _))
+    }
+
+    /// # Safety
+    ///
+    /// The caller has the cell's [`Runnable`], and gives it up.
+    unsafe fn cancel(&self) -> Option<Arc<dyn Schedulable>> {
+        // The supervisor is gone with the runtime, so no other incarnation follows.
+        self.forget_start();
+        // SAFETY: the caller has the `Runnable`, which is the loop's turn, and gives it up. Outside
+        // of a turn there is no reference to the incarnation.
+        let cell = unsafe { self.end_incarnation(None) };
+        cell.map(|cell| cell as _)
+    }
+
+    fn allows_inline(&self) -> bool {
+        self.header.lease().is_none() && self.handler_time.allows_queued()
+    }
+}
+
+/// Wakes the loop for something else than a message.
+impl<A: Actor> Wake for ActorCell<A> {
+    fn wake(self: Arc<Self>) {
+        self.wake_by_ref();
+    }
+
+    fn wake_by_ref(self: &Arc<Self>) {
+        self.notify();
+    }
+}

@@ -1,0 +1,373 @@
+//! A child as its supervisor sees it: an object to start, to signal and to close, whatever its
+//! type; and the reports that it sends back.
+
+use std::fmt;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TrySendError;
+
+use crate::actor::Actor;
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::incarnation::{Exit, Incarnation};
+use crate::header::exit::ExitReason;
+use crate::header::policy::Policy;
+use crate::header::signals::Signal;
+use crate::header::{Begun, Header, HeaderRef, NotBegun};
+use crate::supervision::ChildKind;
+use crate::supervision::request::RequestSender;
+use crate::supervision::root::Root;
+use crate::supervision::state::Key;
+pub(crate) use crate::supervision::state::{ChildPolicy, SharedPolicy};
+
+/// A child of a supervisor.
+pub(crate) trait Child: Send + Sync + 'static {
+    fn policy(&self) -> SharedPolicy;
+
+    fn header(&self) -> &Header;
+
+    fn header_ref(&self) -> HeaderRef;
+
+    fn kind(&self) -> ChildKind {
+        ChildKind::Worker
+    }
+
+    /// Adds the child's header to the list, and those of all actors below it.
+    fn headers(&self, into: &mut Vec<HeaderRef>) {
+        into.push(self.header_ref());
+    }
+
+    /// The way to ask the child, when it is a supervisor.
+    fn request_sender(&self) -> Option<&RequestSender> {
+        None
+    }
+
+    /// Returns how many messages wait in the child's mailbox, and the bound of the mailbox.
+    fn mailbox(&self) -> Option<(usize, usize)> {
+        None
+    }
+
+    /// Starts an incarnation, once the last one has ended.
+    fn start(self: Arc<Self>, report: Report);
+
+    /// Begins an incarnation that starts at its first message. A child without messages starts now.
+    fn start_dormant(self: Arc<Self>, report: Report) {
+        self.start(report);
+    }
+
+    /// Notes that no incarnation follows for now: messages are answered `Gone`.
+    fn close(&self);
+
+    /// Forgets the spec, and frees the name.
+    fn remove(&self);
+
+    /// Removes a child that has not started, and waits until nothing is left of it.
+    fn discard(&self) -> Pin<Box<dyn Future<Output = ()> + Send + '_>> {
+        Box::pin(async {
+            self.close();
+            let mut headers = Vec::new();
+            self.headers(&mut headers);
+            for header in headers {
+                header.vacant().await;
+            }
+            self.remove();
+        })
+    }
+
+    /// Asks the child to end: the present incarnation, and a start that waits for its end.
+    fn signal(&self, signal: Signal) {
+        self.header().signal_from_parent(signal);
+    }
+}
+
+/// An actor that runs on and cannot be stopped, as its handler does not yield.
+pub(crate) struct StuckActor {
+    pub(crate) header: HeaderRef,
+    /// The actor's path when it was found.
+    pub(crate) path: String,
+    pub(crate) handler: Arc<str>,
+}
+
+impl fmt::Debug for StuckActor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "StuckActor({} in {})", self.path, self.handler)
+    }
+}
+
+/// A report of a child to its supervisor.
+#[derive(Debug)]
+pub(crate) struct Event {
+    pub(crate) key: Key,
+    pub(crate) happened: Happened,
+    /// Stuck actors below a supervisor that has ended.
+    pub(crate) left: Vec<StuckActor>,
+}
+
+#[derive(Debug)]
+pub(crate) enum Happened {
+    Started,
+    Ignored,
+    StartFailed(ExitReason),
+    Exited(ExitReason),
+    /// The child has ended by `stop_after_idle`.
+    ExitedIdle,
+}
+
+/// The address for the reports of one child. Reports to a supervisor that has ended are dropped.
+#[derive(Clone)]
+pub(crate) struct Report {
+    key: Key,
+    to: ReportTo,
+}
+
+/// The address for the reports of all children of a supervisor.
+#[derive(Clone)]
+pub(crate) enum ReportTo {
+    /// The queue of the supervisor's task.
+    Queue(mpsc::Sender<Event>),
+    /// The root of a system, which handles a report at once, on the thread of the child.
+    Root(Arc<Root>),
+}
+
+impl ReportTo {
+    #[inline]
+    pub(crate) fn of(&self, key: Key) -> Report {
+        let to = self.clone();
+        Report { key, to }
+    }
+}
+
+impl Report {
+    /// Whether the child is below the root of its system.
+    pub(crate) fn is_to_root(&self) -> bool {
+        matches!(self.to, ReportTo::Root(_))
+    }
+
+    /// Runs a task on the supervisor's runtime.
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        match &self.to {
+            ReportTo::Queue(_) => drop(tokio::spawn(task)),
+            ReportTo::Root(root) => drop(root.runtime().spawn(task)),
+        }
+    }
+
+    /// Notes that the child runs, and reports it. Waits while the supervisor's queue is full.
+    pub(crate) async fn started(&self, child: &Header) {
+        child.life.run();
+        self.send(Happened::Started).await;
+    }
+
+    pub(crate) async fn failed(&self, reason: ExitReason) {
+        self.send(Happened::StartFailed(reason)).await;
+    }
+
+    pub(crate) async fn exited(&self, reason: ExitReason) {
+        self.send(Happened::Exited(reason)).await;
+    }
+
+    /// Reports the exit of an actor. When the supervisor's queue is full, a task waits for room.
+    pub(crate) fn ended<A: Actor>(self, cell: &ActorCell<A>, exit: Exit) {
+        if let (ReportTo::Root(root), Exit::Ended(_) | Exit::Idle) = (&self.to, &exit)
+            && root.remove_exited(cell, self.key, exit.reason())
+        {
+            return;
+        }
+        let event = self.event(match exit {
+            Exit::Ended(reason) => Happened::Exited(reason),
+            Exit::Idle => Happened::ExitedIdle,
+            Exit::Ignored => Happened::Ignored,
+            Exit::NotStarted(reason) => Happened::StartFailed(reason),
+        });
+        match self.to {
+            ReportTo::Root(root) => root.handle_event(event),
+            ReportTo::Queue(events) => {
+                if let Err(TrySendError::Full(event)) = events.try_send(event) {
+                    let runtime = cell.system().runtime();
+                    runtime.spawn(async move { drop(events.send(event).await) });
+                }
+            }
+        }
+    }
+
+    /// True when the supervisor has ended.
+    fn is_closed(&self) -> bool {
+        match &self.to {
+            ReportTo::Queue(events) => events.is_closed(),
+            ReportTo::Root(root) => root.has_ended(),
+        }
+    }
+
+    async fn send(&self, happened: Happened) {
+        self.send_event(self.event(happened)).await;
+    }
+
+    /// Reports the end of a supervisor that leaves these actors behind.
+    pub(crate) async fn send_without(&self, happened: Happened, left: Vec<StuckActor>) {
+        let event = Event {
+            left,
+            ..self.event(happened)
+        };
+        self.send_event(event).await;
+    }
+
+    async fn send_event(&self, event: Event) {
+        match &self.to {
+            ReportTo::Queue(events) => drop(events.send(event).await),
+            ReportTo::Root(root) => root.handle_event(event),
+        }
+    }
+
+    fn event(&self, happened: Happened) -> Event {
+        Event {
+            key: self.key,
+            happened,
+            left: Vec::new(),
+        }
+    }
+}
+
+impl ChildPolicy {
+    /// Returns the part of a policy that a supervisor needs.
+    pub(crate) const fn of(policy: &Policy) -> Self {
+        Self {
+            restart: policy.restart,
+            shutdown: policy.shutdown,
+            backoff: policy.backoff,
+            is_significant: policy.significant,
+            pauses: false,
+        }
+    }
+}
+
+impl SharedPolicy {
+    /// Returns the policy of an actor's type.
+    #[inline]
+    pub(crate) fn of_type<A: Actor>() -> Self {
+        Self::Type(const { &ChildPolicy::of(&A::POLICY) })
+    }
+
+    /// Returns this policy, for an actor of this type.
+    pub(crate) fn of<A: Actor>(policy: &Policy) -> Self {
+        let policy = ChildPolicy::of(policy);
+        if policy == const { ChildPolicy::of(&A::POLICY) } {
+            Self::of_type::<A>()
+        } else {
+            policy.into()
+        }
+    }
+}
+
+impl<A: Actor> Child for ActorCell<A> {
+    fn policy(&self) -> SharedPolicy {
+        self.policy()
+    }
+
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn header_ref(&self) -> HeaderRef {
+        self.header_ref()
+    }
+
+    fn start(self: Arc<Self>, report: Report) {
+        self.begin(report, Incarnation::new);
+    }
+
+    fn start_dormant(self: Arc<Self>, report: Report) {
+        self.begin(report, Incarnation::dormant);
+    }
+
+    fn mailbox(&self) -> Option<(usize, usize)> {
+        Some(self.mailbox().filled())
+    }
+
+    fn close(&self) {
+        self.close();
+    }
+
+    fn signal(&self, signal: Signal) {
+        self.header.signal_from_parent(signal);
+        self.notify();
+    }
+
+    fn remove(&self) {
+        self.forget();
+    }
+}
+
+impl<A: Actor> ActorCell<A> {
+    /// Makes an incarnation, and runs it once the last one has ended.
+    fn begin(
+        self: Arc<Self>,
+        report: Report,
+        make: impl FnOnce(Option<Arc<tracing::Span>>, Report) -> Incarnation<A>,
+    ) {
+        let span = span(&self.header, &report).map(Arc::new);
+        let incarnation = make(span, report.clone());
+        let header = self.header_ref();
+        begin_when_vacant(&header, report, move |begun, report| {
+            self.launch_below(begun, incarnation, report);
+        });
+    }
+
+    /// Runs an incarnation, which ends with its supervisor.
+    pub(crate) fn launch_below(
+        self: &Arc<Self>,
+        begun: Begun,
+        incarnation: Incarnation<A>,
+        report: &Report,
+    ) {
+        self.launch(begun, incarnation);
+        // The supervisor may have ended while the start waited for the last incarnation.
+        if report.is_closed() {
+            self.signal(Signal::Kill);
+        }
+    }
+}
+
+/// Makes the tracing span of an incarnation, if it is enabled. It lies within the span of the
+/// supervisor, whose task makes it; below the root it lies in no other.
+pub(crate) fn span(header: &Header, report: &Report) -> Option<tracing::Span> {
+    let span = if report.is_to_root() {
+        tracing::info_span!(target: "quorate::actor", parent: None, "actor", path = tracing::field::Empty, actor = header.type_name(), id = %header.id)
+    } else {
+        tracing::info_span!(target: "quorate::actor", "actor", path = tracing::field::Empty, actor = header.type_name(), id = %header.id)
+    };
+    if span.is_disabled() {
+        return None;
+    }
+    span.record("path", header.path());
+    Some(span)
+}
+
+/// Begins an incarnation, and calls `run` to run it.
+///
+/// Both happen at once, unless the last incarnation is stuck: then a task waits for its end. The
+/// start is given up when the supervisor asks the child to end meanwhile, or has ended itself.
+pub(crate) fn begin_when_vacant(
+    header: &HeaderRef,
+    report: Report,
+    run: impl FnOnce(Begun, &Report) + Send + 'static,
+) {
+    let shutdown_requests = header.shutdown_requests();
+    if let Ok(begun) = header.begin(shutdown_requests) {
+        return run(begun, &report);
+    }
+    let (header, spawner) = (header.clone(), report.clone());
+    spawner.spawn(async move {
+        loop {
+            header.vacant().await;
+            if report.is_closed() {
+                return;
+            }
+            match header.begin(shutdown_requests) {
+                Ok(begun) => return run(begun, &report),
+                Err(NotBegun::ShutDown) => return report.failed(ExitReason::Shutdown).await,
+                // Another start was faster.
+                Err(NotBegun::Occupied) => {}
+            }
+        }
+    });
+}

@@ -1,0 +1,313 @@
+//! Redirected refs: the ref of a singleton follows it from node to node.
+//!
+//! A call waits, within its deadline, until the location is known. A location may answer that it
+//! surely did not handle the message: the actor was gone, the session was closed before sending, or
+//! the message was still in the mailbox at a planned stop. Then the call waits for the next
+//! location. A message that may have been handled is never sent again. A cast goes to the present
+//! location, or fails.
+//!
+//! Casts and monitors cannot wait for a location. So they also use an instance that came with a ref
+//! in a message, if it is newer. Calls do not: that instance may still fail to start.
+
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+use tokio::sync::watch;
+
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::raw_ref::{RawRef, To};
+use crate::header::exit::ExitReason;
+use crate::header::ref_name::{Rank, RefName};
+use crate::id::ActorId;
+
+/// The target of a redirected ref. All clones of the ref share it.
+pub(crate) struct RedirectTarget<A: Actor> {
+    pub(crate) id: ActorId,
+    location: watch::Sender<Located<A>>,
+    /// Looks for the next location, when a call waits for it.
+    locate: Option<Locate<A>>,
+    pub(crate) name: OnceLock<RefName>,
+    /// Set for a ref that was read from a message or a saved state.
+    pub(crate) is_received: bool,
+    /// The instance that the sender of this ref knew. The ref has its id.
+    pub(crate) sent_as: Option<RawRef<A>>,
+    /// See [`Redirector::move_with`].
+    moves_with: OnceLock<Arc<dyn LastEpoch>>,
+}
+
+/// The target of a redirected ref, without its actor's type.
+trait LastEpoch: Send + Sync {
+    /// Returns the epoch of the newest location that was set.
+    fn last_epoch(&self) -> u64;
+}
+
+impl<A: Actor> LastEpoch for RedirectTarget<A> {
+    fn last_epoch(&self) -> u64 {
+        self.location.borrow().epoch
+    }
+}
+
+type Locate<A> = Arc<dyn Fn(Redirector<A>) + Send + Sync>;
+
+/// A location, with the order in which it was set.
+pub(crate) struct Located<A: Actor> {
+    /// `None` while the location is not known.
+    pub(crate) raw: Option<RawRef<A>>,
+    /// The reason why there is no location. Only for the calls that wait when it comes.
+    pub(crate) failure: Option<ExitReason>,
+    /// Grows with each new location. A call that was refused waits for a higher one.
+    pub(crate) version: u64,
+    epoch: u64,
+    /// An instance from a message, for as long as it is a better guess than `raw`.
+    heard: Option<(RawRef<A>, Rank)>,
+}
+
+impl<A: Actor> Located<A> {
+    fn newest(&self) -> Option<(RawRef<A>, Rank)> {
+        let own = |at: &RawRef<A>| (at.clone(), Rank::of(at, self.epoch));
+        self.heard.clone().or_else(|| self.raw.as_ref().map(own))
+    }
+}
+
+impl<A: Actor> Clone for Located<A> {
+    fn clone(&self) -> Self {
+        Self {
+            raw: self.raw.clone(),
+            failure: self.failure.clone(),
+            version: self.version,
+            epoch: self.epoch,
+            heard: self.heard.clone(),
+        }
+    }
+}
+
+impl<A: Actor> RedirectTarget<A> {
+    pub(crate) fn new(locate: Option<Locate<A>>) -> Arc<Self> {
+        let (location, _) = watch::channel(Located {
+            raw: None,
+            failure: None,
+            version: 0,
+            epoch: 0,
+            heard: None,
+        });
+        Arc::new(Self {
+            id: ActorId::next(),
+            location,
+            locate,
+            name: OnceLock::new(),
+            is_received: false,
+            sent_as: None,
+            moves_with: OnceLock::new(),
+        })
+    }
+
+    /// Returns the target of an equal ref that was read from a message or a saved state.
+    pub(crate) fn received(&self, sent_as: Option<RawRef<A>>) -> Arc<Self> {
+        Arc::new(Self {
+            id: sent_as.as_ref().map_or(self.id, RawRef::id),
+            location: self.location.clone(),
+            locate: self.locate.clone(),
+            name: self.name.clone(),
+            is_received: true,
+            sent_as,
+            moves_with: self.moves_with.clone(),
+        })
+    }
+
+    /// Notes an instance from a message. All equal refs learn of it, as a set keeps only one.
+    pub(crate) fn hear_of(&self, at: &RawRef<A>, rank: Rank) {
+        self.location.send_if_modified(|located| {
+            let is_better = match located.newest() {
+                Some((known, known_rank)) if known.is_reachable() => rank.is_after(known_rank),
+                Some((_, known_rank)) => !known_rank.is_after(rank),
+                None => rank.epoch >= located.epoch,
+            };
+            if is_better {
+                located.heard = Some((at.clone(), rank));
+            }
+            false
+        });
+    }
+
+    /// Returns the newest instance that this node knows.
+    pub(crate) fn newest(&self) -> Option<(RawRef<A>, Rank)> {
+        self.location.borrow().newest()
+    }
+
+    /// Returns the last known location. Its actor may have ended.
+    pub(crate) fn location(&self) -> Option<RawRef<A>> {
+        self.newest()
+            .map(|(at, _)| at)
+            .or_else(|| self.sent_as.clone())
+    }
+
+    /// Returns the location, unless its lease is known to have moved on. The old node would drop
+    /// a cast without an error.
+    pub(crate) fn present_location(&self) -> Option<RawRef<A>> {
+        let (at, rank) = self.newest()?;
+        (rank.epoch >= self.least_epoch()).then_some(at)
+    }
+
+    fn least_epoch(&self) -> u64 {
+        self.moves_with.get().map_or(0, |it| it.last_epoch())
+    }
+
+    /// Waits for a location with a higher version than `after`, or for a failure.
+    pub(crate) fn next(
+        self: &Arc<Self>,
+        after: u64,
+    ) -> impl Future<Output = Located<A>> + Send + use<A> {
+        let mut locations = self.location.subscribe();
+        let cell = Arc::clone(self);
+        let first = locations.borrow().version;
+        async move {
+            loop {
+                let located = locations.borrow_and_update().clone();
+                let least = cell.least_epoch();
+                if located.raw.is_some() && located.version > after && located.epoch >= least {
+                    return located;
+                }
+                if located.failure.is_some() && located.version > first {
+                    return located;
+                }
+                if let Some(locate) = &cell.locate {
+                    locate(Redirector(Arc::clone(&cell)));
+                }
+                if locations.changed().await.is_err() {
+                    // Unreachable: `cell` keeps the sending half alive.
+                    drop(cell);
+                    return std::future::pending().await;
+                }
+            }
+        }
+    }
+}
+
+/// Sets the location of a redirected ref, which [`ActorRef::redirected`] creates with it.
+///
+/// Calls through the ref wait, within their deadlines, while no location is set. A clone sets the
+/// location of the same ref.
+///
+/// # Examples
+///
+/// ```
+/// # use quorate::prelude::*;
+/// # #[actor] #[derive(Default)] pub struct Counter { total: u64 }
+/// # #[actor] impl Counter { pub fn add(&mut self, n: u64) -> u64 { self.total += n; self.total } }
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), quorate::Error> {
+/// let system = System::new("demo");
+/// let (redirector, counter) = ActorRef::<Counter>::redirected();
+/// assert!(counter.add(1).cast().is_err(), "there is no location yet");
+///
+/// redirector.set(&system.spawn(Counter::spec()).await?, 1);
+/// assert_eq!(counter.add(2).await?, 2);
+///
+/// // The singleton has moved, and the same ref follows it.
+/// redirector.set(&system.spawn(Counter::spec()).await?, 2);
+/// assert_eq!(counter.add(3).await?, 3);
+/// # Ok(())
+/// # }
+/// ```
+pub struct Redirector<A: Actor>(Arc<RedirectTarget<A>>);
+
+impl<A: Actor> Redirector<A> {
+    pub(crate) fn new(cell: Arc<RedirectTarget<A>>) -> Self {
+        Self(cell)
+    }
+
+    /// Sends calls and casts to `to` from now on.
+    ///
+    /// `epoch` is that of the singleton's lease there. A location with a lower epoch than the last
+    /// one is old news, and is ignored. So is the present location, unless the ref is one that
+    /// [looks for its location](ActorRef::located_by).
+    pub fn set(&self, to: &ActorRef<A>, epoch: u64) {
+        let may_repeat = self.0.locate.is_some();
+        self.0.location.send_if_modified(|located| {
+            let raw = ActorRef::raw(to);
+            if epoch < located.epoch
+                || (!may_repeat && located.raw.as_ref() == Some(raw) && located.epoch == epoch)
+            {
+                return false;
+            }
+            let (heard, own) = (located.heard.take(), Rank::of(raw, epoch));
+            *located = Located {
+                heard: heard.filter(|(at, rank)| rank.is_after(own) && at.is_reachable()),
+                raw: Some(raw.clone()),
+                failure: None,
+                version: located.version + 1,
+                epoch,
+            };
+            true
+        });
+    }
+
+    /// Notes that the actor runs under the same lease as the redirected ref `other`. Once `other`
+    /// has a higher epoch, calls look for the new location, and casts fail until it is known.
+    #[doc(hidden)]
+    pub fn move_with<B: Actor>(&self, other: &ActorRef<B>) {
+        if let To::Redirected(target) = &ActorRef::raw(other).to {
+            self.0.moves_with.get_or_init(|| Arc::clone(target) as _);
+        }
+    }
+
+    /// Ends the calls that wait with [`CallError::Exited`](crate::CallError::Exited) and this
+    /// reason.
+    pub fn fail(&self, reason: ExitReason) {
+        self.0.location.send_modify(|located| {
+            located.raw = None;
+            located.heard = None;
+            located.failure = Some(reason);
+            located.version += 1;
+        });
+    }
+
+    /// Returns whether a call waits for a location, or has just got one.
+    pub fn is_awaited(&self) -> bool {
+        self.0.location.receiver_count() > 0
+    }
+
+    /// Returns the ref whose location this sets.
+    pub fn actor(&self) -> ActorRef<A> {
+        ActorRef::from_raw(RawRef::redirected(Arc::clone(&self.0)))
+    }
+
+    /// Returns whether the ref, or another redirector of it, still exists.
+    pub fn is_shared(&self) -> bool {
+        Arc::strong_count(&self.0) > 1 || self.0.location.sender_count() > 1
+    }
+
+    /// Returns whether there is a location whose actor and session are not known to have ended.
+    pub fn is_located(&self) -> bool {
+        self.0
+            .present_location()
+            .is_some_and(|at| at.is_reachable())
+    }
+
+    /// Removes the location: calls wait for the next one, and casts fail.
+    ///
+    /// The last epoch stays in force for [`set`](Self::set).
+    pub fn clear(&self) {
+        self.0.location.send_if_modified(|located| {
+            located
+                .heard
+                .take_if(|(_, rank)| rank.epoch <= located.epoch);
+            located.raw.take().is_some()
+        });
+    }
+}
+
+impl<A: Actor> Clone for Redirector<A> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<A: Actor> fmt::Debug for Redirector<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Redirector")
+            .field(&self.0.location())
+            .finish()
+    }
+}

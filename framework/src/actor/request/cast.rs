@@ -1,0 +1,148 @@
+//! A cast that waits for room in the mailbox, as a future. Most casts find room at their first
+//! poll, and need no memory to wait.
+
+use std::fmt;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use super::{CastError, LONGEST, Method, Request};
+use crate::actor::Actor;
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::envelope::Item;
+use crate::actor::raw_ref::{RawRef, To};
+use crate::header::current;
+use crate::runtime::inline::{self, budget};
+use crate::runtime::mailbox::MessageNode;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+/// Nanoseconds that a cast is charged.
+const CAST: u32 = budget::UNIT / 64;
+
+type CastResult<M> = Result<(), CastError<<<M as Method>::Actor as Actor>::Message>>;
+
+/// The future of [`Request::cast_when_room`].
+///
+/// # Cancel safety
+/// When this is dropped while it waits, nothing was sent, and the next sender in the queue moves
+/// up.
+///
+/// # Panics
+/// When it has to wait outside of a tokio runtime, or on one without timers.
+#[must_use = "a cast that waits for room does nothing until it is polled"]
+pub struct CastWhenRoom<'a, M: Method>(State<'a, M>);
+
+enum State<'a, M: Method> {
+    Ready(Request<'a, M>),
+    Waiting(PooledFuture<'a, CastResult<M>>),
+    Done,
+}
+
+impl<'a, M: Method> CastWhenRoom<'a, M> {
+    pub(super) fn new(request: Request<'a, M>) -> Self {
+        Self(State::Ready(request))
+    }
+
+    /// Sends the message at the first poll. `None` when the cast has to wait for room.
+    #[inline]
+    fn send_now(&mut self, cx: &mut Context<'_>) -> Poll<Option<CastResult<M>>> {
+        // A loop of casts yields now and then, however much room there is.
+        ready!(budget::poll_charge(cx, CAST));
+        let State::Ready(request) = std::mem::replace(&mut self.0, State::Done) else {
+            return Poll::Ready(None);
+        };
+        let Request {
+            to,
+            method,
+            timeout,
+        } = request;
+        Poll::Ready(match to.cast(method) {
+            Ok(()) => Some(Ok(())),
+            Err(CastError::Full(message)) => {
+                self.0 = State::Waiting(PooledFuture::new(send_when_room(to, message, timeout)));
+                None
+            }
+            Err(other) => Some(Err(other)),
+        })
+    }
+
+    #[cold]
+    fn wait(&mut self, cx: &mut Context<'_>) -> Poll<CastResult<M>> {
+        let State::Waiting(waiting) = &mut self.0 else {
+            panic!("a cast was polled after its end");
+        };
+        let sent = ready!(waiting.as_mut().poll(cx));
+        self.0 = State::Done;
+        Poll::Ready(sent)
+    }
+}
+
+impl<M: Method> Future for CastWhenRoom<'_, M> {
+    type Output = CastResult<M>;
+
+    #[inline]
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<CastResult<M>> {
+        let this = self.get_mut();
+        if matches!(this.0, State::Ready(_))
+            && let Some(sent) = ready!(this.send_now(cx))
+        {
+            return Poll::Ready(sent);
+        }
+        this.wait(cx)
+    }
+}
+
+impl<M: Method> fmt::Debug for CastWhenRoom<'_, M> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("CastWhenRoom").field(&M::NAME).finish()
+    }
+}
+
+/// Sends a message that found a full mailbox, when there is room.
+async fn send_when_room<A: Actor>(
+    to: &RawRef<A>,
+    mut message: A::Message,
+    timeout: Duration,
+) -> Result<(), CastError<A::Message>> {
+    let located = to.located();
+    let To::Local(cell) = &located.to else {
+        return to.send_message(message);
+    };
+    let deadline = Instant::now() + timeout.min(LONGEST);
+    if poll_fn(|cx| Poll::Ready(run_until_room(cell, cx))).await {
+        match located.send_message(message) {
+            Err(CastError::Full(back)) => message = back,
+            other => return other,
+        }
+    }
+    let Ok(permit) = timeout_at(deadline, cell.reserve()).await else {
+        return Err(CastError::Full(message));
+    };
+    // Checked again, as the cast has waited.
+    let Ok(token) = current::token_for_effect() else {
+        return Err(CastError::LeaseExpired(message));
+    };
+    // An incarnation that ends makes room by refusing its messages, and handles no more.
+    let is_ending = located.incarnation != 0 && cell.header.ending(located.incarnation).is_some();
+    if is_ending || cell.header.is_gone() || !located.may_reach(cell) {
+        return Err(CastError::Gone(message));
+    }
+    let envelope = A::from_message(message);
+    let item = Item::message(envelope, token, cell.stamp(), located.incarnation, None);
+    ActorCell::send_granted(permit, MessageNode::new(item));
+    Ok(())
+}
+
+/// Runs the actor, and others that wait on this thread, until its mailbox has room. False when the
+/// sender has to wait.
+fn run_until_room<A: Actor>(cell: &ActorCell<A>, cx: &mut Context<'_>) -> bool {
+    let mailbox = cell.mailbox();
+    // With senders on several cores, one core had better send while another runs the actor.
+    !mailbox.takes_contended()
+        && !mailbox.is_awaited()
+        && cell.may_run_inline(cx.waker())
+        && inline::run_queued_until(cell.scheduler(), || mailbox.has_room(), cx)
+}

@@ -1,0 +1,396 @@
+//! The errors of calls and casts. Each variant says whether the message may have been handled.
+
+use std::fmt;
+use std::sync::Arc;
+
+use crate::header::deadlock::WaitStep;
+use crate::header::exit::ExitReason;
+use crate::message::{EncodeError, TooLong};
+#[cfg(doc)]
+use crate::remote::frame::ARCHIVE_BYTES_MAX;
+
+/// The error of a call: why there is no reply, and whether the message may have been handled.
+///
+/// Only after "not handled" is it safe to repeat a call whose effect must happen once.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallError {
+    /// The deadline passed. The message may have been handled, may be handled now or later, or
+    /// never.
+    Timeout,
+    /// The deadline passed, and the called actor waits, directly or through others, for the caller:
+    /// there could be no reply. As after [`Timeout`](Self::Timeout) the message may still be
+    /// handled, now that the caller does not wait any more.
+    ///
+    /// The actor of the cycle whose deadline passes first gets this error. Its turn goes on, and so
+    /// do the others. Deadlocks are detected between handlers, on one node or on several. Other
+    /// nodes are asked in the last second before the deadline. If their answer is late, or the call
+    /// has less than 40 ms, the error is `Timeout`.
+    Deadlock {
+        /// The cycle of calls, from the one that failed to a call of the actor that gets this
+        /// error.
+        chain: Arc<[WaitStep]>,
+    },
+    /// The actor has ended and is not restarted. Not handled.
+    Gone,
+    /// The actor ended for this reason before it replied. A message that was still in the mailbox
+    /// was not handled. One that was being handled may have had effects.
+    ///
+    /// If the supervisor stopped the actor, messages in the mailbox get [`ExitReason::Shutdown`],
+    /// even if the actor was killed.
+    Exited(ExitReason),
+    /// The mailbox of an actor on another node is full. Not handled. A call to an actor on this
+    /// node waits for room, and fails with [`Timeout`](Self::Timeout).
+    Full,
+    /// The session between the nodes is full: 16 MiB wait to be written, or 65,536 calls wait for
+    /// their replies. On the way there the message was not sent; on the way back it was handled and
+    /// the reply is lost.
+    Overloaded,
+    /// The connection to the actor's node was lost. The message may have been handled.
+    NodeDown,
+    /// The actor on the other node has no such message, as it runs another version. Not handled.
+    UnknownMessage {
+        /// The actor's name between nodes.
+        actor: &'static str,
+        /// The called method.
+        method: &'static str,
+    },
+    /// On the other node the message has other arguments or another reply, as it runs another
+    /// version. Not handled.
+    SchemaMismatch {
+        /// The actor's name between nodes.
+        actor: &'static str,
+        /// The called method.
+        method: &'static str,
+    },
+    /// The body of the request or of the reply was not a valid archive. The message was not handled
+    /// in the first case, and handled in the second.
+    Malformed,
+    /// An actor called itself in its own turn, which could only end in a timeout. Not sent.
+    SelfCall,
+    /// The handler dropped the reply port without a reply. Handled.
+    NoReply,
+    /// A lease has expired, or a later holder of the same lease was heard of. With the lease of the
+    /// caller, the message was not sent or not handled. With that of the called actor, the message
+    /// may have been handled, and the reply was dropped.
+    LeaseExpired,
+    /// The arguments take more than [`ARCHIVE_BYTES_MAX`] bytes (8 MiB less 64), the most that one
+    /// message carries to another node. Not sent.
+    TooLong {
+        /// The length in bytes at which archiving stopped. The whole archive has at least as many.
+        length: usize,
+        /// The most that is allowed, in bytes.
+        length_max: usize,
+    },
+    /// The reply takes more than [`ARCHIVE_BYTES_MAX`] bytes (8 MiB less 64), the most that one
+    /// message carries to another node. Handled; the reply is lost.
+    ReplyTooLong {
+        /// The length in bytes at which archiving stopped. The whole archive has at least as many.
+        length: usize,
+        /// The most that is allowed, in bytes.
+        length_max: usize,
+    },
+    /// A hand-written rkyv implementation failed with this text: for the arguments (not sent) or
+    /// for the reply (handled, and the reply is lost).
+    Unencodable(Arc<str>),
+}
+
+impl CallError {
+    /// The arguments were not archived.
+    pub(crate) fn not_encoded(error: &EncodeError) -> Self {
+        match error.too_long() {
+            Some(TooLong { length, length_max }) => Self::TooLong { length, length_max },
+            None => Self::Unencodable(error.to_string().into()),
+        }
+    }
+
+    /// Returns the name of this error in metrics.
+    pub(crate) fn label(&self) -> &'static str {
+        match self {
+            Self::Timeout => "timeout",
+            Self::Deadlock { .. } => "deadlock",
+            Self::Gone => "gone",
+            Self::Exited(_) => "exited",
+            Self::Full => "full",
+            Self::Overloaded => "overloaded",
+            Self::NodeDown => "node_down",
+            Self::UnknownMessage { .. } => "unknown_message",
+            Self::SchemaMismatch { .. } => "schema_mismatch",
+            Self::Malformed => "malformed",
+            Self::SelfCall => "self_call",
+            Self::NoReply => "no_reply",
+            Self::LeaseExpired => "lease_expired",
+            Self::TooLong { .. } => "too_long",
+            Self::ReplyTooLong { .. } => "reply_too_long",
+            Self::Unencodable(_) => "unencodable",
+        }
+    }
+
+    /// The reply was not archived.
+    pub(crate) fn reply_not_encoded(error: &EncodeError) -> Self {
+        match error.too_long() {
+            Some(TooLong { length, length_max }) => Self::ReplyTooLong { length, length_max },
+            None => Self::Unencodable(error.to_string().into()),
+        }
+    }
+}
+
+impl fmt::Display for CallError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Timeout => f.write_str("no reply within the deadline"),
+            Self::Deadlock { chain } => {
+                f.write_str("no reply within the deadline, by a deadlock: the caller waits for ")?;
+                for (index, awaited) in chain.iter().enumerate() {
+                    let which = if index == 0 { "" } else { ", which waits for " };
+                    write!(f, "{which}{awaited}")?;
+                }
+                f.write_str(", which is the caller")
+            }
+            Self::Gone => f.write_str("the actor is gone"),
+            Self::Exited(reason) => write!(f, "the actor ended before it replied: it {reason}"),
+            Self::Full => f.write_str("the actor's mailbox is full"),
+            Self::Overloaded => f.write_str(
+                "the session between the nodes is full: too much waits to be written or answered",
+            ),
+            Self::NodeDown => f.write_str("the connection to the actor's node was lost"),
+            Self::UnknownMessage { actor, method } => {
+                write!(f, "`{actor}` on the other node has no message `{method}`")
+            }
+            Self::SchemaMismatch { actor, method } => {
+                write!(f, "`{actor}::{method}` has another shape on the other node")
+            }
+            Self::Malformed => f.write_str("the request or the reply was malformed"),
+            Self::SelfCall => f.write_str("an actor called itself"),
+            Self::NoReply => f.write_str("the handler dropped the reply port without a reply"),
+            Self::LeaseExpired => {
+                f.write_str("the lease of the caller or of the actor has expired")
+            }
+            Self::TooLong { length, length_max } => write!(
+                f,
+                "the arguments take {length} bytes or more; a message to another node carries at \
+                 most {length_max}: send the value in parts"
+            ),
+            Self::ReplyTooLong { length, length_max } => write!(
+                f,
+                "the reply takes {length} bytes or more; a message to another node carries at most \
+                 {length_max}: answer in parts"
+            ),
+            Self::Unencodable(why) => {
+                write!(f, "the arguments or the reply cannot be archived: {why}")
+            }
+        }
+    }
+}
+
+impl std::error::Error for CallError {}
+
+/// The error of a cast. The message was not sent, and is in the error.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CastError<T> {
+    /// The mailbox is full.
+    Full(T),
+    /// The actor has ended and is not restarted, or a singleton has no location now.
+    Gone(T),
+    /// The outgoing buffer to the actor's node is full: 16 MiB wait to be written.
+    Overloaded(T),
+    /// The connection to the actor's node was lost.
+    NodeDown(T),
+    /// The sender's lease has expired.
+    LeaseExpired(T),
+    /// The arguments take more than [`ARCHIVE_BYTES_MAX`] bytes (8 MiB less 64), the most that one
+    /// message carries to another node.
+    TooLong {
+        /// The message that was not sent.
+        message: T,
+        /// The length in bytes at which archiving stopped. The whole archive has at least as many.
+        length: usize,
+        /// The most that is allowed, in bytes.
+        length_max: usize,
+    },
+    /// The arguments cannot be archived, because a hand-written rkyv implementation failed.
+    Unencodable(T),
+}
+
+impl<T> CastError<T> {
+    /// The arguments were not archived.
+    pub(crate) fn not_encoded(message: T, error: &EncodeError) -> Self {
+        match error.too_long() {
+            Some(TooLong { length, length_max }) => Self::TooLong {
+                message,
+                length,
+                length_max,
+            },
+            None => Self::Unencodable(message),
+        }
+    }
+
+    /// Returns the message.
+    pub fn into_message(self) -> T {
+        match self {
+            Self::Full(message)
+            | Self::Gone(message)
+            | Self::Overloaded(message)
+            | Self::NodeDown(message)
+            | Self::LeaseExpired(message)
+            | Self::TooLong { message, .. }
+            | Self::Unencodable(message) => message,
+        }
+    }
+
+    /// Returns the same error with another message.
+    pub fn map<U>(self, f: impl FnOnce(T) -> U) -> CastError<U> {
+        match self {
+            Self::Full(message) => CastError::Full(f(message)),
+            Self::Gone(message) => CastError::Gone(f(message)),
+            Self::Overloaded(message) => CastError::Overloaded(f(message)),
+            Self::NodeDown(message) => CastError::NodeDown(f(message)),
+            Self::LeaseExpired(message) => CastError::LeaseExpired(f(message)),
+            Self::TooLong {
+                message,
+                length,
+                length_max,
+            } => CastError::TooLong {
+                message: f(message),
+                length,
+                length_max,
+            },
+            Self::Unencodable(message) => CastError::Unencodable(f(message)),
+        }
+    }
+
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Full(_) => "Full",
+            Self::Gone(_) => "Gone",
+            Self::Overloaded(_) => "Overloaded",
+            Self::NodeDown(_) => "NodeDown",
+            Self::LeaseExpired(_) => "LeaseExpired",
+            Self::TooLong { .. } => "TooLong",
+            Self::Unencodable(_) => "Unencodable",
+        }
+    }
+}
+
+/// Leaves out the message, which need not be `Debug`.
+impl<T> fmt::Debug for CastError<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl<T> fmt::Display for CastError<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Full(_) => "the actor's mailbox is full",
+            Self::Gone(_) => "the actor is gone",
+            Self::Overloaded(_) => "the outgoing buffer to the actor's node is full",
+            Self::NodeDown(_) => "the connection to the actor's node was lost",
+            Self::LeaseExpired(_) => "the sender's lease has expired",
+            Self::TooLong {
+                length, length_max, ..
+            } => {
+                return write!(
+                    f,
+                    "the arguments take {length} bytes or more; a message to another node carries \
+                     at most {length_max}: send the value in parts"
+                );
+            }
+            Self::Unencodable(_) => "the arguments cannot be archived",
+        })
+    }
+}
+
+impl<T> std::error::Error for CastError<T> {}
+
+/// Why a request was certainly not handled. A redirected ref may send it to the next location.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    /// The actor is gone.
+    Gone,
+    /// The actor ended while the message was in its mailbox.
+    Exited(ExitReason),
+    /// The deadline passed while the message was in the mailbox.
+    Expired,
+    /// The mailbox is full.
+    Full,
+    /// The actor has no method with this id.
+    UnknownMessage,
+    /// The method has other arguments or another reply.
+    SchemaMismatch,
+    /// The body is not a valid archive.
+    Malformed,
+    /// The actor's lease has expired.
+    LeaseExpired,
+    /// The receiver has heard of a later holder of the sender's lease.
+    Superseded,
+}
+
+impl Refusal {
+    /// Returns the name of this reason in metrics.
+    pub(crate) fn label(&self) -> &'static str {
+        match self {
+            Self::Gone => "gone",
+            Self::Exited(_) => "exited",
+            Self::Expired => "expired",
+            Self::Full => "full",
+            Self::UnknownMessage => "unknown_message",
+            Self::SchemaMismatch => "schema_mismatch",
+            Self::Malformed => "malformed",
+            Self::LeaseExpired => "lease_expired",
+            Self::Superseded => "superseded",
+        }
+    }
+}
+
+/// Why a request has no reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    /// The request was certainly not handled.
+    Refused(Refusal),
+    /// The request may have been handled, in whole or in part. It is never sent again.
+    Lost(CallError),
+}
+
+impl Failure {
+    /// Returns the name of this reason in metrics.
+    pub(crate) fn label(&self) -> &'static str {
+        match self {
+            Self::Refused(refusal) => refusal.label(),
+            Self::Lost(error) => error.label(),
+        }
+    }
+
+    /// Returns the error that the caller of this method gets.
+    pub(crate) fn into_error(self, actor: &'static str, method: &'static str) -> CallError {
+        match self {
+            Self::Lost(error) => error,
+            Self::Refused(refusal) => match refusal {
+                Refusal::Gone => CallError::Gone,
+                Refusal::Exited(reason) => CallError::Exited(reason),
+                Refusal::Expired => CallError::Timeout,
+                Refusal::Full => CallError::Full,
+                Refusal::UnknownMessage => CallError::UnknownMessage { actor, method },
+                Refusal::SchemaMismatch => CallError::SchemaMismatch { actor, method },
+                Refusal::Malformed => CallError::Malformed,
+                Refusal::LeaseExpired | Refusal::Superseded => CallError::LeaseExpired,
+            },
+        }
+    }
+
+    /// Whether the request may be sent to another location.
+    pub(crate) fn may_redirect(&self) -> bool {
+        match self {
+            Self::Refused(Refusal::Gone | Refusal::LeaseExpired) => true,
+            // After any other end the supervisor restarts the actor at the same location.
+            Self::Refused(Refusal::Exited(reason)) => {
+                matches!(
+                    reason,
+                    ExitReason::Shutdown | ExitReason::ShutdownWith(_) | ExitReason::LeaseExpired
+                )
+            }
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,304 @@
+//! Inline calls: the caller runs an idle actor's method on its own thread.
+//!
+//! A method that is not async runs to its end. An async method runs up to its first wait: its
+//! future then stays in the actor's cell, and the actor's loop goes on with it. No message is
+//! queued, and no task is woken.
+//!
+//! The promises of a queued call hold here too. The caller holds the actor's turn, which one holder
+//! has at a time. A call overtakes no message that was sent before it. A panic ends the actor and
+//! not the caller. A caller that never waits is made to yield.
+
+use std::task::{Context, Poll, Waker};
+
+use tracing::Span;
+
+use super::{CallError, Method};
+use crate::actor::Actor;
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::state::ActorState;
+use crate::header::exit::ExitReason;
+use crate::header::{current, panics};
+use crate::lease::fencing::FencingToken;
+use crate::runtime::inline::{Nesting, budget};
+use crate::runtime::mailbox::RunGuard;
+
+/// How often a caller tries to get the turn while another caller has it. Each try waits twice as
+/// long as the last. The first tries take a part of a microsecond, and all of them a few: less than
+/// a queued call, after which other callers find the loop at work and are queued too.
+const TRIES: u32 = 4;
+/// The tries when the actor's handlers are known to be short.
+const TRIES_IF_SHORT: u32 = 9;
+/// Calls that cost fewer nanoseconds are short.
+const SHORT: u32 = 2_000;
+
+/// A caller's turn of an actor. Dropping this gives the turn back.
+///
+/// The fields fit into two registers, in which this is moved.
+pub(super) struct InlineCall<'a, A: Actor> {
+    cell: &'a ActorCell<A>,
+    next: Next,
+    guard: RunGuard,
+    _nesting: Nesting,
+}
+
+/// The actor's next step after the caller's turn.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Next {
+    /// Its loop runs, as there may be more to do.
+    Run,
+    /// Nothing: it is idle.
+    Idle,
+    /// Its loop goes on with the method when that is woken.
+    Resume,
+    /// It ends: a panic outside of the actor's code has interrupted the turn.
+    Fail,
+}
+
+/// The result of an inline call. The error is boxed, as it is larger than most replies.
+pub(super) type BoxedResult<T> = Result<T, Box<CallError>>;
+
+impl<'a, A: Actor> InlineCall<'a, A> {
+    /// Takes the actor's turn, if this incarnation (0 for any) may run here now. With `None` the
+    /// call has to be queued.
+    #[inline]
+    pub(super) fn begin(
+        cell: &'a ActorCell<A>,
+        incarnation: u64,
+        cx: &mut Context<'_>,
+    ) -> Option<Self> {
+        let nesting = Nesting::enter()?;
+        let cost = cell.handler_time().cost();
+        // Without budget the call is queued, and its wait for the reply yields.
+        if !budget::charge(cx, cost) {
+            return None;
+        }
+        let tries = if cost < SHORT { TRIES_IF_SHORT } else { TRIES };
+        let call = Self {
+            cell,
+            next: Next::Run,
+            guard: cell.mailbox().enter(tries)?,
+            _nesting: nesting,
+        };
+        // SAFETY: this caller has the turn, and holds no other reference to the state.
+        let is_alive = unsafe { cell.state().get() }.is_some();
+        let may_run = is_alive
+            && cell.header.signals.signal().is_none()
+            && (incarnation == 0 || incarnation == cell.header.incarnation());
+        may_run.then_some(call)
+    }
+
+    /// Runs a method that is not async.
+    #[inline]
+    pub(super) fn run<M: Method<Actor = A>>(
+        mut self,
+        method: M,
+        token: FencingToken,
+    ) -> BoxedResult<M::Reply> {
+        let cell = self.cell;
+        // SAFETY: this caller has the turn until `self` is dropped, and uses the state no more
+        // then.
+        let Some(state) = (unsafe { cell.state().get() }) else {
+            return Err(Box::new(CallError::Gone));
+        };
+        if !self.admits(token) {
+            // The turn ends first, as dropping the method runs code of users.
+            drop(self);
+            drop(method);
+            return Err(Box::new(CallError::LeaseExpired));
+        }
+        let result = run(cell, state, method, token);
+        self.finish(state);
+        result
+    }
+
+    /// Runs a method up to its first wait. The port in the envelope answers by then, or later.
+    #[inline]
+    pub(super) fn run_until_wait(
+        mut self,
+        envelope: A::Envelope,
+        token: FencingToken,
+    ) -> BoxedResult<()> {
+        let cell = self.cell;
+        // SAFETY: this caller has the turn until `self` is dropped, and uses the state no more
+        // then.
+        let Some(state) = (unsafe { cell.state().get() }) else {
+            return Err(Box::new(CallError::Gone));
+        };
+        if !self.admits(token) {
+            // The turn ends first, as dropping the envelope runs code of users.
+            drop(self);
+            drop(envelope);
+            return Err(Box::new(CallError::LeaseExpired));
+        }
+        match run_until_wait(cell, state, envelope, token, &cell.waker()) {
+            Poll::Ready(()) => self.finish(state),
+            Poll::Pending => self.next = Next::Resume,
+        }
+        Ok(())
+    }
+
+    /// Whether a message with this fencing token may be handled. The turn then counts as
+    /// interrupted until [`finish`](Self::finish).
+    #[inline]
+    fn admits(&mut self, token: FencingToken) -> bool {
+        let admits = self.cell.system().highest().admit(token);
+        self.next = if admits { Next::Fail } else { Next::Idle };
+        admits
+    }
+
+    #[inline]
+    fn finish(&mut self, state: &mut ActorState<A>) {
+        if let Some(timers) = &mut state.timers {
+            timers.restart_idle();
+        }
+        let is_idle = !state.cx.has_asked() && state.crash.is_none();
+        self.next = if is_idle { Next::Idle } else { Next::Run };
+    }
+
+    /// Gives the turn back when the actor has something left to do.
+    fn leave_busy(&mut self) {
+        let mailbox = self.cell.mailbox();
+        if self.next == Next::Fail {
+            self.fail();
+        }
+        let runs = match self.next {
+            Next::Resume => mailbox.leave_suspended(&mut self.guard),
+            Next::Idle | Next::Fail | Next::Run => mailbox.leave(&mut self.guard, false),
+        };
+        if runs {
+            // SAFETY: this thread has just taken the turn for the loop, by leaving.
+            unsafe { self.cell.schedule() };
+        }
+    }
+
+    #[cold]
+    fn fail(&self) {
+        // SAFETY: this caller has the turn, and the panic has ended the use of the state.
+        let state = unsafe { self.cell.state().get() };
+        if let Some(state) = state {
+            self.cell.mark_end();
+            state.crash = Some(Box::new(ExitReason::error(
+                "an inline call was interrupted",
+            )));
+        }
+    }
+}
+
+impl<A: Actor> Drop for InlineCall<'_, A> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.next != Next::Idle {
+            return self.leave_busy();
+        }
+        if self.cell.mailbox().leave(&mut self.guard, true) {
+            // Messages have come meanwhile. Handled here, they leave the actor idle for the next
+            // caller.
+            // SAFETY: this thread has just taken the turn for the loop, by leaving.
+            unsafe { self.cell.run_now() };
+        }
+    }
+}
+
+/// Runs a method in the caller's turn.
+#[inline]
+fn run<M: Method>(
+    cell: &ActorCell<M::Actor>,
+    state: &mut ActorState<M::Actor>,
+    method: M,
+    token: FencingToken,
+) -> BoxedResult<M::Reply> {
+    cell.header.set_handling(M::INDEX);
+    let ActorState {
+        actor,
+        cx,
+        span,
+        crash,
+        ..
+    } = state;
+    cx.set_caller(token);
+    let sample = cx.sampler.begin::<M::Actor>();
+    let result = {
+        let _in_span = span.as_deref().map(Span::enter);
+        let run = || {
+            let result = method.run(actor, cx);
+            cell.end_sample(sample);
+            result
+        };
+        current::enter(cell, || panics::caught(run))
+    };
+    cell.header.end_handler();
+    match result {
+        Ok(Ok(reply)) => Ok(reply),
+        Ok(Err(_)) => Err(Box::new(CallError::NoReply)),
+        Err(reason) => {
+            // The caller hears of the end now. Its next call is for the next incarnation.
+            cell.mark_end();
+            *crash = Some(reason.clone());
+            Err(Box::new(CallError::Exited(*reason)))
+        }
+    }
+}
+
+/// Runs a message in the caller's turn, up to its first wait. Ready when it is handled, or has
+/// panicked.
+#[inline]
+fn run_until_wait<A: Actor>(
+    cell: &ActorCell<A>,
+    state: &mut ActorState<A>,
+    envelope: A::Envelope,
+    token: FencingToken,
+    waker: &Waker,
+) -> Poll<()> {
+    cell.header.set_handling(A::method_index(&envelope));
+    let ActorState {
+        actor,
+        cx,
+        span,
+        crash,
+        timers,
+    } = state;
+    cx.set_caller(token);
+    let sample = cx.sampler.begin::<A>();
+    let _in_span = span.as_deref().map(Span::enter);
+    // SAFETY: this caller has the turn, and holds no other reference to the suspended handler.
+    let handler = unsafe { cell.state().suspended_handler() };
+    let poll = || {
+        let polled = if A::is_async(&envelope) {
+            let future = actor.handle(envelope, cx).0;
+            // SAFETY: the future borrows the actor and its context, which lie in the cell. It is
+            // dropped before either is used again: below, or by the loop, which has the next turn
+            // and resumes the handler before anything else.
+            let handler = handler.insert(unsafe { future.unbound() });
+            handler.as_mut().poll(&mut Context::from_waker(waker))
+        } else {
+            actor.handle_now(envelope, cx);
+            Poll::Ready(())
+        };
+        match polled {
+            Poll::Ready(()) => cell.end_sample(sample),
+            // SAFETY: this caller has the turn.
+            Poll::Pending => unsafe { cell.suspend_sample(sample) },
+        }
+        polled
+    };
+    match current::enter(cell, || panics::caught(poll)) {
+        Ok(Poll::Pending) => {
+            if let Some(timers) = timers {
+                timers.end_idle();
+            }
+            return Poll::Pending;
+        }
+        Ok(Poll::Ready(())) => *handler = None,
+        Err(reason) => {
+            // Reply ports that the handler still holds are dropped with it, and answer this reason.
+            cell.header.set_ending(&reason);
+            // The caller hears of the end now. Its next call is for the next incarnation.
+            cell.mark_end();
+            // SAFETY: this caller has the turn, and `handler` is not used any more.
+            current::enter(cell, || unsafe { cell.state().drop_suspended_handler() });
+            *crash = Some(reason);
+        }
+    }
+    cell.header.end_handler();
+    Poll::Ready(())
+}

@@ -1,0 +1,96 @@
+//! Traits of generated code: a message method as a type, and the tables by which its messages
+//! travel between nodes.
+
+use std::fmt;
+
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::request::reply::{RemotePort, ReplyPort};
+use crate::message::{Body, DecodeError, EncodeError, FrameBuf};
+
+/// The arguments of one call of a message method, as a value. `#[actor]` generates a type for each
+/// method.
+pub trait Method: Sized + Send + Unpin + 'static {
+    /// The actor that has the method.
+    type Actor: Actor;
+    /// The reply.
+    type Reply: Send + 'static;
+    /// The method's name.
+    const NAME: &'static str;
+    /// The method's index in [`Actor::METHODS`].
+    #[doc(hidden)]
+    const INDEX: usize;
+    /// Whether a caller may [run](Self::run) the method inline: it is not async, and returns its
+    /// reply.
+    #[doc(hidden)]
+    const RUNS_NOW: bool = false;
+    /// How the message travels between nodes. `None` for local actors.
+    #[doc(hidden)]
+    const WIRE: Option<MethodWire<Self>>;
+    /// Returns the message as it lies in the mailbox, with the port for its reply.
+    #[doc(hidden)]
+    fn into_envelope(self, port: ReplyPort<Self::Reply>) -> <Self::Actor as Actor>::Envelope;
+    /// Runs the method, if it [may run inline](Self::RUNS_NOW).
+    ///
+    /// # Errors
+    /// Gives the arguments back. The method was not run.
+    #[doc(hidden)]
+    fn run(
+        self,
+        actor: &mut Self::Actor,
+        cx: &mut Context<Self::Actor>,
+    ) -> Result<Self::Reply, Self> {
+        let _ = (actor, cx);
+        Err(self)
+    }
+    /// Returns the arguments of a message that was not handled, and drops its port. `None` when the
+    /// envelope is of another method.
+    #[doc(hidden)]
+    fn from_envelope(envelope: <Self::Actor as Actor>::Envelope) -> Option<Self>;
+}
+
+/// The sending side of a method whose messages travel between nodes.
+pub struct MethodWire<M: Method> {
+    /// The [`message_id`](crate::message::shape::message_id) of actor and method.
+    pub id: u64,
+    /// The [`message_shape`](crate::message::shape::message_shape) of arguments and reply.
+    pub shape: u64,
+    /// Appends the archive of the argument tuple.
+    pub encode: fn(&M, &mut FrameBuf<'_>) -> Result<(), EncodeError>,
+    /// Reads a reply.
+    pub decode_reply: fn(&Body) -> Result<M::Reply, DecodeError>,
+}
+
+/// The receiving side of an actor whose messages travel between nodes.
+pub struct ActorWire<A: Actor> {
+    /// All message methods.
+    pub methods: &'static [IncomingMethod<A>],
+}
+
+/// The receiving side of one method.
+pub struct IncomingMethod<A: Actor> {
+    /// The method's name.
+    pub name: &'static str,
+    /// The [`message_id`](crate::message::shape::message_id), the same as the sender's.
+    pub id: u64,
+    /// The [`message_shape`](crate::message::shape::message_shape), the same as the sender's.
+    pub shape: u64,
+    /// Validates the body once, and returns the envelope with a port of
+    /// `ReplyPort::remote(port, encode_reply)`.
+    pub decode: fn(&Body, RemotePort) -> Result<A::Envelope, DecodeError>,
+}
+
+impl<A: Actor> ActorWire<A> {
+    /// Returns the method with this id.
+    pub(crate) fn method(&self, id: u64) -> Option<&'static IncomingMethod<A>> {
+        self.methods.iter().find(|method| method.id == id)
+    }
+}
+
+impl<A: Actor> fmt::Debug for ActorWire<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list()
+            .entries(self.methods.iter().map(|method| method.name))
+            .finish()
+    }
+}

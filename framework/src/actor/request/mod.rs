@@ -1,0 +1,136 @@
+//! Requests: a message for an actor, as a call, a cast or a delayed cast.
+//!
+//! ```text
+//! call, inline_calls, queued  a call: run by its caller, or sent
+//! cast, delayed               a cast that waits for room; a cast after a delay
+//! reply, oneshot              the port that a handler answers through; its channel to the caller
+//! forward                     passes a reply port on, so that another actor answers the call
+//! deadlock, probe, call_timer find calls that wait for one another: here, on other nodes, and when
+//! error, method               errors; traits of generated code
+//! ```
+
+mod call;
+mod call_timer;
+mod cast;
+mod delayed;
+mod error;
+mod forward;
+mod inline_calls;
+mod method;
+pub(crate) mod probe;
+mod queued;
+pub(crate) mod reply;
+pub(crate) mod transport;
+
+use std::time::Duration;
+
+pub use self::call::Call;
+pub use self::cast::CastWhenRoom;
+pub use self::delayed::Delayed;
+pub use self::error::{CallError, CastError};
+pub(crate) use self::error::{Failure, Refusal};
+pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire};
+
+use crate::actor::Actor;
+use crate::actor::raw_ref::RawRef;
+
+/// The timeout of a call that sets none (OTP: `gen_server:call`).
+pub const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The longest timeout. A longer one is cut to this, as instants have an end.
+const LONGEST: Duration = Duration::from_hours(24 * 365);
+
+/// A message for an actor, not sent yet: `counter.add(2)`.
+///
+/// It does nothing until it is awaited (a **call**: a reply or an error by the deadline),
+/// [`cast`](Self::cast) or [sent later](Self::after).
+///
+/// # Cancel safety
+/// A call may be dropped at any time. Before its first poll nothing was sent. Afterwards the
+/// message may be handled, and its reply is dropped.
+#[must_use = "a request does nothing until it is awaited or cast"]
+#[derive(Debug)]
+pub struct Request<'a, M: Method> {
+    to: &'a RawRef<M::Actor>,
+    method: M,
+    timeout: Duration,
+}
+
+impl<'a, M: Method> Request<'a, M> {
+    /// Creates a request with the default timeout. Methods of generated handles call this.
+    #[doc(hidden)]
+    pub fn new(to: &'a RawRef<M::Actor>, method: M) -> Self {
+        Self {
+            to,
+            method,
+            timeout: DEFAULT_CALL_TIMEOUT,
+        }
+    }
+
+    /// Sets the timeout of the call, which begins at its first poll. The default is
+    /// [`DEFAULT_CALL_TIMEOUT`].
+    ///
+    /// The timeout includes the waits for room in the mailbox, for a restart and for the next
+    /// location of a singleton. A timeout of a second or more may end up to 10 ms late, as an exact
+    /// clock would slow each call down.
+    ///
+    /// A deadline does not interrupt code that blocks its thread. When the caller runs the handler
+    /// [inline](crate::InlineCalls), the call lasts until the handler returns or waits, however
+    /// short the timeout. Declare actors that block `#[actor(inline_calls = off)]`.
+    ///
+    /// A reply that is there when the caller looks is given, also after the deadline.
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
+        self
+    }
+
+    /// Sends the message without a wait for its handling. It never waits, and allocates nothing for
+    /// an actor on this node.
+    ///
+    /// # Errors
+    /// The message was not sent, and is in the error: [`CastError::Full`] when the mailbox is full.
+    /// A message that was sent may still be lost, when the actor ends or the connection to its node
+    /// is lost.
+    pub fn cast(self) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
+        self.to.cast(self.method)
+    }
+
+    /// Sends the message like [`cast`](Self::cast), and waits while the mailbox of an actor on this
+    /// node is full.
+    ///
+    /// Waiting senders get room in the order of their arrival, and give up after the
+    /// [timeout](Self::timeout). Before it waits, the sender may run the actor and others that wait
+    /// on its thread, see [`InlineCalls`](crate::InlineCalls).
+    ///
+    /// # Errors
+    /// Those of `cast`. [`CastError::Full`] means that there was no room within the timeout.
+    ///
+    /// # Cancel safety
+    /// When this is dropped while it waits, nothing was sent, and the next sender in the queue
+    /// moves up.
+    ///
+    /// # Panics
+    /// When it has to wait outside of a tokio runtime, or on one without timers.
+    pub fn cast_when_room(self) -> CastWhenRoom<'a, M> {
+        CastWhenRoom::new(self)
+    }
+
+    /// Casts the message after a delay, which is rounded up to milliseconds. Within an actor, the
+    /// cast is dropped when that incarnation of the actor ends first, also by `stop_after_idle`.
+    /// At its time it is then counted as lost, and logged at `debug`.
+    ///
+    /// # Panics
+    /// Outside of a tokio runtime, or on one without timers.
+    pub fn after(self, delay: Duration) -> Delayed {
+        delayed::cast_after(self.to.clone(), self.method, delay)
+    }
+}
+
+impl<'a, M: Method> IntoFuture for Request<'a, M> {
+    type Output = Result<M::Reply, CallError>;
+    type IntoFuture = Call<'a, M>;
+
+    fn into_future(self) -> Call<'a, M> {
+        Call::new(self)
+    }
+}

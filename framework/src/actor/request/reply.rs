@@ -1,0 +1,387 @@
+//! Reply ports: a handler answers a call through the port of its message.
+//!
+//! A port is typed, and answers once. Dropped without a reply it answers with an error: `Exited`
+//! when its actor ends, `NoReply` when the actor lives on. A reply to a caller that waits no more
+//! is dropped without a log entry (OTP: a late reply).
+
+use std::fmt;
+use std::sync::Arc;
+
+use tokio::time::Instant;
+
+use crate::actor::request::transport::{Answer, RequestId};
+use crate::actor::request::{CallError, Failure};
+use crate::header::{HeaderRef, current, panics};
+use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
+use crate::message::{EncodeError, FrameBuf};
+use crate::runtime::log_limiter::LogLimiter;
+use crate::runtime::memory::pool_box::PoolBox;
+use crate::runtime::oneshot;
+
+/// The answer to a local caller. The failure is boxed, so that the channel for a small reply fits
+/// into one cache line.
+pub(crate) type Reply<T> = Result<T, Box<Failure>>;
+
+/// Appends the archive of a reply.
+type EncodeReply<T> = fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>;
+
+/// The port through which a handler answers one call.
+///
+/// A message method that takes a `ReplyPort<T>` answers with [`send`](Self::send), at once or
+/// later, also from another task. A method without one answers with the value that it returns.
+///
+/// A port that is dropped without a reply answers [`CallError::Exited`] when its actor ends, and
+/// else [`CallError::NoReply`]. The port of a cast drops its reply, see [`is_call`](Self::is_call).
+///
+/// To let another actor answer, [forward](crate::Request::forward) a request to it.
+#[must_use = "dropping a port answers `NoReply`"]
+pub struct ReplyPort<T>(To<T>);
+
+/// The caller that a port answers. It lies in the mailbox with the message, so it is small: data
+/// that few ports have is in memory of its own.
+enum To<T> {
+    /// A cast has no caller.
+    None,
+    Local(oneshot::Sender<Reply<T>>),
+    /// A message from another node that is being decoded.
+    Unattached(EncodeReply<T>),
+    Ext(PoolBox<PortExt<T>>),
+}
+
+/// A port of a message from another node, or for an actor with a lease.
+struct PortExt<T> {
+    caller: Caller<T>,
+    /// The incarnation with a lease that got the message. Any task that holds the port answers in
+    /// the name of that incarnation.
+    answerer: Option<HeaderRef>,
+}
+
+enum Caller<T> {
+    Local(oneshot::Sender<Reply<T>>),
+    Remote {
+        port: RemotePort,
+        encode: EncodeReply<T>,
+        deadline: Option<Instant>,
+    },
+}
+
+impl<T> ReplyPort<T> {
+    /// Creates the port of a cast, which drops its reply.
+    #[doc(hidden)]
+    pub const fn none() -> Self {
+        Self(To::None)
+    }
+
+    /// Creates the port of a request from another node. `encode` appends the archive of the reply.
+    #[doc(hidden)]
+    pub fn remote(
+        port: RemotePort,
+        encode: fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>,
+    ) -> Self {
+        let mut unattached = Self(To::Unattached(encode));
+        unattached.attach_to(port, None);
+        unattached
+    }
+
+    pub(crate) fn local(sender: oneshot::Sender<Reply<T>>) -> Self {
+        Self(To::Local(sender))
+    }
+
+    /// Answers the call. The reply is dropped when the caller waits no more. When the lease of the
+    /// actor has expired, the caller gets [`CallError::LeaseExpired`] instead.
+    #[inline]
+    pub fn send(self, reply: T) {
+        if self.is_call() {
+            self.answer(reply);
+        } else {
+            // The port of a cast has nothing to drop.
+            std::mem::forget(self);
+        }
+    }
+
+    fn answer(mut self, reply: T) {
+        match std::mem::replace(&mut self.0, To::None) {
+            To::None | To::Unattached(_) => {}
+            To::Local(sender) => sender.send(if current::may_act() {
+                Ok(reply)
+            } else {
+                Err(Box::new(Failure::Lost(CallError::LeaseExpired)))
+            }),
+            To::Ext(ext) => ext.into_inner().send(reply),
+        }
+    }
+
+    /// Whether the message was sent by a call, and not by a cast.
+    #[inline]
+    pub fn is_call(&self) -> bool {
+        match &self.0 {
+            To::None | To::Unattached(_) => false,
+            To::Local(_) | To::Ext(_) => true,
+        }
+    }
+
+    /// Whether a caller on this node has dropped its call or reached its deadline, so that a reply
+    /// would be dropped. Always false for a caller on another node.
+    pub fn is_abandoned(&self) -> bool {
+        self.sender().is_some_and(oneshot::Sender::is_closed)
+    }
+
+    /// Returns the node of the caller. `None` for a caller on this node, and for a cast.
+    ///
+    /// Another node gives its name itself. Trust it as far as the
+    /// [check](crate::remote::PeerCheck) of the session has compared it with a certificate.
+    pub fn peer(&self) -> Option<&NodeId> {
+        match &self.0 {
+            To::Ext(ext) => match &ext.caller {
+                Caller::Remote { port, .. } => port.0.as_ref().map(|(session, _)| session.node()),
+                Caller::Local(_) => None,
+            },
+            To::None | To::Unattached(_) | To::Local(_) => None,
+        }
+    }
+
+    /// Returns the channel to a caller on this node.
+    fn sender(&self) -> Option<&oneshot::Sender<Reply<T>>> {
+        match &self.0 {
+            To::None | To::Unattached(_) => None,
+            To::Local(sender) => Some(sender),
+            To::Ext(ext) => match &ext.caller {
+                Caller::Local(sender) => Some(sender),
+                Caller::Remote { .. } => None,
+            },
+        }
+    }
+
+    fn attach_to(&mut self, port: RemotePort, deadline: Option<Instant>) {
+        if let To::Unattached(encode) = self.0
+            && port.is_call()
+        {
+            self.0 = To::Ext(PoolBox::new(PortExt {
+                caller: Caller::Remote {
+                    port,
+                    encode,
+                    deadline,
+                },
+                answerer: None,
+            }));
+        }
+    }
+
+    fn answer_failure(&mut self, failure: Failure) {
+        match std::mem::replace(&mut self.0, To::None) {
+            To::None | To::Unattached(_) => {}
+            To::Local(sender) => sender.send(Err(Box::new(failure))),
+            To::Ext(ext) => ext.into_inner().caller.fail(failure),
+        }
+    }
+}
+
+impl<T> PortExt<T> {
+    fn send(self, reply: T) {
+        let Self { caller, answerer } = self;
+        let may_answer = answerer.as_ref().is_none_or(|answerer| answerer.may_act());
+        if !may_answer || !current::may_act() {
+            caller.fail(Failure::Lost(CallError::LeaseExpired));
+            return;
+        }
+        match caller {
+            Caller::Local(sender) => sender.send(Ok(reply)),
+            Caller::Remote {
+                mut port, encode, ..
+            } => {
+                let token = answerer.map_or(FencingToken::NONE, |answerer| answerer.token());
+                port.reply(token, &mut |buf| encode(&reply, buf));
+            }
+        }
+    }
+}
+
+impl<T> Caller<T> {
+    fn fail(self, failure: Failure) {
+        match self {
+            Self::Local(sender) => sender.send(Err(Box::new(failure))),
+            Self::Remote { mut port, .. } => port.fail(failure),
+        }
+    }
+}
+
+impl<U, E> ReplyPort<Result<U, E>> {
+    /// Answers with a handler's `Result`. Logs a warning (target `quorate::cast`) when a cast ends
+    /// in `Err`, as no caller gets the error.
+    #[doc(hidden)]
+    pub fn __finish_result(self, actor: &'static str, method: &'static str, reply: Result<U, E>) {
+        static LIMITER: LogLimiter = LogLimiter::new();
+        if reply.is_err()
+            && !self.is_call()
+            && let Some(last_10s) = LIMITER.count()
+        {
+            tracing::warn!(target: "quorate::cast", last_10s, actor, method, "a cast ended in an error");
+        }
+        self.send(reply);
+    }
+}
+
+impl<T> Drop for ReplyPort<T> {
+    #[inline]
+    fn drop(&mut self) {
+        if self.is_call() {
+            self.answer_failure(Failure::Lost(why_dropped()));
+        }
+    }
+}
+
+impl<T> fmt::Debug for ReplyPort<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match (self.is_call(), self.sender()) {
+            (false, _) => "ReplyPort(none)",
+            (true, Some(_)) => "ReplyPort(local)",
+            (true, None) => "ReplyPort(remote)",
+        })
+    }
+}
+
+/// A port without its type, for the framework's own answers: of an actor that has ended, for
+/// instance.
+#[doc(hidden)]
+pub trait Port {
+    /// See [`ReplyPort::is_call`].
+    fn is_call(&self) -> bool;
+    /// See [`ReplyPort::is_abandoned`].
+    fn is_abandoned(&self) -> bool;
+    /// Returns the caller's deadline, if there is a caller.
+    fn deadline(&self) -> Option<Instant>;
+    /// Gives a decoded message the port of its request, and the caller's deadline.
+    fn attach(&mut self, port: RemotePort, deadline: Option<Instant>);
+    /// Notes that an incarnation with a lease handles the message.
+    fn bind(&mut self, answerer: &Answerer);
+    /// Answers that the message was not handled.
+    fn refuse(&mut self, refusal: &Unhandled);
+}
+
+/// An incarnation with a lease. After the lease has expired, ports answer nothing in its name.
+#[doc(hidden)]
+pub struct Answerer(pub(crate) HeaderRef);
+
+impl fmt::Debug for Answerer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Answerer({})", self.0.id)
+    }
+}
+
+/// The failure that the framework answers for an actor that has not handled a message.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Unhandled(pub(crate) Failure);
+
+impl<T> Port for ReplyPort<T> {
+    fn is_call(&self) -> bool {
+        ReplyPort::is_call(self)
+    }
+
+    fn is_abandoned(&self) -> bool {
+        ReplyPort::is_abandoned(self)
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        match &self.0 {
+            To::None | To::Unattached(_) => None,
+            To::Local(sender) => Some(sender.deadline()),
+            To::Ext(ext) => match &ext.caller {
+                Caller::Local(sender) => Some(sender.deadline()),
+                Caller::Remote { deadline, .. } => *deadline,
+            },
+        }
+    }
+
+    fn attach(&mut self, port: RemotePort, deadline: Option<Instant>) {
+        self.attach_to(port, deadline);
+    }
+
+    fn bind(&mut self, answerer: &Answerer) {
+        let answerer = Some(answerer.0.clone());
+        self.0 = match std::mem::replace(&mut self.0, To::None) {
+            To::Local(sender) => To::Ext(PoolBox::new(PortExt {
+                caller: Caller::Local(sender),
+                answerer,
+            })),
+            To::Ext(mut ext) => {
+                ext.answerer = answerer;
+                To::Ext(ext)
+            }
+            to @ (To::None | To::Unattached(_)) => to,
+        };
+    }
+
+    fn refuse(&mut self, refusal: &Unhandled) {
+        self.answer_failure(refusal.0.clone());
+    }
+}
+
+/// The port of a request from another node, without the type of the reply. Dropped without a reply
+/// it answers with an error.
+#[doc(hidden)]
+pub struct RemotePort(Option<(Arc<dyn Answer>, RequestId)>);
+
+impl RemotePort {
+    /// Creates the port of a cast.
+    pub(crate) const fn none() -> Self {
+        Self(None)
+    }
+
+    /// Creates the port of request `id` of a session.
+    pub(crate) fn new(session: Arc<dyn Answer>, id: RequestId) -> Self {
+        Self(Some((session, id)))
+    }
+
+    /// Drops the port without an answer, as its creator answers.
+    pub(crate) fn defuse(&mut self) {
+        self.0 = None;
+    }
+
+    fn is_call(&self) -> bool {
+        self.0.is_some()
+    }
+
+    fn reply(
+        &mut self,
+        token: FencingToken,
+        encode: &mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>,
+    ) {
+        if let Some((session, id)) = self.0.take() {
+            session.reply(id, token, encode);
+        }
+    }
+
+    fn fail(&mut self, failure: Failure) {
+        if let Some((session, id)) = self.0.take() {
+            session.fail(id, failure);
+        }
+    }
+}
+
+impl Drop for RemotePort {
+    fn drop(&mut self) {
+        if self.0.is_some() {
+            self.fail(Failure::Lost(why_dropped()));
+        }
+    }
+}
+
+impl fmt::Debug for RemotePort {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "RemotePort({:?})", self.0.as_ref().map(|(_, id)| id))
+    }
+}
+
+/// Returns the error of a port that is dropped without a reply. The actor panics or ends now, or
+/// its handler has dropped the port.
+fn why_dropped() -> CallError {
+    match panics::unwinding().or_else(current::ending) {
+        Some(reason) => {
+            current::mark_end();
+            CallError::Exited(reason)
+        }
+        None => CallError::NoReply,
+    }
+}

@@ -1,0 +1,188 @@
+//! The interface between actors and sessions.
+//!
+//! A session implements [`Link`], which refs send through, and [`Answer`], which reply ports answer
+//! through. An actor cell implements [`Endpoint`], to which a session delivers. Neither side knows
+//! more of the other.
+
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::oneshot;
+
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{Failure, Refusal};
+use crate::header::HeaderRef;
+use crate::header::exit::ExitReason;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::ref_name::Named;
+use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
+use crate::message::{Body, EncodeError, FrameBuf};
+use crate::system::System;
+use crate::trace::TraceParent;
+
+/// The fields of a request that are sent before its arguments.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct RequestHead {
+    /// The receiving actor, as its node numbers it.
+    pub(crate) target: u64,
+    /// The hash of the actor's wire name and the method's name.
+    pub(crate) id: u64,
+    /// The hash of the shapes of the arguments and the reply.
+    pub(crate) shape: u64,
+    /// The fencing token of the sender.
+    pub(crate) token: FencingToken,
+    /// Time left until the caller's deadline. `None` for a cast.
+    pub(crate) deadline: Option<Duration>,
+    /// The trace within which the message was sent.
+    pub(crate) trace: Option<TraceParent>,
+}
+
+/// The number of a call, unique in its session.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub(crate) struct RequestId(pub(crate) u64);
+
+/// A request was not sent. With each variant it is certain that the receiver never sees it.
+#[derive(Debug)]
+pub(crate) enum SendError {
+    /// The outgoing buffer is full, or too many calls wait for replies.
+    Overloaded,
+    /// The session has ended.
+    Down,
+    /// The actor has ended for good.
+    Gone,
+    /// The arguments could not be archived, or are too long.
+    Encode(EncodeError),
+}
+
+/// The reply to a call, and the system that receives it.
+pub(crate) type RemoteReply = (Body, System);
+
+/// Takes the answer to a call.
+pub(crate) type ReplySender = oneshot::Sender<Result<RemoteReply, Failure>>;
+
+/// Writes an archive. Called again when the archive is too long for the first buffer, or is needed
+/// in another [form](crate::remote::refs::Form).
+pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>;
+
+/// A session to one incarnation of another node, as refs use it.
+pub(crate) trait Link: Send + Sync + 'static {
+    /// Appends a request to the outgoing batch, in the order of these calls, without waiting.
+    /// `reply` makes it a call: it takes the answer, or the end of the session, and an id is
+    /// returned.
+    fn send(
+        &self,
+        head: RequestHead,
+        encode: Encode<'_>,
+        reply: Option<ReplySender>,
+    ) -> Result<Option<RequestId>, SendError>;
+
+    /// Gives up a call. Its answer is dropped when it comes.
+    fn forget(&self, id: RequestId);
+
+    /// Fires the watcher once: when the actor or the session ends, or at once when the session can
+    /// hold no further monitor.
+    fn monitor(&self, target: u64, watcher: Watcher);
+
+    /// Drops a watcher that has not fired.
+    fn demonitor(&self, target: u64, id: MonitorId);
+
+    /// Returns the node at the other end.
+    fn node(&self) -> &NodeId;
+
+    /// Returns false once the session has ended. A session never resumes.
+    fn is_up(&self) -> bool;
+}
+
+/// The answering half of a session. All reply ports of a session share one object, so a port costs
+/// no allocation.
+pub(crate) trait Answer: Send + Sync + 'static {
+    /// Returns the node at the other end.
+    fn node(&self) -> &NodeId;
+
+    /// Sends the reply to a call, with the fencing token of the answering actor.
+    fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>);
+
+    /// Refuses a call.
+    fn fail(&self, id: RequestId, failure: Failure);
+}
+
+/// An actor cell as a session sees it.
+pub(crate) trait Endpoint: Any + Send + Sync {
+    /// Returns the number that peers address the actor by. It is random, so that a peer reaches
+    /// only the actors whose refs it was given.
+    fn number(&self) -> u64;
+
+    /// Returns the header, which knows the calls that the actor waits for.
+    fn to_header(&self) -> HeaderRef;
+
+    /// Returns the wire name of the actor's type. A lookup must ask for the same one.
+    fn wire_name(&self) -> &'static str;
+
+    /// Delivers a request. Compares id and shape, looks for room in the mailbox, and only then
+    /// validates the body, once. `port` is `None` for a cast.
+    ///
+    /// # Errors
+    /// The message was not delivered. The port was dropped without an answer: the session sends the
+    /// refusal.
+    fn deliver(
+        &self,
+        head: &RequestHead,
+        body: &Body,
+        port: Option<RemotePort>,
+    ) -> Result<(), Refusal>;
+
+    /// Fires the watcher once when the present incarnation ends, or at once with `Gone` when there
+    /// is no incarnation.
+    fn monitor(&self, watcher: Watcher);
+
+    /// Drops a watcher that has not fired.
+    fn demonitor(&self, id: MonitorId);
+}
+
+/// The address of an actor on another node.
+pub(crate) struct RemoteActor {
+    pub(crate) link: Arc<dyn Link>,
+    pub(crate) target: u64,
+    /// The name that came with the address. It is sent and saved with the ref.
+    pub(crate) named: Option<Named>,
+}
+
+/// Stands for a link to an actor that cannot be reached: it has ended, or there is no way to its
+/// node.
+pub(crate) struct DeadEnd {
+    pub(crate) node: NodeId,
+    /// The reason that monitors get: `Gone` or `NodeDown`.
+    pub(crate) reason: ExitReason,
+}
+
+impl Link for DeadEnd {
+    fn send(
+        &self,
+        _: RequestHead,
+        _: Encode<'_>,
+        _: Option<ReplySender>,
+    ) -> Result<Option<RequestId>, SendError> {
+        Err(match self.reason {
+            ExitReason::Gone => SendError::Gone,
+            _ => SendError::Down,
+        })
+    }
+
+    fn forget(&self, _: RequestId) {}
+
+    fn monitor(&self, _: u64, watcher: Watcher) {
+        watcher.fire(self.reason.clone());
+    }
+
+    fn demonitor(&self, _: u64, _: MonitorId) {}
+
+    fn node(&self) -> &NodeId {
+        &self.node
+    }
+
+    fn is_up(&self) -> bool {
+        false
+    }
+}

@@ -1,0 +1,28 @@
+//! The number and the name by which other nodes know an actor.
+
+use super::Header;
+use crate::header::ref_name::{Named, Rank, RefName};
+use crate::lease::Lease;
+use crate::system::random;
+
+impl Header {
+    /// Returns the number that other nodes address the actor by: random, and chosen on first use.
+    pub(crate) fn number(&self) -> u64 {
+        *self.rare().number.get_or_init(random)
+    }
+
+    /// Returns the name with which refs to the actor are sent and saved.
+    pub(crate) fn named(&self) -> Option<&Named> {
+        self.rare.get()?.named.get()
+    }
+
+    /// Sets that name, before the first ref exists.
+    #[cold]
+    pub(crate) fn set_ref_name(&self, name: &RefName) {
+        let (name, rank) = (
+            name.clone(),
+            Rank::next(self.lease().map_or(0, Lease::epoch)),
+        );
+        let _ = self.rare().named.set(Named { name, rank });
+    }
+}

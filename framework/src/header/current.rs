@@ -1,0 +1,276 @@
+//! The actor on whose behalf this thread runs, set while the actor is polled.
+//!
+//! So a lease bounds every effect of its actor, a call of an actor to itself is an error, and a
+//! reply port that is dropped says why. A task of [`Context::spawn`](crate::Context::spawn) runs on
+//! behalf of its actor, too. Any other task runs on behalf of no actor, even if an actor has
+//! spawned it; but a reply port that was moved there is still bound to the actor's lease.
+
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::{Pin, pin};
+use std::ptr::NonNull;
+
+#[cfg(doc)]
+use crate::actor::cell::ActorCell;
+use crate::header::deadlock::{Callee, WaitEdge};
+use crate::header::exit::ExitReason;
+use crate::header::{Header, HeaderRef};
+use crate::id::ActorId;
+use crate::lease::Lease;
+use crate::lease::fencing::FencingToken;
+use crate::runtime::sync::set;
+
+thread_local! {
+    /// The innermost frame of this thread: a local variable of an [`enter_frame`] that has not
+    /// returned, or null.
+    static CURRENT: Cell<*const Frame> = const { Cell::new(std::ptr::null()) };
+}
+
+/// The actor that runs, for as long as its code is on the stack.
+#[derive(Clone, Copy)]
+struct Frame {
+    actor: NonNull<dyn ActingActor>,
+    /// The header of `actor`.
+    header: NonNull<Header>,
+    incarnation: u64,
+    /// Whether this is a task beside the actor's own turns. Such a task may call the actor.
+    is_beside: bool,
+}
+
+impl Frame {
+    fn actor(&self) -> &dyn ActingActor {
+        // SAFETY: frames are reached through `with` only, which runs while the function that made
+        // the frame borrows the actor.
+        unsafe { self.actor.as_ref() }
+    }
+
+    fn header_ref(&self) -> HeaderRef {
+        self.actor().header_ref()
+    }
+}
+
+/// An actor on whose behalf code runs.
+pub(crate) trait ActingActor: Send + Sync + 'static {
+    fn header(&self) -> &Header;
+
+    fn header_ref(&self) -> HeaderRef;
+
+    /// Marks the end of the incarnation in its mailbox: see [`ActorCell::mark_end`]. Does nothing
+    /// outside of the actor's own turns.
+    fn mark_end(&self);
+}
+
+/// Runs `f` on behalf of the present incarnation of an actor, in its own turn.
+#[inline(always)]
+pub(crate) fn enter<W: ActingActor, R>(actor: &W, f: impl FnOnce() -> R) -> R {
+    let header = actor.header();
+    let actor: &dyn ActingActor = actor;
+    let frame = Frame {
+        actor: NonNull::from(actor),
+        header: NonNull::from(header),
+        incarnation: header.incarnation(),
+        is_beside: false,
+    };
+    enter_frame(frame, f)
+}
+
+/// Runs `f` within a frame, whose actor the caller borrows until this returns.
+#[inline(always)]
+fn enter_frame<R>(frame: Frame, f: impl FnOnce() -> R) -> R {
+    /// Restores the outer frame, after a panic too.
+    struct Restore(*const Frame);
+
+    impl Drop for Restore {
+        #[inline]
+        fn drop(&mut self) {
+            set(&CURRENT, self.0);
+        }
+    }
+
+    let _restore = Restore(CURRENT.replace(&raw const frame));
+    f()
+}
+
+/// Calls `f` with the innermost frame of this thread, if there is one.
+#[inline]
+fn with<R>(f: impl FnOnce(&Header, Frame) -> R) -> Option<R> {
+    // An error while the thread itself ends.
+    let frame = CURRENT.try_with(Cell::get).ok()?;
+    // SAFETY: the pointer is null or that of a local variable of an `enter_frame` on this thread.
+    // As it is restored when that returns, that has not returned, and it does not before `f` does.
+    let frame = unsafe { frame.as_ref() }?;
+    // SAFETY: the caller of that `enter_frame` borrows the actor, and with it the header, until it
+    // returns, which is after `f` has.
+    let header = unsafe { frame.header.as_ref() };
+    Some(f(header, *frame))
+}
+
+/// One incarnation of an actor, for code that may outlive it.
+#[derive(Clone)]
+pub(crate) struct Current {
+    header: HeaderRef,
+    incarnation: u64,
+}
+
+impl Current {
+    /// Returns the present incarnation of an actor.
+    pub(crate) fn of(header: &HeaderRef) -> Self {
+        Self {
+            header: header.clone(),
+            incarnation: header.incarnation(),
+        }
+    }
+
+    /// Runs a future on behalf of this incarnation, as its own turn.
+    pub(crate) async fn scope<F: Future>(&self, future: F) -> F::Output {
+        self.scope_as(false, future).await
+    }
+
+    /// Runs a future on behalf of this incarnation, beside its turns.
+    pub(crate) async fn scope_beside<F: Future>(&self, future: F) -> F::Output {
+        self.scope_as(true, future).await
+    }
+
+    async fn scope_as<F: Future>(&self, is_beside: bool, future: F) -> F::Output {
+        /// Drops the future on behalf of the actor, too.
+        struct Scoped<'a, F> {
+            current: &'a Current,
+            is_beside: bool,
+            future: Pin<&'a mut Option<F>>,
+        }
+
+        impl<F> Drop for Scoped<'_, F> {
+            fn drop(&mut self) {
+                enter_frame(self.current.frame(self.is_beside), || self.future.set(None));
+            }
+        }
+
+        let mut scoped = Scoped {
+            current: self,
+            is_beside,
+            future: pin!(Some(future)),
+        };
+        poll_fn(|cx| {
+            enter_frame(scoped.current.frame(scoped.is_beside), || {
+                let future = scoped.future.as_mut().as_pin_mut();
+                future
+                    .expect("the future is there until this is dropped")
+                    .poll(cx)
+            })
+        })
+        .await
+    }
+
+    fn frame(&self, is_beside: bool) -> Frame {
+        let actor: &dyn ActingActor = &self.header;
+        Frame {
+            actor: NonNull::from(actor),
+            header: NonNull::from(&*self.header),
+            incarnation: self.incarnation,
+            is_beside,
+        }
+    }
+
+    /// The lease that the incarnation's effects are bound to.
+    pub(crate) fn lease(&self) -> Option<&Lease> {
+        self.header.lease()
+    }
+
+    /// False when the lease is not valid any more, or the incarnation has ended.
+    #[inline]
+    pub(crate) fn may_act(&self) -> bool {
+        self.is_valid() && self.header.is_incarnation_alive(self.incarnation)
+    }
+
+    /// False when the lease is not valid any more, or a later holder was heard of here.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.header.may_act()
+    }
+}
+
+/// An actor that runs by a future of its own, not by the loop of a cell.
+impl ActingActor for HeaderRef {
+    fn header(&self) -> &Header {
+        self
+    }
+
+    fn header_ref(&self) -> HeaderRef {
+        self.clone()
+    }
+
+    fn mark_end(&self) {}
+}
+
+/// Returns the incarnation on whose behalf the caller runs.
+pub(crate) fn get() -> Option<Current> {
+    with(|_, frame| Current {
+        header: frame.header_ref(),
+        incarnation: frame.incarnation,
+    })
+}
+
+/// True while the caller runs on behalf of an actor.
+pub(crate) fn is_set() -> bool {
+    with(|_, _| ()).is_some()
+}
+
+/// True in a turn of this actor.
+pub(crate) fn is(actor: ActorId) -> bool {
+    with(|header, frame| !frame.is_beside && header.id == actor).unwrap_or(false)
+}
+
+/// Returns the id of the actor on whose behalf the caller runs.
+pub(crate) fn id() -> Option<ActorId> {
+    with(|header, _| header.id)
+}
+
+/// Returns the actor whose turn this is, then its supervisors below the root. None of them can stop
+/// while the turn waits. Empty outside of a turn.
+pub(crate) fn lineage() -> Vec<HeaderRef> {
+    let actor = with(|_, frame| (!frame.is_beside).then(|| frame.header_ref()));
+    std::iter::successors(actor.flatten(), |child| child.supervisor()).collect()
+}
+
+/// Notes that the current turn waits for a call to `target`. `None` outside of a turn.
+pub(crate) fn wait_for(target: impl FnOnce() -> Callee, method: &'static str) -> Option<WaitEdge> {
+    with(|_, frame| {
+        (!frame.is_beside)
+            .then(|| WaitEdge::new(frame.header_ref(), target(), method))
+            .flatten()
+    })
+    .flatten()
+}
+
+/// False when the running actor's lease is not valid any more.
+#[inline]
+pub(crate) fn may_act() -> bool {
+    with(|header, _| header.may_act()).unwrap_or(true)
+}
+
+/// The running actor's lease is not valid any more: it may have no effect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LeaseExpired;
+
+/// Permits one effect, and returns the fencing token for it.
+#[inline]
+pub(crate) fn token_for_effect() -> Result<FencingToken, LeaseExpired> {
+    with(|header, _| {
+        if header.may_act() {
+            Ok(header.token())
+        } else {
+            Err(LeaseExpired)
+        }
+    })
+    .unwrap_or(Ok(FencingToken::NONE))
+}
+
+/// Marks the end of the running actor, before a reply port tells a caller of it: a caller that
+/// hears of the end and calls again reaches the successor.
+pub(crate) fn mark_end() {
+    with(|_, frame| frame.actor().mark_end());
+}
+
+/// Returns why the running incarnation ends, once it does.
+pub(crate) fn ending() -> Option<ExitReason> {
+    with(|header, frame| header.ending(frame.incarnation)).flatten()
+}

@@ -1,0 +1,200 @@
+//! The wait-for graph of calls, and the search for a deadlock in it.
+//!
+//! A call that makes an actor's turn wait adds an edge from that actor to the called one. It
+//! removes the edge when it ends or is dropped. A call that is answered without a wait adds none.
+//! The graph is read only at a deadline: when a path leads from the called actor back to the
+//! caller, the caller is told of a deadlock, not of a timeout. Each edge of the path is then
+//! checked again. Edges that still exist existed at the same time.
+//!
+//! A path through other nodes is [probed](crate::actor::request::probe) shortly before the
+//! deadline.
+//!
+//! The search does not see calls of tasks beside the turn, calls that are kept for a later turn,
+//! and a reply port that was passed on.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::actor::request::transport::RemoteActor;
+use crate::header::{Header, HeaderRef};
+use crate::id::ActorId;
+
+/// Edges from one actor. Calls beyond these end with a timeout, whatever they wait for.
+const EDGES_MAX: usize = 64;
+
+/// Actors that one search visits.
+pub(crate) const VISITED_MAX: usize = 256;
+
+/// One step in the cycle of a deadlock: a called actor, and the method.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct WaitStep {
+    /// The called actor, by its id in its own process.
+    pub actor: ActorId,
+    /// The actor's registered name, its id under its supervisor, or the name of its type.
+    pub name: Arc<str>,
+    /// The called method.
+    pub method: &'static str,
+}
+
+impl fmt::Display for WaitStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "`{}{}.{}`", self.name, self.actor, self.method)
+    }
+}
+
+/// An edge of the graph: a call that an actor's turn waits for.
+#[derive(Clone)]
+pub(crate) struct Edge {
+    /// Unique among the edges from one incarnation.
+    number: u64,
+    pub(crate) target: Callee,
+    pub(crate) method: &'static str,
+}
+
+impl Edge {
+    /// Returns whether the actor still waits for this call.
+    pub(crate) fn is_open(&self, from: &Header) -> bool {
+        open_edges(from).iter().any(|now| now.number == self.number)
+    }
+
+    fn local_target(&self) -> Option<&HeaderRef> {
+        match &self.target {
+            Callee::Local(header) => Some(header),
+            Callee::Remote(_) => None,
+        }
+    }
+}
+
+/// The actor that an edge leads to.
+#[derive(Clone)]
+pub(crate) enum Callee {
+    Local(HeaderRef),
+    Remote(Arc<RemoteActor>),
+}
+
+#[derive(Default)]
+struct Edges {
+    open: Vec<Edge>,
+    next_number: u64,
+}
+
+/// The edges from one actor: the calls that its turn waits for now.
+#[derive(Default)]
+pub(crate) struct WaitEdges(Mutex<Edges>);
+
+impl WaitEdges {
+    fn lock(&self) -> MutexGuard<'_, Edges> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Removes all edges, as the turn is over. Calls that it began may be kept for a later one.
+    pub(crate) fn clear(&self) {
+        self.lock().open.clear();
+    }
+}
+
+/// Keeps an edge in the graph. Dropping this removes the edge.
+pub(crate) struct WaitEdge {
+    pub(crate) from: HeaderRef,
+    number: u64,
+    pub(crate) target: ActorId,
+}
+
+impl WaitEdge {
+    /// Adds an edge from an actor whose turn waits for `target`. `None` when the actor has too
+    /// many.
+    pub(crate) fn new(from: HeaderRef, target: Callee, method: &'static str) -> Option<Self> {
+        let id = match &target {
+            Callee::Local(header) => header.id,
+            Callee::Remote(remote) => ActorId::remote(remote.target),
+        };
+        let mut edges = from.note_waits().lock();
+        if edges.open.len() >= EDGES_MAX {
+            return None;
+        }
+        let number = edges.next_number;
+        edges.next_number += 1;
+        edges.open.push(Edge {
+            number,
+            target,
+            method,
+        });
+        drop(edges);
+        Some(Self {
+            from,
+            number,
+            target: id,
+        })
+    }
+
+    /// Returns the edge, unless the turn that made the call is over.
+    pub(crate) fn edge(&self) -> Option<Edge> {
+        let mut open = open_edges(&self.from).into_iter();
+        open.find(|edge| edge.number == self.number)
+    }
+
+    /// Returns the shortest cycle in this process that begins with this edge, if there is one.
+    pub(crate) fn cycle(&self) -> Option<Arc<[WaitStep]>> {
+        let path = self.search()?;
+        let mut from = &self.from;
+        let mut steps = Vec::new();
+        for edge in &path {
+            from = edge.local_target().filter(|_| edge.is_open(from))?;
+            steps.push(WaitStep {
+                actor: from.id,
+                name: from.shared_name(),
+                method: edge.method,
+            });
+        }
+        Some(steps.into())
+    }
+
+    /// Searches breadth first for a path back to where this edge begins. Holds one lock at a time.
+    fn search(&self) -> Option<Vec<Edge>> {
+        let mut visited = vec![self.target];
+        let mut paths = VecDeque::from([vec![self.edge()?]]);
+        while let Some(path) = paths.pop_front() {
+            let last = path.last().filter(|_| visited.len() <= VISITED_MAX)?;
+            let last = last.local_target()?;
+            if last.id == self.from.id {
+                return Some(path);
+            }
+            for edge in open_edges(last) {
+                if let Some(target) = edge.local_target()
+                    && !visited.contains(&target.id)
+                {
+                    visited.push(target.id);
+                    let mut longer = path.clone();
+                    longer.push(edge);
+                    paths.push_back(longer);
+                }
+            }
+        }
+        None
+    }
+}
+
+/// Returns the edges from an actor.
+pub(crate) fn open_edges(from: &Header) -> Vec<Edge> {
+    from.waits()
+        .map_or_else(Vec::new, |edges| edges.lock().open.clone())
+}
+
+impl Drop for WaitEdge {
+    fn drop(&mut self) {
+        let removed = {
+            let Some(edges) = self.from.waits() else {
+                return;
+            };
+            let mut edges = edges.lock();
+            let at = edges
+                .open
+                .iter()
+                .position(|edge| edge.number == self.number);
+            at.map(|at| edges.open.swap_remove(at))
+        };
+        // Without the lock: the edge may hold the last reference to an actor's cell.
+        drop(removed);
+    }
+}

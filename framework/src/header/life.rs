@@ -1,0 +1,288 @@
+//! The life of an actor: one atomic word, changed by named steps.
+//!
+//! ```text
+//!            begin              run             mark_end            stop
+//!   Vacant ---------> Starting ------> Running ----------> Ending ---------> Stopping
+//!     ^                  |              |   ^                |  |               |
+//!     |                  |              |   +---- resume ----+  |               |
+//!     | vacate           | exit         | exit                  | exit          | exit
+//!     |                  v              v                       v               v
+//!     +-------------- Exiting <-------------------------------------------------+
+//! ```
+//!
+//! | Phase | The actor | A message that is sent now is for | A new monitor is told |
+//! | --- | --- | --- | --- |
+//! | `Vacant` | is not there | the next incarnation | `Gone`, at once |
+//! | `Dormant` | waits for a message, before `#[init]` | this incarnation | the exit reason |
+//! | `Starting` | runs `#[init]` | this incarnation | the exit reason |
+//! | `Running` | handles messages | this incarnation | the exit reason |
+//! | `Ending` | has panicked or asked for its end | the next incarnation | the exit reason |
+//! | `Stopping` | has no messages left; runs `#[stopped]` | the next incarnation | the exit reason |
+//! | `Exiting` | is dropped; its observers are collected | the next incarnation | `Gone`, at once |
+//!
+//! The successor of an idle end goes from `Starting` to `Dormant`, and back at its first message.
+//!
+//! `Ending` goes back to `Running` when the actor's own code has caught the panic. An actor goes to
+//! `Exiting` directly when its start fails or its runtime is dropped. So do supervisors and
+//! supervised tasks at each end: they have no messages and no `#[stopped]`.
+//!
+//! # Who changes the phase
+//!
+//! One thread at a time. `begin` is the supervisor's step, under the lock of the
+//! [header](crate::header). All others are steps of the thread that has the actor's
+//! [turn](crate::runtime::mailbox). So the phase also guards the cell's slot for the incarnation:
+//! from `begin` to `vacate` the slot is for that thread and the holders of the turn after it.
+//!
+//! # The rest of the word
+//!
+//! The number of the incarnation, and two flags that any thread may set at any time:
+//!
+//! - *gone*: no successor is coming for now, and messages are answered `Gone`. Set by
+//!   [`close`](Life::close), cleared by `begin`.
+//! - *observed*: somebody has monitored or linked the actor, or waited for a change of this word.
+//!   Until then no step looks for observers.
+//!
+//! As flags and phase are in one word, of two steps that race the later one sees the earlier one. A
+//! monitor, for example, is either collected at the end or told `Gone`.
+
+use crate::runtime::sync::{AtomicU64, Ordering};
+
+/// A phase in the life of an actor; see the [module](self).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub(crate) enum Phase {
+    Vacant = 0,
+    Starting = 1,
+    Running = 2,
+    Ending = 3,
+    Stopping = 4,
+    Exiting = 5,
+    Dormant = 6,
+}
+
+const PHASE: u64 = 0b111;
+const GONE: u64 = 1 << 3;
+const OBSERVED: u64 = 1 << 4;
+/// The number of the incarnation takes the bits from here on.
+const NUMBER_SHIFT: u32 = 8;
+
+/// The value of a [`Life`] at one moment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LifeWord(u64);
+
+impl LifeWord {
+    fn is(self, phase: Phase) -> bool {
+        self.0 & PHASE == phase as u64
+    }
+
+    fn with(self, phase: Phase) -> Self {
+        Self(self.0 & !PHASE | phase as u64)
+    }
+
+    /// Returns the number of the present or last incarnation, from 1; 0 before the first.
+    #[inline]
+    pub(crate) fn incarnation(self) -> u64 {
+        self.0 >> NUMBER_SHIFT
+    }
+
+    #[inline]
+    pub(crate) fn is_vacant(self) -> bool {
+        self.is(Phase::Vacant)
+    }
+
+    pub(crate) fn is_dormant(self) -> bool {
+        self.is(Phase::Dormant)
+    }
+
+    /// True from `Starting` to `Stopping`, and in `Dormant`.
+    #[inline]
+    pub(crate) fn is_alive(self) -> bool {
+        !self.is(Phase::Vacant) && !self.is(Phase::Exiting)
+    }
+
+    /// True in `Running` and `Ending`: messages in the mailbox are this incarnation's.
+    #[inline]
+    pub(crate) fn has_messages(self) -> bool {
+        self.is(Phase::Running) || self.is_ending()
+    }
+
+    #[inline]
+    pub(crate) fn is_ending(self) -> bool {
+        self.is(Phase::Ending)
+    }
+
+    #[inline]
+    pub(crate) fn is_gone(self) -> bool {
+        self.0 & GONE != 0
+    }
+
+    #[inline]
+    pub(crate) fn is_observed(self) -> bool {
+        self.0 & OBSERVED != 0
+    }
+}
+
+/// The life of an actor; see the [module](self).
+pub(crate) struct Life(AtomicU64);
+
+impl Default for Life {
+    #[inline]
+    fn default() -> Self {
+        Self(AtomicU64::new(Phase::Vacant as u64))
+    }
+}
+
+impl Life {
+    /// Reads the word.
+    ///
+    /// Sequentially consistent, as every step is: a sender changes the mailbox and then reads
+    /// `gone` here, and a supervisor sets `gone` and then looks into the mailbox. One of them sees
+    /// the other, so that no message stays unanswered.
+    #[inline]
+    pub(crate) fn load(&self) -> LifeWord {
+        LifeWord(self.0.load(Ordering::SeqCst))
+    }
+
+    /// `Vacant` to `Starting`: the supervisor begins an incarnation. The caller holds the header's
+    /// lock, so that no other thread begins one.
+    #[inline]
+    pub(crate) fn begin(&self) {
+        self.change(|life| {
+            debug_assert!(life.is_vacant(), "two incarnations overlap: {life:?}");
+            let next = (life.incarnation() + 1) << NUMBER_SHIFT;
+            LifeWord(life.0 & OBSERVED | next).with(Phase::Starting)
+        });
+    }
+
+    /// `Starting` to `Dormant`, or back.
+    pub(crate) fn set_dormant(&self, is_dormant: bool) {
+        self.enter(if is_dormant {
+            Phase::Dormant
+        } else {
+            Phase::Starting
+        });
+    }
+
+    /// `Starting` to `Running`: the actor's state is in place.
+    #[inline]
+    pub(crate) fn run(&self) {
+        self.enter(Phase::Running);
+    }
+
+    /// `Running` to `Ending`: what is sent from now on is for the next incarnation. False in any
+    /// other phase.
+    #[inline]
+    pub(crate) fn mark_end(&self) -> bool {
+        let is_running = self.load().is(Phase::Running);
+        if is_running {
+            self.enter(Phase::Ending);
+        }
+        is_running
+    }
+
+    /// `Ending` to `Running`: a handler is over, and the actor has neither panicked nor asked for
+    /// its end. Its own code has caught the panic.
+    #[inline]
+    pub(crate) fn resume(&self) {
+        if self.load().is(Phase::Ending) {
+            self.enter(Phase::Running);
+        }
+    }
+
+    /// `Running` or `Ending` to `Stopping`: the actor has no messages any more.
+    #[inline]
+    pub(crate) fn stop(&self) {
+        self.enter(Phase::Stopping);
+    }
+
+    /// To `Exiting`, from any phase but `Vacant`: nothing is left of the actor. Returns the word as
+    /// it was: when nobody has observed the actor until now, nobody is to be told of its end.
+    #[inline]
+    pub(crate) fn exit(&self) -> LifeWord {
+        self.enter(Phase::Exiting)
+    }
+
+    /// `Exiting` to `Vacant`: from now on the next incarnation may begin.
+    #[inline]
+    pub(crate) fn vacate(&self) -> LifeWord {
+        self.enter(Phase::Vacant)
+    }
+
+    /// Sets `gone`: no successor is coming for now.
+    #[inline]
+    pub(crate) fn close(&self) -> LifeWord {
+        LifeWord(self.0.fetch_or(GONE, Ordering::SeqCst))
+    }
+
+    /// Sets `observed`, before a monitor, a link or a waiter looks at the phase.
+    pub(crate) fn observe(&self) {
+        self.0.fetch_or(OBSERVED, Ordering::SeqCst);
+    }
+
+    /// Enters a phase. Returns the word as it was.
+    #[inline]
+    fn enter(&self, phase: Phase) -> LifeWord {
+        self.change(|life| life.with(phase))
+    }
+
+    /// Changes the word, whose flags other threads may set meanwhile. Returns the word as it was.
+    #[inline]
+    fn change(&self, next: impl Fn(LifeWord) -> LifeWord) -> LifeWord {
+        let mut life = self.load();
+        loop {
+            let changed =
+                self.0
+                    .compare_exchange(life.0, next(life).0, Ordering::SeqCst, Ordering::SeqCst);
+            match changed {
+                Ok(_) => return life,
+                Err(now) => life = LifeWord(now),
+            }
+        }
+    }
+}
+
+#[cfg(all(test, not(quorate_loom)))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_regular_life_passes_all_phases_and_the_next_one_has_the_next_number() {
+        let life = Life::default();
+        for incarnation in 1..4 {
+            life.begin();
+            assert!(!life.mark_end(), "an actor that starts has no messages");
+            life.run();
+            assert!(life.load().has_messages());
+            assert!(life.mark_end());
+            assert!(!life.mark_end(), "there is one mark");
+            life.stop();
+            assert!(life.load().is_alive() && !life.load().has_messages());
+            life.exit();
+            assert!(!life.load().is_alive() && !life.load().is_vacant());
+            life.vacate();
+            assert!(life.load().is_vacant());
+            assert_eq!(life.load().incarnation(), incarnation);
+        }
+    }
+
+    #[test]
+    fn an_actor_that_has_caught_its_panic_runs_on() {
+        let life = Life::default();
+        life.begin();
+        life.run();
+        life.resume();
+        assert!(life.mark_end());
+        life.resume();
+        assert!(life.mark_end(), "it runs again");
+    }
+
+    #[test]
+    fn a_new_incarnation_opens_the_cell_and_keeps_its_observers() {
+        let life = Life::default();
+        life.close();
+        life.observe();
+        assert!(life.load().is_gone() && life.load().is_vacant());
+        life.begin();
+        assert!(!life.load().is_gone() && life.load().is_observed());
+    }
+}

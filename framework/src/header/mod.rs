@@ -1,0 +1,499 @@
+//! The untyped half of an actor cell: identity, life, signals, observers.
+//!
+//! ```text
+//! life         where the actor is in its life: one atomic word, see `cell::life`
+//! signals      what the actor is asked to do at once: stop, shut down, be killed
+//! record       what changes at starts and ends only, under a lock: the supervisor, exit reasons
+//! rare         what few actors need, in a box: monitors, links, waiting calls
+//! ```
+//! The files beside this one: `header_ref` has references to a header, whatever it is part of, and
+//! `parent` has the actor's link to its supervisor. `address` has its number and name for peers.
+//!
+//! Supervisors, supervised tasks and the root of a system have a header, too, without a cell of
+//! their own or without its loop.
+//!
+//! There is one header for each actor, and senders on all cores read it: it is small, and nothing
+//! in it changes from message to message.
+
+mod address;
+pub(crate) mod current;
+pub(crate) mod deadlock;
+pub(crate) mod exit;
+mod header_ref;
+pub(crate) mod label;
+pub(crate) mod life;
+pub(crate) mod link;
+#[cfg(all(test, quorate_loom))]
+mod loom_tests;
+pub(crate) mod monitor;
+pub(crate) mod panics;
+mod parent;
+pub(crate) mod policy;
+pub(crate) mod ref_name;
+pub(crate) mod signals;
+
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use tokio::sync::Notify;
+
+pub(crate) use self::header_ref::{HasHeader, HeaderRef, WeakHeaderRef};
+pub(crate) use self::parent::Parent;
+use crate::header::deadlock::WaitEdges;
+use crate::header::exit::ExitReason;
+use crate::header::label::Label;
+use crate::header::life::{Life, LifeWord};
+use crate::header::link::Links;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::ref_name::Named;
+use crate::header::signals::{ControlSignals, Signal};
+use crate::id::ActorId;
+use crate::lease::fencing::{FencingTable, FencingToken};
+use crate::lease::{Lease, Running};
+use crate::runtime::sync::{Mutex, lock};
+
+/// The index of the current method while no message is being handled.
+const NO_METHOD: u32 = u32::MAX;
+
+/// A type of actors, for reports.
+#[derive(Debug)]
+pub(crate) struct Type {
+    /// The actor's wire name.
+    pub(crate) name: &'static str,
+    pub(crate) methods: &'static [&'static str],
+}
+
+pub(crate) struct Header {
+    pub(crate) id: ActorId,
+    actor_type: &'static Type,
+    /// The actor's name in reports, when it is not its type's name.
+    label: Option<Box<Label>>,
+    lease: Option<Box<HeldLease>>,
+    pub(crate) life: Life,
+    pub(crate) signals: ControlSignals,
+    /// Whether the current handler has ever waited for a call: see [`waits`](Self::waits). Written
+    /// and read by the holder of the turn.
+    has_waited: AtomicBool,
+    /// The index of the method that is being handled.
+    handling: AtomicU32,
+    /// The supervisor's number for this child.
+    key: AtomicU64,
+    record: Mutex<Record>,
+    rare: OnceLock<Box<Rare>>,
+}
+
+/// The state that changes at starts and ends only.
+#[derive(Default)]
+struct Record {
+    /// The supervisor. `None` below a root that has nothing to hear from this actor.
+    parent: Option<Arc<Parent>>,
+    /// How often the supervisor has asked the actor to end.
+    shutdown_requests: u32,
+    /// Why the present incarnation ends, once it does.
+    ending: Option<ExitReason>,
+    /// Why the last incarnation has ended.
+    last_exit: Option<ExitReason>,
+}
+
+/// The state that most actors never need.
+#[derive(Default)]
+struct Rare {
+    watchers: Mutex<Vec<Watcher>>,
+    links: Links,
+    /// Notified at each change of the life, once somebody [observes](Life::observe) it.
+    life_changed: Notify,
+    /// The calls that the current handler waits for.
+    waits: WaitEdges,
+    /// See [`Endpoint::number`](crate::actor::request::transport::Endpoint::number).
+    number: OnceLock<u64>,
+    named: OnceLock<Named>,
+}
+
+/// A lease, and the highest epoch that its system has heard of for each singleton.
+struct HeldLease {
+    lease: Lease,
+    highest: Arc<FencingTable>,
+}
+
+/// Proof that [`Header::begin`] has begun an incarnation. Its holder runs that incarnation.
+#[must_use = "the actor stays alive for ever, and nobody runs it"]
+pub(crate) struct Begun(());
+
+/// Why no incarnation was begun.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum NotBegun {
+    /// The last incarnation has not ended.
+    Occupied,
+    /// The supervisor has asked the actor to end meanwhile.
+    ShutDown,
+}
+
+impl Header {
+    #[inline]
+    pub(crate) fn new(
+        actor_type: &'static Type,
+        label: Option<Label>,
+        lease: Option<(Lease, Arc<FencingTable>)>,
+    ) -> Self {
+        crate::metrics::register(actor_type);
+        Self {
+            id: ActorId::next(),
+            actor_type,
+            label: label.map(Box::new),
+            lease: lease.map(|(lease, highest)| Box::new(HeldLease { lease, highest })),
+            life: Life::default(),
+            signals: ControlSignals::default(),
+            has_waited: AtomicBool::new(false),
+            handling: AtomicU32::new(NO_METHOD),
+            key: AtomicU64::new(0),
+            record: Mutex::default(),
+            rare: OnceLock::new(),
+        }
+    }
+
+    /// Begins an incarnation: by the supervisor, or by a start that waits for the end of the last
+    /// incarnation. The new incarnation inherits no signals but the expiry of its lease.
+    ///
+    /// `shutdown_requests` is the [number of requests](Self::shutdown_requests) when the start was
+    /// decided.
+    ///
+    /// # Errors
+    /// Nothing has begun, see [`NotBegun`].
+    #[inline]
+    pub(crate) fn begin(&self, shutdown_requests: u32) -> Result<Begun, NotBegun> {
+        let mut record = lock(&self.record);
+        if !self.is_vacant() {
+            return Err(NotBegun::Occupied);
+        }
+        if record.shutdown_requests != shutdown_requests {
+            return Err(NotBegun::ShutDown);
+        }
+        // Before the actor is alive: a signal to the new incarnation must not be forgotten.
+        self.signals.reset();
+        self.handling.store(NO_METHOD, Ordering::Relaxed);
+        record.ending = None;
+        self.life.begin();
+        Ok(Begun(()))
+    }
+
+    /// Ends the incarnation, of which nothing is left: lets the next one begin, then tells the
+    /// actors that are linked and the monitors.
+    #[inline]
+    pub(crate) fn end(&self, reason: &ExitReason) {
+        lock(&self.record).last_exit = Some(reason.clone());
+        let is_observed = self.life.exit().is_observed();
+        // Collected before the next incarnation begins, whose observers are not to be told.
+        let observers = is_observed.then(|| self.take_observers());
+        self.notify_if_observed(self.life.vacate());
+        if let Some(observers) = observers {
+            observers.notify(self.id, reason);
+        }
+    }
+
+    /// Gives up an actor that runs on and cannot be stopped: closes the cell, and tells the actors
+    /// that are linked and the monitors without waiting for the end.
+    pub(crate) fn give_up(&self, reason: &ExitReason) {
+        lock(&self.record).last_exit = Some(reason.clone());
+        self.close();
+        if self.life.load().is_observed() {
+            self.take_observers().notify(self.id, reason);
+        }
+    }
+
+    /// Notes that no successor is coming for now.
+    #[inline]
+    pub(crate) fn close(&self) {
+        self.notify_if_observed(self.life.close());
+    }
+
+    /// True while an incarnation lives: it can be monitored and linked.
+    #[inline]
+    pub(crate) fn is_alive(&self) -> bool {
+        self.life.load().is_alive()
+    }
+
+    /// True when the next incarnation may begin.
+    #[inline]
+    pub(crate) fn is_vacant(&self) -> bool {
+        self.life.load().is_vacant()
+    }
+
+    /// True when no successor is coming for now.
+    #[inline]
+    pub(crate) fn is_gone(&self) -> bool {
+        self.life.load().is_gone()
+    }
+
+    /// Returns the number of the present or last incarnation, from 1.
+    #[inline]
+    pub(crate) fn incarnation(&self) -> u64 {
+        self.life.load().incarnation()
+    }
+
+    /// True while the incarnation of this number lives.
+    #[inline]
+    pub(crate) fn is_incarnation_alive(&self, incarnation: u64) -> bool {
+        let life = self.life.load();
+        life.incarnation() == incarnation && life.is_alive()
+    }
+
+    /// Waits until the actor has ended and no successor is coming.
+    pub(crate) async fn gone(&self) {
+        self.until(|life| life.is_gone() && life.is_vacant()).await;
+    }
+
+    /// Waits until the next incarnation may begin.
+    pub(crate) async fn vacant(&self) {
+        self.until(LifeWord::is_vacant).await;
+    }
+
+    async fn until(&self, is_reached: impl Fn(LifeWord) -> bool) {
+        if is_reached(self.life.load()) {
+            return;
+        }
+        let changed = &self.observed().life_changed;
+        loop {
+            // In this order: it is notified of every change that `load` does not see.
+            let notified = changed.notified();
+            if is_reached(self.life.load()) {
+                return;
+            }
+            notified.await;
+        }
+    }
+
+    #[inline]
+    fn notify_if_observed(&self, before: LifeWord) {
+        if before.is_observed() {
+            self.rare().life_changed.notify_waiters();
+        }
+    }
+
+    /// Fires the watcher once when the present incarnation ends; at once when there is none (OTP:
+    /// noproc).
+    pub(crate) fn monitor(&self, watcher: Watcher) {
+        let mut watchers = lock(&self.observed().watchers);
+        // `end` collects the watchers after the actor has ceased to be live, under this lock.
+        if self.is_alive() && !self.is_gone() {
+            watchers.push(watcher);
+        } else {
+            drop(watchers);
+            watcher.fire(ExitReason::Gone);
+        }
+    }
+
+    pub(crate) fn demonitor(&self, id: MonitorId) {
+        if let Some(rare) = self.rare.get() {
+            lock(&rare.watchers).retain(|watcher| watcher.id() != id);
+        }
+    }
+
+    /// The actor's links, for a new one: once they are locked, the caller checks that the actor is
+    /// [live](Self::is_alive).
+    pub(crate) fn links(&self) -> &Links {
+        &self.observed().links
+    }
+
+    /// The actor's links, if it ever had one.
+    pub(crate) fn known_links(&self) -> Option<&Links> {
+        self.rare.get().map(|rare| &rare.links)
+    }
+
+    fn take_observers(&self) -> Observers {
+        let rare = self.rare();
+        let watchers = std::mem::take(&mut *lock(&rare.watchers));
+        let links = rare.links.take();
+        Observers { watchers, links }
+    }
+
+    /// The rare state, for a caller that looks at the life next and is to be told of its changes.
+    fn observed(&self) -> &Rare {
+        let rare = self.rare();
+        self.life.observe();
+        rare
+    }
+
+    fn rare(&self) -> &Rare {
+        self.rare.get_or_init(Box::default)
+    }
+
+    /// Signals the present incarnation. True when the expiry of a lease is still to be told to the
+    /// root of the system.
+    #[inline]
+    pub(crate) fn signal(&self, signal: Signal) -> bool {
+        self.signals.send(signal);
+        signal == Signal::LeaseExpired && !self.notify_parent()
+    }
+
+    /// Asks the actor to end, on behalf of its supervisor: the present incarnation, and a start
+    /// that waits for its end.
+    pub(crate) fn signal_from_parent(&self, signal: Signal) {
+        lock(&self.record).shutdown_requests += 1;
+        self.signals.send_from_parent(signal);
+    }
+
+    /// Returns how often the supervisor has asked the actor to end.
+    pub(crate) fn shutdown_requests(&self) -> u32 {
+        lock(&self.record).shutdown_requests
+    }
+
+    /// Returns the exit reason of the last incarnation.
+    pub(crate) fn last_exit(&self) -> Option<ExitReason> {
+        lock(&self.record).last_exit.clone()
+    }
+
+    /// Notes why the present incarnation ends. A reply port that is dropped on its behalf from now
+    /// on answers `Exited(reason)`.
+    pub(crate) fn set_ending(&self, reason: &ExitReason) {
+        lock(&self.record).ending = Some(reason.clone());
+    }
+
+    /// Returns why this incarnation ends, once it does.
+    pub(crate) fn ending(&self, incarnation: u64) -> Option<ExitReason> {
+        let record = lock(&self.record);
+        // Under the lock, as the next incarnation begins under it.
+        (self.incarnation() == incarnation)
+            .then(|| record.ending.clone())
+            .flatten()
+    }
+
+    /// Returns the wire name of the actor's type.
+    #[inline]
+    pub(crate) fn type_name(&self) -> &'static str {
+        self.actor_type.name
+    }
+
+    /// Returns the actor's name in reports: its registered name, its id under its supervisor, or
+    /// the name of its type.
+    #[inline]
+    pub(crate) fn name(&self) -> &str {
+        self.label
+            .as_ref()
+            .map_or(self.actor_type.name, |label| label.as_str())
+    }
+
+    pub(crate) fn shared_name(&self) -> Arc<str> {
+        self.label
+            .as_ref()
+            .map_or_else(|| self.actor_type.name.into(), |label| label.to_shared())
+    }
+
+    /// Returns the name that the actor is registered under, if it is.
+    #[inline]
+    pub(crate) fn registered_name(&self) -> Option<&'static str> {
+        self.label.as_ref()?.name()
+    }
+
+    /// Sets the number under which the supervisor knows the actor.
+    #[inline]
+    pub(crate) fn set_key(&self, key: u64) {
+        self.key.store(key, Ordering::Relaxed);
+    }
+
+    /// Returns the number under which the actor's own supervisor knows it. To any other supervisor
+    /// the number may mean another child.
+    #[inline]
+    pub(crate) fn key(&self) -> u64 {
+        self.key.load(Ordering::Relaxed)
+    }
+
+    /// True when the actor may not start again: its lease has expired.
+    #[inline]
+    pub(crate) fn has_lease_expired(&self) -> bool {
+        self.signals.has_lease_expired() || !self.has_valid_lease()
+    }
+
+    /// The lease that the actor's effects are bound to.
+    #[inline]
+    pub(crate) fn lease(&self) -> Option<&Lease> {
+        self.lease.as_ref().map(|held| &held.lease)
+    }
+
+    /// Notes that this thread runs code of the actor, if a lease bounds it.
+    #[inline]
+    pub(crate) fn begin_leased_code(&self) -> Option<Running<'_>> {
+        self.lease().and_then(Lease::begin_code)
+    }
+
+    /// True without a lease, too.
+    #[inline]
+    pub(crate) fn has_valid_lease(&self) -> bool {
+        self.lease().is_none_or(Lease::is_valid)
+    }
+
+    /// False when the lease is not valid any more, or a later holder was heard of here.
+    #[inline]
+    pub(crate) fn may_act(&self) -> bool {
+        self.lease.as_ref().is_none_or(|held| {
+            held.lease.is_valid() && !held.highest.is_superseded(held.lease.token)
+        })
+    }
+
+    /// Returns the fencing token of all that the actor sends.
+    #[inline]
+    pub(crate) fn token(&self) -> FencingToken {
+        self.lease().map_or(FencingToken::NONE, |lease| lease.token)
+    }
+
+    /// The calls that the current handler waits for, if any handler ever waited for one.
+    pub(crate) fn waits(&self) -> Option<&WaitEdges> {
+        self.rare.get().map(|rare| &rare.waits)
+    }
+
+    /// The same for the holder of the turn, to note a call.
+    pub(crate) fn note_waits(&self) -> &WaitEdges {
+        self.has_waited.store(true, Ordering::Relaxed);
+        &self.rare().waits
+    }
+
+    /// Notes that a handler is over: it waits for nothing, even when calls that it began are kept
+    /// for a later one.
+    #[inline]
+    pub(crate) fn end_handler(&self) {
+        if self.has_waited.load(Ordering::Relaxed) {
+            self.has_waited.store(false, Ordering::Relaxed);
+            self.clear_waits();
+        }
+    }
+
+    #[cold]
+    fn clear_waits(&self) {
+        if let Some(waits) = self.waits() {
+            waits.clear();
+        }
+    }
+
+    #[inline]
+    pub(crate) fn set_handling(&self, method: usize) {
+        // An index that does not fit has no name either.
+        let method = method as u32;
+        // Written only when it changes: senders on other cores read the same cache line.
+        if self.handling.load(Ordering::Relaxed) != method {
+            self.handling.store(method, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns the method that is being handled, for reports and metrics.
+    pub(crate) fn handling(&self) -> &'static str {
+        let methods = self.actor_type.methods;
+        methods
+            .get(self.handling.load(Ordering::Relaxed) as usize)
+            .copied()
+            .unwrap_or("a handler")
+    }
+}
+
+/// The monitors and links of an incarnation that has ended.
+struct Observers {
+    watchers: Vec<Watcher>,
+    links: link::Held,
+}
+
+impl Observers {
+    fn notify(self, actor: ActorId, reason: &ExitReason) {
+        link::send_exit_signals(actor, self.links, reason);
+        for watcher in self.watchers {
+            watcher.fire(reason.clone());
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Monitors: a [`Down`] message when an incarnation of an actor ends, or the session to its node.
+//!
+//! A `Down` lies in the watcher's mailbox behind the messages that the ended actor had sent before.
+//! When the mailbox is full, a task of its own waits for room. So a `Down` is never lost, and never
+//! delays the supervisor of the ended actor. A monitor ends with the incarnation of either side.
+
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::header::exit::ExitReason;
+use crate::id::ActorId;
+
+/// The number of a monitor, unique in this process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub struct MonitorId(u64);
+
+impl MonitorId {
+    pub(crate) fn next() -> Self {
+        static NEXT: AtomicU64 = AtomicU64::new(1);
+        Self(NEXT.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// Returns the number that the session protocol uses for this monitor.
+    pub(crate) fn as_u64(self) -> u64 {
+        self.0
+    }
+}
+
+/// The message that a monitored actor has ended, or that the session to its node is lost.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Down {
+    /// The monitor, as [`Context::monitor`](crate::Context::monitor) has returned it.
+    pub monitor: MonitorId,
+    /// The actor whose incarnation ended. For a ref from a message or a saved state, this is the
+    /// [id](crate::ActorRef::id) of that ref.
+    pub actor: ActorId,
+    /// The exit reason. Three reasons say something else than the end of the actor:
+    ///
+    /// - [`ExitReason::NodeDown`]: the session to its node is lost.
+    /// - [`ExitReason::Gone`]: the actor was not running when the monitor was set.
+    /// - [`ExitReason::MonitorsFull`]: the session to its node can hold no further monitor.
+    pub reason: ExitReason,
+}
+
+/// A callback that gets the exit reason of a monitored incarnation, once.
+pub(crate) struct Watcher {
+    id: MonitorId,
+    tell: Box<dyn FnOnce(ExitReason) + Send>,
+}
+
+impl Watcher {
+    pub(crate) fn new(id: MonitorId, tell: impl FnOnce(ExitReason) + Send + 'static) -> Self {
+        Self {
+            id,
+            tell: Box::new(tell),
+        }
+    }
+
+    pub(crate) fn id(&self) -> MonitorId {
+        self.id
+    }
+
+    pub(crate) fn fire(self, reason: ExitReason) {
+        (self.tell)(reason);
+    }
+}
+
+impl fmt::Debug for Watcher {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Watcher").field(&self.id).finish()
+    }
+}

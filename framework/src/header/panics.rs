@@ -1,0 +1,111 @@
+//! Panics of actors' code as exit reasons, with their message and location.
+//!
+//! A panic hook notes both on the panicking thread, and then calls the hook that was there before:
+//! the program's own hook still reports the panic.
+
+use std::cell::RefCell;
+use std::panic::{resume_unwind, set_hook, take_hook};
+use std::pin::Pin;
+use std::sync::Once;
+use std::task::{Context, Poll};
+
+use crate::header::current;
+use crate::header::exit::ExitReason;
+use crate::runtime::panics::{self, Panic};
+
+thread_local! {
+    /// The last panic of an actor's code on this thread.
+    static LAST: RefCell<Option<ExitReason>> = const { RefCell::new(None) };
+}
+
+/// Installs the hook. Later calls do nothing.
+pub(crate) fn install_hook() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        let previous = take_hook();
+        set_hook(Box::new(move |info| {
+            if current::is_set() {
+                let location = info
+                    .location()
+                    .map_or_else(|| "unknown".to_owned(), ToString::to_string);
+                note(ExitReason::Panic {
+                    message: panics::message(info.payload()).into(),
+                    location: location.into(),
+                });
+            }
+            previous(info);
+        }));
+    });
+}
+
+fn note(reason: ExitReason) {
+    // While the thread ends there is no place for it.
+    let _ = LAST.try_with(|last| last.replace(Some(reason)));
+}
+
+/// Returns the panic that unwinds this thread now, if it is one of an actor's code.
+pub(crate) fn unwinding() -> Option<ExitReason> {
+    if !std::thread::panicking() {
+        return None;
+    }
+    LAST.try_with(|last| last.borrow().clone()).ok().flatten()
+}
+
+/// The payload of [`pass_on`].
+struct PassedOn(ExitReason);
+
+/// Unwinds with the reason of another actor's end, which is reported already. The actor that this
+/// unwinds ends with the same reason.
+pub(crate) fn pass_on(reason: ExitReason) -> ! {
+    if current::is_set() {
+        // Reply ports that are dropped on the way answer with it, too.
+        note(reason.clone());
+    }
+    resume_unwind(Box::new(PassedOn(reason)))
+}
+
+/// Polls once, and returns a panic as an exit reason.
+pub(crate) fn poll_caught<F: Future + ?Sized>(
+    future: Pin<&mut F>,
+    cx: &mut Context<'_>,
+) -> Poll<Result<F::Output, ExitReason>> {
+    match panics::caught(|| future.poll(cx)) {
+        Ok(polled) => polled.map(Ok),
+        Err(panic) => Poll::Ready(Err(reason_of(&panic))),
+    }
+}
+
+/// Runs `f`, and returns a panic as an exit reason. The reason is boxed, as most answers of `f` are
+/// smaller than a reason.
+#[inline]
+pub(crate) fn caught<T>(f: impl FnOnce() -> T) -> Result<T, Box<ExitReason>> {
+    panics::caught(f).map_err(|panic| Box::new(reason_of(&panic)))
+}
+
+/// Returns the exit reason that follows from a panic.
+#[cold]
+#[inline(never)]
+pub(crate) fn reason_of(panic: &Panic) -> ExitReason {
+    if let Some(PassedOn(reason)) = panic.payload() {
+        return reason.clone();
+    }
+    let message = panic.to_string();
+    let last = LAST
+        .try_with(|last| last.borrow_mut().take())
+        .ok()
+        .flatten();
+    match last {
+        // Not the one of another panic: `resume_unwind` calls no hook.
+        Some(ExitReason::Panic {
+            message: of,
+            location,
+        }) if *of == *message => ExitReason::Panic {
+            message: of,
+            location,
+        },
+        _ => ExitReason::Panic {
+            message: message.into(),
+            location: "unknown".into(),
+        },
+    }
+}

@@ -1,0 +1,174 @@
+//! [`Lease`]: the right of one instance of a singleton to have effects.
+//!
+//! The framework checks the lease before the start of its actor, before each message, and before
+//! each effect: a reply, a request, a timer, a monitor, a spawn. Granting, renewing and timing
+//! leases is the business of the code that provides the [`Validity`].
+
+pub(crate) mod fencing;
+pub(crate) mod shared_log;
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering, fence};
+
+use crate::lease::fencing::FencingToken;
+use crate::lease::shared_log::{KeyLog, SharedLog};
+
+/// Tells whether a lease is still valid. Implemented by the code that grants or renews leases.
+pub trait Validity: Send + Sync + 'static {
+    /// Returns false from the first instant at which the actor must have no effects any more, and
+    /// never true again after that.
+    ///
+    /// Called before every message and every effect of the actor. So it must be cheap, and must
+    /// neither block nor panic.
+    fn is_valid(&self) -> bool;
+}
+
+/// The right of one instance of a singleton to have effects, as long as it is valid.
+///
+/// At most one instance of a singleton should hold a valid lease at a time; the code that grants
+/// leases ensures that. Should an old holder not notice its end, the epoch protects others from it:
+/// once a system has heard from a higher epoch, it handles no message and accepts no reply of a
+/// lower one.
+///
+/// Give the lease to an actor with [`ChildSpec::lease`](crate::ChildSpec::lease). The actor notices
+/// its end at the next message or effect, or at once by
+/// [`ActorRef::expire_lease`](crate::ActorRef::expire_lease).
+///
+/// # Examples
+///
+/// ```
+/// use std::sync::Arc;
+/// use std::sync::atomic::{AtomicBool, Ordering};
+///
+/// use quorate::{Lease, Validity};
+///
+/// /// Valid until it is revoked.
+/// struct Revocable(AtomicBool);
+///
+/// impl Validity for Revocable {
+///     fn is_valid(&self) -> bool {
+///         !self.0.load(Ordering::Acquire)
+///     }
+/// }
+///
+/// let validity = Arc::new(Revocable(AtomicBool::new(false)));
+/// let lease = Lease::new("billing", 7, validity);
+/// assert_eq!(lease.epoch(), 7);
+/// ```
+#[derive(Clone)]
+pub struct Lease {
+    pub(crate) token: FencingToken,
+    validity: Arc<dyn Validity>,
+    /// The number of threads that run code under this lease.
+    running: Arc<AtomicUsize>,
+    /// `None` for an actor that writes its own log lines.
+    pub(crate) log: Option<Arc<KeyLog>>,
+}
+
+/// Counts a thread that runs code under a lease, until this is dropped.
+pub(crate) struct Running<'a>(&'a AtomicUsize);
+
+impl Drop for Running<'_> {
+    fn drop(&mut self) {
+        // Release: what the code did is visible to the reader that finds no code running.
+        self.0.fetch_sub(1, Ordering::Release);
+    }
+}
+
+impl Lease {
+    /// Creates the lease of one epoch of `singleton`.
+    ///
+    /// The epoch is the fencing token: each new holder of the singleton must have a higher one than
+    /// all holders before it, and none may have 0. Epochs of different singletons are never
+    /// compared.
+    pub fn new(singleton: &str, epoch: u64, validity: Arc<dyn Validity>) -> Self {
+        Self {
+            token: FencingToken::new(singleton, epoch),
+            validity,
+            running: Arc::default(),
+            log: None,
+        }
+    }
+
+    /// Returns a lease of the same epoch that ends with this one, or before it by `validity`.
+    #[must_use]
+    pub fn restricted(&self, validity: impl Validity) -> Self {
+        Self {
+            token: self.token,
+            validity: Arc::new(Both(Arc::clone(&self.validity), validity)),
+            running: Arc::clone(&self.running),
+            log: self.log.clone(),
+        }
+    }
+
+    /// Returns this lease for one of many actors, whose failures go to `log` with `key`. The caller
+    /// logs the end of this lease, once for all actors.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shared(&self, log: &Arc<SharedLog>, key: Option<&str>) -> Self {
+        let log = KeyLog {
+            shared: Arc::clone(log),
+            key: key.map(Box::from),
+            lease: Arc::clone(&self.validity),
+        };
+        Self {
+            log: Some(Arc::new(log)),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the epoch, which a database can use as a fencing token.
+    pub fn epoch(&self) -> u64 {
+        self.token.epoch
+    }
+
+    /// Returns whether a thread runs code of an actor under this lease, or of one of the actor's
+    /// tasks. Code that waits at an `.await` does not run.
+    ///
+    /// Once the lease is not valid any more and this has returned false, it stays false: each step
+    /// of such code begins with a look at the lease. So no instance acts, even if the report of the
+    /// actor's end is late.
+    pub fn is_running_code(&self) -> bool {
+        // Pairs with the fence in `begin_code`. Of a thread that begins and a caller that has ended
+        // the lease, at least one sees the other: the thread does not run the code, or the caller
+        // learns of it.
+        fence(Ordering::SeqCst);
+        self.running.load(Ordering::Acquire) > 0
+    }
+
+    /// Notes that this thread runs code under the lease from now on. `None` when the lease is not
+    /// valid any more: then the thread runs none of the actor's code, and only ends the actor.
+    pub(crate) fn begin_code(&self) -> Option<Running<'_>> {
+        // A thread that only ends the actor is not counted, however long it is paused.
+        if !self.is_valid() {
+            return None;
+        }
+        self.running.fetch_add(1, Ordering::Relaxed);
+        fence(Ordering::SeqCst);
+        let running = Running(&self.running);
+        self.is_valid().then_some(running)
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        self.validity.is_valid()
+    }
+}
+
+/// Valid as long as both are.
+struct Both<V>(Arc<dyn Validity>, V);
+
+impl<V: Validity> Validity for Both<V> {
+    fn is_valid(&self) -> bool {
+        self.0.is_valid() && self.1.is_valid()
+    }
+}
+
+impl fmt::Debug for Lease {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Lease")
+            .field("epoch", &self.epoch())
+            .field("valid", &self.is_valid())
+            .finish_non_exhaustive()
+    }
+}

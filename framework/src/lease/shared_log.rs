@@ -1,0 +1,73 @@
+//! The log of many actors with one name, such as the carts of all customers.
+//!
+//! One cause, such as a database that is down, makes them all fail. So they share their log lines:
+//! a few have the usual level and a count, and the rest has the level `debug`.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use crate::lease::Validity;
+use crate::runtime::log_limiter::LogLimiter;
+
+/// Counts the events of all actors with one name.
+#[derive(Debug)]
+pub struct SharedLog {
+    name: &'static str,
+    /// A limiter for each message, so that one flood does not hide another kind of event.
+    limiters: Mutex<BTreeMap<&'static str, LogLimiter>>,
+}
+
+impl SharedLog {
+    /// Creates the log of the actors with this name.
+    pub fn new(name: &'static str) -> Self {
+        let limiters = Mutex::default();
+        Self { name, limiters }
+    }
+
+    /// Returns the name of the actors.
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Counts one event. Returns the number of these events within 10 s when a line is due.
+    pub fn count(&self, message: &'static str) -> Option<u64> {
+        let mut limiters = self.limiters.lock().unwrap_or_else(PoisonError::into_inner);
+        limiters.entry(message).or_default().count()
+    }
+}
+
+/// The part of one actor in a [`SharedLog`].
+pub(crate) struct KeyLog {
+    pub(crate) shared: Arc<SharedLog>,
+    pub(crate) key: Option<Box<str>>,
+    /// The lease that the actor shares with others.
+    pub(crate) lease: Arc<dyn Validity>,
+}
+
+impl KeyLog {
+    /// As [`SharedLog::count`]. No line is due after the end of the shared lease: the code that has
+    /// granted the lease reports that once.
+    pub(crate) fn count(&self, message: &'static str) -> Option<u64> {
+        self.lease.is_valid().then(|| self.shared.count(message))?
+    }
+}
+
+/// Logs a failure of the actor with this header, in its [`SharedLog`] if it has one.
+macro_rules! log_failure {
+    ($header:expr, $level:ident, $message:literal, $($fields:tt)+) => {{
+        let header: &$crate::header::Header = $header;
+        let actor = header.type_name();
+        if let Some(log) = header.lease().and_then(|lease| lease.log.as_deref()) {
+            let (name, key) = (log.shared.name(), log.key.as_deref());
+            if let Some(last_10s) = log.count($message) {
+                tracing::event!(target: "quorate::exit", tracing::Level::$level, { last_10s, name, key, actor, $($fields)+ }, $message);
+            } else {
+                tracing::event!(target: "quorate::exit", tracing::Level::DEBUG, { name, key, actor, $($fields)+ }, $message);
+            }
+        } else {
+            tracing::event!(target: "quorate::exit", tracing::Level::$level, { name = header.name(), actor, $($fields)+ }, $message);
+        }
+    }};
+}
+
+pub(crate) use log_failure;
