@@ -158,6 +158,7 @@ pub mod docs;
 pub mod format;
 #[doc(hidden)]
 pub mod formation;
+mod hosting;
 #[doc(hidden)]
 pub mod id;
 #[doc(hidden)]
@@ -166,6 +167,7 @@ mod node;
 mod os;
 #[doc(hidden)]
 pub mod placement;
+mod report;
 mod rpc;
 mod singleton;
 #[doc(hidden)]
@@ -185,7 +187,7 @@ pub use node::{
     ClusterSupervisor, FindError, JoinError, KeyedActors, MainError, StartChildError,
     StopChildError, generate_secret, guard,
 };
-pub use singleton::{
+pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
     Move, MoveCause, RegionStatus, SingletonStatus, Status,
 };

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use metrics::{describe_gauge, gauge};
 
-use crate::singleton::{Status, name_of};
+use crate::id::name_of;
+use crate::report::Status;
 use crate::store::Role;
 
 use super::node::AdminNode;

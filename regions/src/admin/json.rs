@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::SurvivalGoal;
 use crate::format::FormatVersion;
-use crate::singleton::{Move, Status};
+use crate::report::{Move, Status};
 use crate::store::Role;
 
 /// See [`Status`].

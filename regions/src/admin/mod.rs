@@ -5,7 +5,7 @@
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
 //! - `json`, `tree`: the answers as types.
-//! - `may_stop`, `plan`: what the loss of this node, of another one or of a region would change.
+//! - `plan`: joins what the nodes say about a loss.
 //! - `recorder`, `gauges`: metrics for Prometheus.
 //! - `page`: the live page, which asks over HTTP.
 
@@ -13,7 +13,6 @@ mod gauges;
 mod http;
 mod inspector;
 pub(crate) mod json;
-mod may_stop;
 mod names;
 mod node;
 mod plan;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::config::nearest;
+use crate::id::short;
 
 use super::node::{Answer, NOT_FOUND};
 
@@ -16,11 +17,6 @@ pub(super) fn find(known: &BTreeSet<String>, name: &str) -> Answer {
         None => format!("no such name: {name:?}"),
     };
     Err((NOT_FOUND, why))
-}
-
-/// Returns a name without its scope.
-pub(super) fn short(name: &str) -> &str {
-    name.rsplit('/').next().unwrap_or(name)
 }
 
 /// Returns the more helpful of two nodes' refusals of a name: a suggestion makes one longer.

@@ -8,13 +8,13 @@ use quorate::{ActorRef, System};
 use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
-use crate::id::{MemberName, ResourceId};
+use crate::id::{MemberName, ResourceId, name_of};
+use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
 use crate::rpc::Sessions;
-use crate::singleton::{Event, HandOffError, HandOffTarget, Status, name_of};
+use crate::singleton::Event;
 
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonStatus};
-use super::may_stop::{last_home, losses_by_a_stop};
 use super::{names, recorder, tree};
 
 /// A text, or the HTTP status code and the reason why there is none.

@@ -3,7 +3,9 @@
 use futures_util::future::join_all;
 use quorate::CallError;
 
-use crate::singleton::{Event, Loss, MemberStatus, Status, name_of};
+use crate::id::name_of;
+use crate::report::{Loss, MemberStatus, Status, parse_loss};
+use crate::singleton::Event;
 
 use super::json::{JsonPlan, JsonStatus};
 use super::node::{AdminNode, Answer, NO_ANSWER, NOT_FOUND, json, no_answer};
@@ -37,7 +39,7 @@ impl AdminNode {
         without: &str,
     ) -> Result<(JsonPlan, Status, Loss), (u16, String)> {
         let status = self.ask(Event::Status).await?;
-        let Some(loss) = plan::parse_loss(&status, without) else {
+        let Some(loss) = parse_loss(&status, without) else {
             let why = format!(
                 "the cluster has no region and no live node {without:?}; write REGION or REGION/NODE"
             );

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
+use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
+use crate::id::SHARD_SUFFIX;
+
 use super::Outcome;
 use super::print::Printer;
-use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
-use crate::singleton::SHARD_SUFFIX;
 
 pub(super) fn outcome_of(status: &JsonStatus) -> Outcome {
     if status.problems.is_empty() {

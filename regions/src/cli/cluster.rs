@@ -6,13 +6,14 @@ use std::time::{Duration, Instant};
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
+use crate::admin::{Answer, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
+use crate::singleton::MOVE_TIMEOUT;
+use crate::{Client, ClientError, Config};
+
 use super::Outcome;
 use super::answers::{history, outcome_of, plan, status, tree};
 use super::arguments::Question;
 use super::print::Printer;
-use crate::admin::{Answer, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
-use crate::singleton::MOVE_TIMEOUT;
-use crate::{Client, ClientError, Config};
 
 /// The time between two answers with `--watch`.
 const WATCH_EVERY: Duration = Duration::from_secs(1);

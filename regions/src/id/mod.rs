@@ -10,9 +10,13 @@ use serde::{Deserialize, Serialize};
 
 mod hash;
 mod name;
+mod shard;
 
 pub(crate) use hash::{TextHash, hash};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
+#[cfg(feature = "admin")]
+pub(crate) use shard::short;
+pub(crate) use shard::{SHARD_SUFFIX, SHARDS, name_of, shard_of};
 
 /// Number of bits in a [`Ballot`] below the configuration version.
 const BALLOT_BITS: u32 = 40;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use quorate::{Actor, ChildSpec, Message, StoredState};
 
-use crate::singleton::{MakeChild, UNKNOWN_ARGUMENTS};
+use crate::hosting::{MakeChild, UNKNOWN_ARGUMENTS};
 
 /// Decodes arguments. Returns `None` for another type, and a reason for damaged bytes.
 type Read<T> = Arc<dyn Fn(&StoredState) -> Option<Result<T, String>> + Send + Sync>;

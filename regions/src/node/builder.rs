@@ -9,11 +9,12 @@ use quorate::__private::SharedLog;
 use quorate::{Actor, ChildSpec, Message, Name, System};
 
 use crate::config::{Config, SingletonScope};
-use crate::id::{ResourceId, ResourceName};
-use crate::singleton::{
-    ChildrenFactory, Event, HostedShard, HostedSingleton, KeyedFactory, MakeSpec, SHARD_SUFFIX,
-    SHARDS, ShardFactory, SingletonHost,
+use crate::hosting::{
+    ChildrenFactory, HostedShard, HostedSingleton, KeyedFactory, MakeSpec, ShardFactory,
+    SingletonHost,
 };
+use crate::id::{ResourceId, ResourceName, SHARD_SUFFIX, SHARDS};
+use crate::singleton::Event;
 
 use super::admin::Admin;
 use super::arguments::OlderArguments;

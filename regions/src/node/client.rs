@@ -10,15 +10,16 @@ use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name};
 use tokio::task::AbortHandle;
 
+use crate::config::{Config, HostPort, SingletonScope};
+use crate::hosting::{HostedSingleton, SingletonHost};
+use crate::id::{Epoch, ResourceId, ResourceName};
+use crate::report::MemberStatus;
+use crate::singleton::{DIRECTORY, Directory, ListedMember};
+
 use super::error::{ClientError, FindError};
 use super::explorer::{Explorer, NODE_TIMEOUT};
 use super::lookup::{finder, lookup};
 use super::ref_names::RefNames;
-use crate::config::{Config, HostPort, SingletonScope};
-use crate::id::{Epoch, ResourceId, ResourceName};
-use crate::singleton::{
-    DIRECTORY, Directory, HostedSingleton, ListedMember, MemberStatus, SingletonHost,
-};
 
 /// The longest time for [`Client::connect`].
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -10,12 +10,11 @@ use quorate::remote::LookupError;
 use quorate::{Actor, ActorRef, Message, Name, NodeId, System};
 
 use crate::config::Config;
+use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::ResourceId;
+use crate::report::{HandOffError, HandOffTarget, HandedOff, MemberStatus, Status};
 use crate::rpc::Sessions;
-use crate::singleton::{
-    Event, HandOffError, HandOffTarget, HandedOff, HostedSingleton, MemberStatus, SingletonHost,
-    Status,
-};
+use crate::singleton::Event;
 
 use super::admin::Admin;
 use super::builder::ClusterBuilder;

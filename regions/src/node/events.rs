@@ -5,7 +5,7 @@ use std::fmt;
 
 use tokio::sync::watch;
 
-use crate::singleton::{ClusterEvent, ClusterView};
+use crate::report::{ClusterEvent, ClusterView};
 
 /// Changes of the cluster. [`Cluster::events`](super::Cluster::events) returns it.
 ///

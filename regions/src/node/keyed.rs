@@ -8,9 +8,11 @@ use std::time::{Duration, Instant};
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
+use crate::hosting::{KEY_BYTES_MAX, Location, Opened, Shard, too_long};
+use crate::id::shard_of;
+
 use super::known_keys::KnownKeys;
 use super::ref_names::RefNames;
-use crate::singleton::{KEY_BYTES_MAX, Location, Opened, Shard, shard_of, too_long};
 
 /// Time limit for one request to a shard. It includes the start of the actor.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);

@@ -6,9 +6,10 @@ use std::sync::Arc;
 use quorate::remote::{LOOKUP_TIMEOUT, NodeFinder};
 use quorate::{Actor, ActorRef, Name};
 
-use super::error::FindError;
+use crate::report::MemberStatus;
 use crate::rpc::Sessions;
-use crate::singleton::MemberStatus;
+
+use super::error::FindError;
 
 pub(super) async fn lookup<A: Actor>(
     sessions: &Arc<Sessions>,

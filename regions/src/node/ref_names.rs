@@ -6,7 +6,7 @@ use quorate::remote::RefName;
 use quorate::{Actor, ActorRef, ChildSpec, System};
 
 use crate::config::{Config, SingletonScope};
-use crate::singleton::HostedSingleton;
+use crate::hosting::HostedSingleton;
 
 /// The name in all refs to the actors of one registration. Saved states have it, so its form never
 /// changes.

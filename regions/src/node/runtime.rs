@@ -13,6 +13,7 @@ use tokio::sync::{mpsc, watch};
 use crate::config::{Config, DiscoveryConfig, RegionConfig, SingletonConfig};
 use crate::discovery::Discovery;
 use crate::formation::{ClusterSettings, FormationSettings};
+use crate::hosting::SingletonHost;
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
 use crate::lease::{
     Binding, ClockRole, Configuration, Drift, MemberRecord, Request, RequestKind, Seq, Timing,
@@ -20,13 +21,14 @@ use crate::lease::{
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
+use crate::report::{ClusterView, MemberNote};
 use crate::rpc::{
     AddressBook, FORMATION_CALLS_MAX, OwnNode, RegionClient, RemoteActors, Replica, Sessions,
     VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
-    ClusterView, DIRECTORY, Directory, EVENTS_MAX, Event, MANAGER_ENDPOINT, ManagerEndpoint,
-    ManagerParts, MemberNote, SingletonHost, SingletonManager,
+    DIRECTORY, Directory, EVENTS_MAX, Event, MANAGER_ENDPOINT, ManagerEndpoint, ManagerParts,
+    SingletonManager,
 };
 use crate::store::{RaftTiming, StartError};
 

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use quorate::{Actor, ActorRef, CallError, Message, SaveError, StoredState};
 use tokio::time::Instant;
 
-use crate::singleton::{ChildEntry, Refused, SavedState, Shard};
+use crate::hosting::{ChildEntry, Refused, SavedState, Shard};
 
 use super::keyed::KeyedActors;
 

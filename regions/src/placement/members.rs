@@ -7,8 +7,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::config::HostPort;
 use crate::id::{ProcessId, RegionName, Scope};
-use crate::lease::{MemberRow, Time};
+use crate::lease::{MemberRecord, MemberRow, Time};
 
 /// The member tables of all regions.
 #[derive(Debug)]
@@ -158,11 +159,15 @@ impl MemberTables {
     }
 }
 
+/// Returns the address that the member advertises.
+pub(crate) fn address(record: &MemberRecord) -> Option<HostPort> {
+    HostPort::parse(record.addresses.first()?)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::id::{Epoch, NodeName, ResourceId};
-    use crate::lease::MemberRecord;
 
     fn member(region: &RegionName, node: &str, live: bool) -> MemberRow {
         let membership = ResourceId::membership(region.clone(), &NodeName::new(node).unwrap());

@@ -13,6 +13,6 @@ mod rank;
 mod watched_resource;
 
 pub(crate) use campaign::{Campaign, CampaignCommand, RankDelay};
-pub(crate) use members::MemberTables;
+pub(crate) use members::{MemberTables, address};
 pub use rank::{EligibleNode, rank, rank_delay};
 pub(crate) use rank::{Turn, turn};

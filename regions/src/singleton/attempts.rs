@@ -9,10 +9,10 @@ use crate::lease::{
 };
 use crate::os::random;
 use crate::placement::CampaignCommand;
+use crate::report::ShardEvent;
 
 use super::event::Requester;
 use super::manager::SingletonManager;
-use super::shard_log::ShardEvent;
 
 impl SingletonManager {
     pub(super) fn run_candidate_command(

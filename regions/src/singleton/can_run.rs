@@ -8,12 +8,12 @@ use std::time::Duration;
 use quorate::CallError;
 
 use crate::config::HostPort;
-use crate::id::{ProcessId, ResourceId};
+use crate::hosting::Shapes;
+use crate::id::{ProcessId, ResourceId, name_of};
 use crate::rpc::RemoteActors;
 
 use super::endpoint::ManagerEndpoint;
 use super::manager::SingletonManager;
-use super::shard::{Shapes, name_of};
 
 /// Time limit for the question whether a node can run a singleton.
 const ASK_TIMEOUT: Duration = Duration::from_secs(3);

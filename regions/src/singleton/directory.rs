@@ -3,10 +3,11 @@
 use quorate::prelude::*;
 use tokio::sync::mpsc;
 
-use super::event::Event;
-use super::status::MemberStatus;
 use crate::config::HostPort;
 use crate::id::{NodeName, RegionName};
+use crate::report::MemberStatus;
+
+use super::event::Event;
 
 /// The name under which each node registers its directory, in the system of the application.
 pub(crate) static DIRECTORY: Name<Directory> = Name::new("quorate.directory");

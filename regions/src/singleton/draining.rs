@@ -5,8 +5,8 @@ use tokio::sync::oneshot;
 
 use crate::id::ResourceId;
 use crate::lease::Time;
+use crate::report::MoveCause;
 
-use super::history::MoveCause;
 use super::leases::ActorLease;
 use super::manager::SingletonManager;
 

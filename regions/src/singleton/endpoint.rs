@@ -7,12 +7,12 @@
 use quorate::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 
-use super::event::Event;
-use super::hand_off::{HandOffError, HandOffTarget, HandedOff};
-use super::history::MoveCause;
-use super::shard::{ReaderRequest, Shapes};
 use crate::config::HostPort;
+use crate::hosting::{ReaderRequest, Shapes};
 use crate::id::{Epoch, NodeName, RegionName, ResourceId};
+use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
+
+use super::event::Event;
 
 /// The name under which each node registers its endpoint.
 pub(crate) static MANAGER_ENDPOINT: Name<ManagerEndpoint> = Name::new("quorate.manager");
@@ -226,8 +226,9 @@ mod tests {
     use quorate::Actor;
 
     use super::ManagerEndpoint;
+    use crate::hosting::Shard;
     use crate::rpc::Voter;
-    use crate::singleton::{Directory, Shard};
+    use crate::singleton::Directory;
 
     /// Returns the name and the shape of each message that the actor receives from other nodes.
     fn messages<A: Actor>() -> Vec<(&'static str, u64)> {

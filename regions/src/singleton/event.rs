@@ -7,17 +7,15 @@ use quorate::StoredState;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::HostPort;
+use crate::hosting::{Done, ReaderRequest};
 use crate::id::{Epoch, MemberName, ResourceId};
 use crate::lease::{Answer, State, Time};
+use crate::report::{
+    HandOffError, HandOffTarget, HandedOff, Loss, Move, MoveCause, PlannedMove, Status,
+};
 use crate::store::Freed;
 
-use super::hand_off::{HandOffError, HandOffTarget, HandedOff};
-use super::history::{Move, MoveCause};
 use super::outbox::Receipt;
-use super::plan::{Loss, PlannedMove};
-use super::saves::Done;
-use super::shard::ReaderRequest;
-use super::status::Status;
 use super::transfer::{HandOffReply, MoveGuard};
 
 /// The most events that wait for the manager. When the queue is full, senders wait.

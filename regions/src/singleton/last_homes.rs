@@ -2,12 +2,11 @@
 
 use tokio::sync::oneshot;
 
-use crate::id::ResourceId;
+use crate::id::{ResourceId, name_of};
 use crate::lease::Time;
 
 use super::can_run::CanRun;
 use super::manager::SingletonManager;
-use super::shard::name_of;
 
 impl SingletonManager {
     /// Finds the names that this node can run and no other live node can. Asks the nodes,

@@ -2,27 +2,20 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::config::{Overrun, SingletonConfig};
+use crate::hosting::{LeaseStore, START_MAX, SingletonHost};
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::lease::{Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
+use crate::report::{MoveCause, NewHolder, ShardEvent, metrics};
 
+use super::absence::Absence;
 use super::event::Event;
-use super::history::{MoveCause, NewHolder};
-use super::host::SingletonHost;
 use super::location::Location;
 use super::manager::SingletonManager;
-use super::metrics;
-use super::saves::LeaseStore;
-use super::shard::order_homes;
-use super::shard_log::ShardEvent;
-use super::status::Absence;
+use super::spread::order_homes;
 use super::transfer::OutgoingHandOff;
-
-/// Time limit for the start of an actor. After that, the node releases the lease for others.
-pub(super) const START_MAX: Duration = Duration::from_mins(1);
 
 /// One singleton, as this node sees it.
 pub(super) struct ManagedSingleton {

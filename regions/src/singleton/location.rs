@@ -7,10 +7,11 @@ use tokio::task::AbortHandle;
 
 use crate::config::HostPort;
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{MemberRecord, Time};
+use crate::lease::Time;
+use crate::placement::address;
+use crate::report::NewHolder;
 
 use super::event::Event;
-use super::history::NewHolder;
 use super::manager::SingletonManager;
 
 /// How long a ref waits after a failed redirection before it tries the same holder again.
@@ -18,11 +19,6 @@ const REDIRECT_RETRY: Duration = Duration::from_millis(200);
 
 /// Time limit for the connection to a holder.
 const REDIRECT_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Returns the address that the member advertises.
-pub(super) fn address(record: &MemberRecord) -> Option<HostPort> {
-    HostPort::parse(record.addresses.first()?)
-}
 
 /// The holder to which a ref leads.
 pub(super) struct Location {

@@ -25,33 +25,31 @@ use tokio::time::Instant;
 
 use crate::config::{HostPort, SurvivalGoal};
 use crate::discovery::Contacts;
-use crate::id::{ConfigVersion, Epoch, MemberName, NodeName, ProcessId, RegionName, ResourceId};
+use crate::id::{
+    ConfigVersion, Epoch, MemberName, NodeName, ProcessId, RegionName, ResourceId, name_of,
+};
 use crate::lease::{
     Answer, Candidate, ClockReadings, Holder, HolderCommand, Outcome, Refusal, Reply, Time, Timing,
     WonAttempt,
 };
 use crate::os::clock::HostClock;
 use crate::placement::{Campaign, MemberTables};
+use crate::report::{History, Lateness, NewHolder, RegionTables, ShardLog, metrics};
 use crate::rpc::{RegionClient, RemoteActors, Replica, Sessions};
 
 use super::draining::Draining;
 use super::endpoint::ManagerEndpoint;
 use super::event::{Event, Requester};
-use super::history::{History, NewHolder};
-use super::lateness::Lateness;
 use super::leases::ManagedSingleton;
 use super::machines::Machines;
 use super::membership::Membership;
-use super::metrics;
 use super::outbox::Outbox;
 use super::parts::ManagerParts;
 use super::ranking::Ranked;
 use super::saves::LeaseState;
-use super::shard::name_of;
-use super::shard_log::ShardLog;
-use super::status::{RegionTables, Trust};
 use super::take_over::IncomingHandOff;
 use super::transfer::Moves;
+use super::trust::Trust;
 
 /// The most events that the manager handles before it runs the state machines again.
 const EVENT_BATCH_MAX: usize = 1_024;

@@ -8,11 +8,11 @@ use tokio::sync::watch;
 
 use crate::id::{ConfigVersion, RegionName, ResourceId};
 use crate::lease::{MemberRecord, Outcome, Reply, Request, RequestKind, Time};
+use crate::report::{ClusterView, MemberNote, RegionTable};
 use crate::store::Role;
 
 use super::event::Requester;
 use super::manager::SingletonManager;
-use super::status::{ClusterView, MemberNote, RegionTable};
 
 /// This node's membership and its record in the region's member table.
 pub(super) struct Membership {

@@ -23,50 +23,35 @@
 //! - `hand_off`, `status`: the public types of hand-offs, of a node's status, and of the events
 //!   that change it.
 
+mod absence;
+mod answers;
 mod attempts;
 mod can_run;
 mod directory;
 mod draining;
 mod endpoint;
 mod event;
-mod hand_off;
-mod history;
-mod host;
 mod last_homes;
-mod lateness;
 mod leases;
 mod location;
 mod machines;
 mod manager;
 mod membership;
-mod metrics;
 mod outbox;
 mod parts;
 mod plan;
 mod ranking;
 mod saves;
 mod sending;
-mod shard;
-mod shard_log;
-mod status;
+mod spread;
 mod take_over;
 mod transfer;
+mod trust;
 
 pub(crate) use directory::{DIRECTORY, Directory, ListedMember};
 pub(crate) use endpoint::{MANAGER_ENDPOINT, ManagerEndpoint};
 pub(crate) use event::{EVENTS_MAX, Event};
-pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
-pub use history::{MOVES_MAX, Move, MoveCause};
-pub(crate) use host::{HostedSingleton, SingletonHost};
 pub(crate) use manager::SingletonManager;
 pub(crate) use parts::ManagerParts;
-pub(crate) use plan::{Loss, PlannedMove};
-pub(crate) use shard::{
-    ChildEntry, ChildrenFactory, HostedShard, KEY_BYTES_MAX, KeyedFactory, Location, MakeChild,
-    MakeSpec, Opened, Refused, SHARD_SUFFIX, SHARDS, SavedState, Shard, ShardFactory,
-    UNKNOWN_ARGUMENTS, name_of, shard_of, too_long,
-};
-pub use status::{ClusterEvent, HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};
-pub(crate) use status::{ClusterView, MemberNote};
 #[cfg(feature = "cli")]
 pub(crate) use transfer::MOVE_TIMEOUT;

@@ -9,15 +9,15 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::{HostPort, SingletonConfig, SurvivalGoal};
 use crate::discovery::Contacts;
+use crate::hosting::SingletonHost;
 use crate::id::{ProcessId, RegionName, ResourceId};
 use crate::lease::{Configuration, MemberRecord, Timing};
 use crate::os::clock::HostClock;
+use crate::report::{ClusterView, MemberNote};
 use crate::rpc::{RegionClient, RemoteActors, Replica, Sessions};
 
 use super::endpoint::ManagerEndpoint;
 use super::event::Event;
-use super::host::SingletonHost;
-use super::status::{ClusterView, MemberNote};
 
 /// The parts that a manager is built from.
 pub(crate) struct ManagerParts {

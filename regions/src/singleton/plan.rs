@@ -5,57 +5,13 @@ use std::collections::BTreeMap;
 use tokio::sync::oneshot;
 
 use crate::config::HostPort;
-use crate::id::{MemberName, ProcessId, RegionName, ResourceId};
+use crate::id::{MemberName, ProcessId};
 use crate::lease::Time;
+use crate::placement::address;
+use crate::report::{Loss, PlannedMove};
 
 use super::can_run::CanRun;
-use super::location::address;
 use super::manager::SingletonManager;
-
-/// A loss that is only supposed.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Loss {
-    Region(RegionName),
-    /// With this node, its region loses its majority. Its other nodes then take nothing.
-    LastSpare(MemberName),
-    Node(MemberName),
-}
-
-impl Loss {
-    pub(crate) fn region(&self) -> &RegionName {
-        match self {
-            Self::Region(region) => region,
-            Self::LastSpare(node) | Self::Node(node) => &node.region,
-        }
-    }
-
-    /// Whether a singleton would end on this node. A regional one needs its region's majority.
-    fn ends(&self, resource: &ResourceId, node: &MemberName) -> bool {
-        match self {
-            Self::LastSpare(_) if resource.scope.region() == Some(self.region()) => true,
-            Self::Region(region) => node.region == *region,
-            Self::LastSpare(lost) | Self::Node(lost) => node == lost,
-        }
-    }
-
-    /// Whether this node could still take a singleton over.
-    fn spares(&self, node: &MemberName) -> bool {
-        match self {
-            Self::Region(region) => node.region != *region,
-            Self::LastSpare(lost) => node.region != lost.region,
-            Self::Node(lost) => node != lost,
-        }
-    }
-}
-
-/// A singleton that the loss would end on its node.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PlannedMove {
-    pub(crate) resource: ResourceId,
-    pub(crate) from: MemberName,
-    /// The node that would run it next; `None` when none could.
-    pub(crate) to: Option<MemberName>,
-}
 
 impl SingletonManager {
     /// Finds the next node of each singleton that `loss` would end. Asks the nodes, because no

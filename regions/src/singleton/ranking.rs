@@ -5,9 +5,9 @@ use crate::id::{MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{ProbeResult, Time};
 use crate::os::random;
 use crate::placement::{self, Campaign, EligibleNode, MemberTables, RankDelay, Turn};
+use crate::report::NewHolder;
 use crate::store::Freed;
 
-use super::history::NewHolder;
 use super::manager::SingletonManager;
 
 /// The nodes among which ranks are computed. Ranking all shards takes long, so it is done only when

@@ -1,31 +1,25 @@
 //! Saved states of the singletons that this node runs (L29 to L33).
 //!
-//! The actor sees a [`StateStore`], which passes each request to the manager. There a
+//! The actor sees a `StateStore`, which passes each request to the manager. There a
 //! [`Saver`] decides what the regions must hear.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use quorate::{SaveError, StateStore, StoredState, Storing};
-use tokio::sync::{mpsc, oneshot};
+use quorate::{SaveError, StoredState};
 
-use crate::id::{Epoch, ResourceId};
+use crate::hosting::Done;
+use crate::id::{Epoch, ResourceId, name_of};
 use crate::lease::{
     Configuration, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod,
     WonAttempt,
 };
-use crate::os::clock::ValidityCell;
 
-use super::event::{Event, Requester};
+use super::event::Requester;
 use super::machines::Machine;
 use super::manager::SingletonManager;
-use super::shard::name_of;
 
 /// A state is a problem in the status from this share of its limit on.
 const WARN_PERCENT: usize = 80;
-
-/// The answer to an actor that loads or saves its state.
-pub(crate) type Done<T> = oneshot::Sender<Result<T, SaveError>>;
 
 /// The saved state of one lease that this node holds.
 pub(super) struct LeaseState {
@@ -67,56 +61,6 @@ enum Start {
     Awaited(Done<Option<StoredState>>),
     /// An instance has it. The next one starts from another.
     Taken,
-}
-
-/// The store of one actor under one lease.
-pub(crate) struct LeaseStore {
-    pub(super) resource: ResourceId,
-    pub(super) epoch: Epoch,
-    pub(super) cell: Arc<ValidityCell>,
-    pub(super) manager: mpsc::Sender<Event>,
-}
-
-impl LeaseStore {
-    fn ask<T: Send + 'static>(
-        &self,
-        event: impl FnOnce(ResourceId, Epoch, Done<T>) -> Event,
-    ) -> Storing<T> {
-        let (done, answer) = oneshot::channel();
-        let event = event(self.resource.clone(), self.epoch, done);
-        let manager = self.manager.clone();
-        Box::pin(async move {
-            // When the manager has dropped the request, the lease has ended.
-            manager.send(event).await.map_err(|_| SaveError::InDoubt)?;
-            answer.await.unwrap_or(Err(SaveError::InDoubt))
-        })
-    }
-}
-
-impl StateStore for LeaseStore {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.ask(|resource, epoch, done| Event::LoadState {
-            resource,
-            epoch,
-            done,
-        })
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        self.ask(|resource, epoch, done| Event::SaveState {
-            resource,
-            epoch,
-            state: state.map(|StoredState { shape, bytes }| State {
-                shape,
-                bytes: bytes.into(),
-            }),
-            done,
-        })
-    }
-
-    fn abandon(&self) {
-        self.cell.end();
-    }
 }
 
 impl SingletonManager {

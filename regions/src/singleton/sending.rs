@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::lease::{Answer, Time};
+use crate::report::metrics;
 
 use super::event::Event;
 use super::manager::SingletonManager;
-use super::metrics;
 use super::outbox::{Message, Receipt};
 
 impl SingletonManager {

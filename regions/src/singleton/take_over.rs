@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use crate::id::{Epoch, ResourceId};
 use crate::lease::Time;
+use crate::report::{HandOffError, HandedOff, MoveCause};
 
-use super::hand_off::{HandOffError, HandedOff};
-use super::history::MoveCause;
 use super::manager::SingletonManager;
 use super::transfer::HandOffReply;
 

@@ -8,20 +8,18 @@ use quorate::ActorRef;
 use tokio::sync::oneshot;
 
 use crate::config::HostPort;
+use crate::hosting::Shapes;
 use crate::id::{Epoch, ProcessId, ResourceId};
 use crate::lease::Time;
 use crate::placement;
+use crate::placement::address;
+use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause, ShardEvent};
 
 use super::can_run::CanRun;
 use super::endpoint::ManagerEndpoint;
 use super::event::Event;
-use super::hand_off::{HandOffError, HandOffTarget, HandedOff};
-use super::history::MoveCause;
-use super::location::address;
 use super::manager::SingletonManager;
 use super::ranking::eligible_nodes;
-use super::shard::Shapes;
-use super::shard_log::ShardEvent;
 
 /// Time limit for the connection to the holder or the target.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);

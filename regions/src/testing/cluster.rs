@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use crate::config::{Config, ConfigBuilder};
 use crate::node::ClusterBuilder;
-use crate::singleton::SingletonStatus;
+use crate::report::SingletonStatus;
 
 use super::WAIT_MAX;
 use super::error::TestClusterError;

@@ -6,27 +6,9 @@ use std::time::Duration;
 
 use crate::config::{HostPort, SurvivalGoal};
 use crate::format::FormatVersion;
-use crate::id::{ConfigVersion, Epoch, MemberName, NodeName, RegionName, ResourceId};
-use crate::lease::{STATES_BYTES_MAX, Time, VoterRow, majority};
-use crate::store::{RegionStore, Role};
-
-use super::location::address;
-use super::manager::SingletonManager;
-use super::shard::SHARD_SUFFIX;
-
-mod absence;
-mod note;
-mod problems;
-mod regions;
-mod trust;
-mod view;
-
-pub(super) use self::absence::Absence;
-pub(crate) use self::note::MemberNote;
-pub(super) use self::regions::{RegionTable, RegionTables};
-pub(super) use self::trust::Trust;
-pub use self::view::ClusterEvent;
-pub(crate) use self::view::ClusterView;
+use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, SHARD_SUFFIX};
+use crate::lease::{STATES_BYTES_MAX, VoterRow, majority};
+use crate::store::Role;
 
 /// A node's view of the cluster at one moment. The view may be out of date.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -129,97 +111,6 @@ pub struct HolderStatus {
     pub node: Option<NodeName>,
     /// Whether this node knows that the actor has started and can be reached.
     pub is_running: bool,
-}
-
-impl SingletonManager {
-    /// Returns the holder of a singleton: this node, the one that a majority of regions named
-    /// lately, or a newer one that has announced itself and can be reached.
-    pub(super) fn holder_of(&self, now: Time, resource: &ResourceId) -> Option<HolderStatus> {
-        let singleton = self.singletons.get(resource)?;
-        let own = singleton.lease.as_ref();
-        let own = own.map(|lease| (self.process, lease.epoch));
-        let known = own.or_else(|| self.campaign.holder(now, resource, self.holder.config()));
-        let announced = self.history.holder(resource).filter(|(epoch, _)| {
-            singleton.is_reached(*epoch)
-                && known.is_none_or(|(_, known)| known < *epoch)
-                && !self.campaign.is_free(resource)
-        });
-        if let Some((epoch, node)) = announced {
-            return Some(HolderStatus {
-                epoch,
-                region: Some(node.region.clone()),
-                node: Some(node.node.clone()),
-                is_running: true,
-            });
-        }
-        let (process, epoch) = known?;
-        let member = self.members.find(process);
-        Some(HolderStatus {
-            epoch,
-            region: member.map(|(region, _)| region.clone()),
-            node: member.and_then(|(_, member)| member.membership.node()),
-            is_running: singleton.is_reached(epoch),
-        })
-    }
-
-    pub(super) fn status(&self, now: Time) -> Status {
-        let config = self.holder.config();
-        let mut notes = BTreeMap::new();
-        let mut members = Vec::new();
-        for (region, member) in self.members.all(now) {
-            let Some(node) = member.membership.node() else {
-                continue;
-            };
-            let record = member.record.as_ref();
-            let note = record.map(|record| MemberNote::from_bytes(&record.opaque));
-            let note = note.unwrap_or_default();
-            members.push(MemberStatus {
-                region: region.clone(),
-                node: node.clone(),
-                draining: record.is_some_and(|record| record.draining),
-                address: record.and_then(address),
-                problems: note.problems.clone(),
-            });
-            let region = region.clone();
-            notes.insert(MemberName { region, node }, note);
-        }
-        let singletons = self.singletons.iter().filter_map(|(resource, singleton)| {
-            let holder = self.holder_of(now, resource);
-            if holder.is_none() && singleton.is_retired {
-                return None;
-            }
-            let runs = holder.as_ref().is_some_and(|holder| holder.is_running);
-            let scope_conflicts = match &holder {
-                None => singleton.scope_conflicts.clone(),
-                Some(_) => BTreeSet::new(),
-            };
-            Some(SingletonStatus {
-                resource: resource.clone(),
-                home: singleton.homes.clone(),
-                overdue: singleton.absence.is_overdue && !runs,
-                holder,
-                scope_conflicts,
-            })
-        });
-        let replica = self.replica.borrow();
-        Status {
-            node: self.node().clone(),
-            region: self.region.clone(),
-            config: config.version,
-            role: replica.as_ref().map(|replica| replica.status().role),
-            unapplied: replica.as_ref().map_or(0, RegionStore::unapplied),
-            format: replica.as_ref().map(RegionStore::format_version),
-            survive: self.survive,
-            regions: config
-                .regions
-                .keys()
-                .map(|region| self.regions.status(now, region))
-                .collect(),
-            members,
-            other_settings: note::other_settings(&notes),
-            singletons: singletons.collect(),
-        }
-    }
 }
 
 impl fmt::Display for Status {

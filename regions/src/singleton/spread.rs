@@ -7,12 +7,17 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use tokio::sync::oneshot;
+
 use crate::config::HostPort;
+use crate::hosting::ReaderRequest;
 use crate::id::{self, ProcessId, RegionName, ResourceId};
 use crate::lease::Time;
-
-use crate::singleton::history::MoveCause;
+use crate::report::MoveCause;
 use crate::singleton::manager::SingletonManager;
+
+use super::can_run::CanRun;
+use super::event::Event;
 
 /// While a node hands over this many shards, it begins to move no other.
 const MOVES_MAX: usize = 4;
@@ -74,5 +79,52 @@ impl SingletonManager {
     pub(in crate::singleton) fn can_run(&self, resource: &ResourceId) -> bool {
         let singleton = self.singletons.get(resource);
         self.draining.is_none() && singleton.is_some_and(|it| it.host.can_host())
+    }
+}
+
+impl SingletonManager {
+    pub(in crate::singleton) fn handle_readers(
+        &self,
+        now: Time,
+        resource: ResourceId,
+        request: ReaderRequest,
+    ) {
+        match request {
+            ReaderRequest::Shapes(done) => {
+                let shard = self.singletons.get(&resource);
+                let shard = shard.filter(|_| self.can_run(&resource));
+                drop(
+                    done.send(
+                        shard
+                            .map(|it| it.host.readable_shapes())
+                            .unwrap_or_default(),
+                    ),
+                );
+            }
+            ReaderRequest::Move(epoch, needed, done) => {
+                let mut nodes = self.ranked_nodes(now, &resource);
+                nodes.retain(|(process, _)| *process != self.process);
+                let (mut can_run, manager) = (CanRun::new(&self.endpoints), self.sender.clone());
+                let needs = self.needs(&resource).reading(needed);
+                let moving = self.moves.begin();
+                tokio::spawn(async move {
+                    let reader = can_run.first(&needs, &nodes).await;
+                    // The shard may have ended meanwhile.
+                    let _ = done.send(reader.is_some());
+                    if let Some(to) = reader {
+                        let (to, cause) = (Some(to), MoveCause::Spread);
+                        let event = Event::Move {
+                            done: oneshot::channel().0,
+                            resource,
+                            epoch,
+                            to,
+                            cause,
+                            moving,
+                        };
+                        drop(manager.send(event).await);
+                    }
+                });
+            }
+        }
     }
 }

@@ -57,7 +57,7 @@ impl MemberNote {
 
 /// Returns a sentence for each node whose file has other common settings than most nodes of its
 /// release.
-pub(super) fn other_settings(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
+pub(crate) fn other_settings(notes: &BTreeMap<MemberName, MemberNote>) -> Vec<String> {
     let mut sentences = Vec::new();
     for (section, name) in COMMON_SECTIONS.iter().enumerate() {
         let digest = |note: &MemberNote| Some((note.release.clone(), *note.settings.get(section)?));

@@ -7,8 +7,8 @@ use quorate::remote::Tls;
 use tokio::sync::watch;
 
 use crate::lease::{Time, majority};
+use crate::report::metrics;
 use crate::singleton::manager::SingletonManager;
-use crate::singleton::metrics;
 
 /// A certificate is a problem for so many days before it expires.
 const WARN_DAYS: u64 = 14;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::id::ResourceId;
+use crate::hosting::START_MAX;
+use crate::id::{ResourceId, name_of};
 use crate::lease::Time;
-use crate::singleton::leases::{ManagedSingleton, START_MAX};
+use crate::singleton::leases::ManagedSingleton;
 use crate::singleton::manager::SingletonManager;
-use crate::singleton::shard::name_of;
 
 /// The present time in which a singleton does not run, as this node sees it.
 #[derive(Default)]

@@ -62,11 +62,7 @@ impl Default for ClusterView {
 }
 
 impl ClusterView {
-    pub(in crate::singleton) fn of(
-        now: Time,
-        members: &MemberTables,
-        config: &Configuration,
-    ) -> Self {
+    pub(crate) fn of(now: Time, members: &MemberTables, config: &Configuration) -> Self {
         let nodes = members.all(now).filter_map(|(region, member)| {
             let name = (region.clone(), member.membership.node()?);
             Some((member.process, name))

@@ -14,15 +14,12 @@ use std::time::Duration;
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::Instant;
 
+use crate::id::Epoch;
+use crate::singleton::Event;
+
 use super::shapes::Shapes;
 use super::states::{SavedStates, ShardStates};
-use crate::id::{Epoch, ResourceId};
-use crate::lease::Time;
-use crate::singleton::can_run::CanRun;
-use crate::singleton::event::Event;
-use crate::singleton::history::MoveCause;
-use crate::singleton::manager::SingletonManager;
-use crate::singleton::saves::LeaseStore;
+use super::store::LeaseStore;
 
 /// The time for which a shard reuses the result of a search, so that failing calls stay cheap.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
@@ -87,52 +84,5 @@ impl ShardData {
             ended,
         });
         is_found
-    }
-}
-
-impl SingletonManager {
-    pub(in crate::singleton) fn handle_readers(
-        &self,
-        now: Time,
-        resource: ResourceId,
-        request: ReaderRequest,
-    ) {
-        match request {
-            ReaderRequest::Shapes(done) => {
-                let shard = self.singletons.get(&resource);
-                let shard = shard.filter(|_| self.can_run(&resource));
-                drop(
-                    done.send(
-                        shard
-                            .map(|it| it.host.readable_shapes())
-                            .unwrap_or_default(),
-                    ),
-                );
-            }
-            ReaderRequest::Move(epoch, needed, done) => {
-                let mut nodes = self.ranked_nodes(now, &resource);
-                nodes.retain(|(process, _)| *process != self.process);
-                let (mut can_run, manager) = (CanRun::new(&self.endpoints), self.sender.clone());
-                let needs = self.needs(&resource).reading(needed);
-                let moving = self.moves.begin();
-                tokio::spawn(async move {
-                    let reader = can_run.first(&needs, &nodes).await;
-                    // The shard may have ended meanwhile.
-                    let _ = done.send(reader.is_some());
-                    if let Some(to) = reader {
-                        let (to, cause) = (Some(to), MoveCause::Spread);
-                        let event = Event::Move {
-                            done: oneshot::channel().0,
-                            resource,
-                            epoch,
-                            to,
-                            cause,
-                            moving,
-                        };
-                        drop(manager.send(event).await);
-                    }
-                });
-            }
-        }
     }
 }

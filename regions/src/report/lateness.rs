@@ -12,7 +12,7 @@ const PERIOD: Duration = Duration::from_mins(1);
 
 /// How late the manager's timers were.
 #[derive(Debug)]
-pub(super) struct Lateness {
+pub(crate) struct Lateness {
     /// Lateness from which on renewals are at risk.
     limit: Duration,
     /// The latest timer since the last report.
@@ -23,7 +23,7 @@ pub(super) struct Lateness {
 }
 
 impl Lateness {
-    pub(super) fn new(timing: &Timing) -> Self {
+    pub(crate) fn new(timing: &Timing) -> Self {
         Self {
             limit: timing.retry_interval(),
             worst: Duration::ZERO,
@@ -34,7 +34,7 @@ impl Lateness {
 
     /// Notes that a timer was late by `late`. Returns the latest timer since the last report, when
     /// another report is due.
-    pub(super) fn note(&mut self, now: Time, late: Duration) -> Option<Duration> {
+    pub(crate) fn note(&mut self, now: Time, late: Duration) -> Option<Duration> {
         if late < self.limit {
             return None;
         }
@@ -48,7 +48,7 @@ impl Lateness {
     }
 
     /// Returns whether a timer was too late within the last minute.
-    pub(super) fn is_starved(&self, now: Time) -> bool {
+    pub(crate) fn is_starved(&self, now: Time) -> bool {
         self.late_at.is_some_and(|at| now.since(at) < PERIOD)
     }
 }

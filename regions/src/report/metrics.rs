@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use ::metrics::{counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram};
 
-use crate::id::{RegionName, ResourceId};
+use crate::id::{RegionName, ResourceId, name_of};
 
 use super::history::MoveCause;
-use super::shard::name_of;
 
 const REQUEST: &str = "quorate_region_request_seconds";
 const SILENCE: &str = "quorate_region_silence_total";
@@ -18,7 +17,7 @@ const MOVES: &str = "quorate_moves_total";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 
 /// Gives the recorder a text for each metric.
-pub(super) fn describe() {
+pub(crate) fn describe() {
     describe_histogram!(
         REQUEST,
         "Time until a region answers a request about leases."
@@ -36,7 +35,7 @@ pub(super) fn describe() {
 }
 
 /// Creates the counters with 0. Prometheus sees no increase in a counter that begins with 1.
-pub(super) fn register<'a>(
+pub(crate) fn register<'a>(
     regions: impl Iterator<Item = &'a RegionName>,
     resources: impl Iterator<Item = &'a ResourceId>,
 ) {
@@ -51,12 +50,12 @@ pub(super) fn register<'a>(
     }
 }
 
-pub(super) fn certificate_is_valid_for(time: Duration) {
+pub(crate) fn certificate_is_valid_for(time: Duration) {
     gauge!(CERTIFICATE).set(time);
 }
 
 /// Records the time after which a region has answered; `None` for no answer in time.
-pub(super) fn asked(region: &RegionName, answered_after: Option<Duration>) {
+pub(crate) fn asked(region: &RegionName, answered_after: Option<Duration>) {
     let region = region.to_string();
     match answered_after {
         Some(time) => histogram!(REQUEST, "region" => region).record(time),
@@ -65,11 +64,11 @@ pub(super) fn asked(region: &RegionName, answered_after: Option<Duration>) {
 }
 
 /// Counts a lease that was not renewed in time.
-pub(super) fn expired(resource: &ResourceId) {
+pub(crate) fn expired(resource: &ResourceId) {
     counter!(EXPIRED, "name" => name_of(resource)).increment(1);
 }
 
 /// Counts a singleton that this node has taken over.
-pub(super) fn moved(resource: &ResourceId, cause: MoveCause) {
+pub(crate) fn moved(resource: &ResourceId, cause: MoveCause) {
     counter!(MOVES, "name" => name_of(resource), "cause" => cause.label()).increment(1);
 }

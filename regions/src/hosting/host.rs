@@ -7,6 +7,7 @@
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, System, Validity};
@@ -15,8 +16,11 @@ use tokio::runtime::Handle;
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
-use super::saves::LeaseStore;
-use super::shard::Shapes;
+use super::shapes::Shapes;
+use super::store::LeaseStore;
+
+/// Time limit for the start of an actor. After that, the node releases the lease for others.
+pub(crate) const START_MAX: Duration = Duration::from_mins(1);
 
 /// A boxed future. Boxing costs one allocation for each change of the holder, none for a message.
 pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;

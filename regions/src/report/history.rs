@@ -8,11 +8,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::time::Duration;
 
-use crate::id::{Epoch, MemberName, ProcessId, ResourceId};
+use crate::id::{Epoch, MemberName, ProcessId, ResourceId, name_of};
 use crate::lease::Time;
 use crate::placement::MemberTables;
-
-use super::shard::name_of;
 
 /// The number of moves that a node remembers of each name. The shards of a name share them.
 pub const MOVES_MAX: usize = 64;
@@ -44,7 +42,7 @@ pub enum MoveCause {
 }
 
 impl MoveCause {
-    pub(super) const ALL: [(Self, &str); 9] = [
+    pub(crate) const ALL: [(Self, &str); 9] = [
         (Self::FirstStart, "first-start"),
         (Self::HandOff, "hand-off"),
         (Self::Drain, "drain"),
@@ -107,18 +105,18 @@ pub struct Move {
 
 /// The new holder of a singleton, as this node hears of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct NewHolder {
-    pub(super) epoch: Epoch,
-    pub(super) node: MemberName,
+pub(crate) struct NewHolder {
+    pub(crate) epoch: Epoch,
+    pub(crate) node: MemberName,
     /// `None` when only the holder itself has told of its lease.
-    pub(super) process: Option<ProcessId>,
+    pub(crate) process: Option<ProcessId>,
     /// `None` when only the regions have told of the lease.
-    pub(super) cause: Option<MoveCause>,
+    pub(crate) cause: Option<MoveCause>,
 }
 
 /// The moves of all singletons.
 #[derive(Default)]
-pub(super) struct History {
+pub(crate) struct History {
     holders: BTreeMap<ResourceId, NewHolder>,
     /// The moves by the name without the number of a shard, oldest first.
     moves: BTreeMap<String, VecDeque<Recorded>>,
@@ -134,7 +132,7 @@ struct Recorded {
 
 impl History {
     /// Records a holder. Does nothing if a newer one is known.
-    pub(super) fn record(&mut self, now: Time, resource: &ResourceId, holder: NewHolder) {
+    pub(crate) fn record(&mut self, now: Time, resource: &ResourceId, holder: NewHolder) {
         let last = self.holders.get_mut(resource);
         if let Some(last) = last.filter(|last| last.epoch >= holder.epoch) {
             if last.epoch == holder.epoch {
@@ -165,7 +163,7 @@ impl History {
     }
 
     /// Sets the cause of a move, if none or only the usual one was known.
-    pub(super) fn explain(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
+    pub(crate) fn explain(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
         let moves = self.moves.get_mut(&name_of(resource));
         let mut moves = moves.into_iter().flatten();
         if let Some(known) =
@@ -180,7 +178,7 @@ impl History {
     }
 
     /// Returns the cause of the last move.
-    pub(super) fn cause(&self, resource: &ResourceId) -> MoveCause {
+    pub(crate) fn cause(&self, resource: &ResourceId) -> MoveCause {
         let moves = self.moves.get(&name_of(resource));
         let mut moves = moves.into_iter().flatten().rev();
         let last = moves.find(|known| known.moved.resource == *resource);
@@ -188,13 +186,13 @@ impl History {
     }
 
     /// Returns the epoch and the node of the last known holder.
-    pub(super) fn holder(&self, resource: &ResourceId) -> Option<(Epoch, &MemberName)> {
+    pub(crate) fn holder(&self, resource: &ResourceId) -> Option<(Epoch, &MemberName)> {
         let holder = self.holders.get(resource)?;
         Some((holder.epoch, &holder.node))
     }
 
     /// Looks in the member tables whether the last holder of a recent move was lost.
-    pub(super) fn review(&mut self, now: Time, members: &MemberTables, term: Duration) {
+    pub(crate) fn review(&mut self, now: Time, members: &MemberTables, term: Duration) {
         for known in self.moves.values_mut().flatten() {
             // Before the holder's lease ended, its region was last seen to have live nodes. A term
             // later that has changed, or the holder lives.
@@ -217,7 +215,7 @@ impl History {
     }
 
     /// Returns the moves of a name, or of all names, newest first.
-    pub(super) fn moves(&self, now: Time, name: Option<&str>) -> Vec<Move> {
+    pub(crate) fn moves(&self, now: Time, name: Option<&str>) -> Vec<Move> {
         let named = self.moves.iter();
         let named = named.filter(|(known, _)| name.is_none_or(|name| has_name(known, name)));
         let mut moves: Vec<_> = named
@@ -244,9 +242,9 @@ fn has_name(full: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::SHARD_SUFFIX;
     use crate::id::{NodeName, RegionName, ResourceName};
     use crate::lease::{MemberRecord, MemberRow};
-    use crate::singleton::SHARD_SUFFIX;
 
     const TERM: Duration = Duration::from_secs(4);
 

@@ -6,9 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate::{SaveError, StateStore, StoredState, Storing, message};
 
+use crate::lease::STATE_BYTES_MAX;
+
 use super::lease::Revocation;
 use super::shapes::Shapes;
-use crate::lease::STATE_BYTES_MAX;
 
 /// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
 const ENTRY_BYTES: usize = 96;

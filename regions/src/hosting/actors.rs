@@ -11,11 +11,11 @@ use quorate::remote::ActorAddress;
 use quorate::{ExitReason, StartError, System};
 use tokio::sync::watch;
 
+use super::host::START_MAX;
 use super::lease::{Revocation, ShardLease};
 use super::readers::ShardData;
+use super::shard::{Location, Opened};
 use super::states::KeyStore;
-use super::{Location, Opened};
-use crate::singleton::leases::START_MAX;
 
 /// The pause before another look at a lease that has run out and has not ended.
 const LAPSE_RETRY: Duration = Duration::from_millis(100);
@@ -247,11 +247,11 @@ mod tests {
     use quorate::Lease;
 
     use super::*;
+    use crate::hosting::LeaseStore;
+    use crate::hosting::{Shapes, Shard};
     use crate::id::Epoch;
     use crate::lease::{ClockRole, Drift};
     use crate::os::clock::{HostClock, ValidityCell};
-    use crate::singleton::saves::LeaseStore;
-    use crate::singleton::shard::{Shapes, Shard};
 
     #[tokio::test(start_paused = true)]
     async fn a_lease_that_has_run_out_gives_the_shard_up_only_when_it_ends() {

@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::SurvivalGoal;
-use crate::id::RegionName;
+use crate::id::{RegionName, SHARDS, name_of};
 use crate::lease::majority;
 
 use super::regions::WARN_PERCENT;
-use super::{RegionStatus, Status};
-use crate::singleton::shard::{SHARDS, name_of};
+use super::status::{RegionStatus, Status};
 
 /// The most nodes that a sentence names.
 const NAMED_MAX: usize = 3;
@@ -154,7 +153,7 @@ mod tests {
     use super::*;
     use crate::id::{ConfigVersion, NodeName, ResourceId, ResourceName};
     use crate::lease::VoterRow;
-    use crate::singleton::{MemberStatus, SingletonStatus};
+    use crate::report::{MemberStatus, SingletonStatus};
 
     /// A cluster of three regions with three voters each, of which these regions do not answer.
     fn status(survive: SurvivalGoal, silent: &[&str]) -> Status {

@@ -1,27 +1,10 @@
 //! Actors that are found by a key and spread over the nodes: keyed actors, and the children of
 //! cluster supervisors.
 //!
-//! The keys of one name are divided among [`SHARDS`] shards. Each shard is a singleton, so it has a
+//! The keys of one name are divided among 64 shards. Each shard is a singleton, so it has a
 //! lease and one holder, and the actors of its keys run there under this lease.
 //!
-//! - This file: [`Shard`], the actor of the singleton, which other nodes ask; [`HostedShard`], by
-//!   which the manager starts and stops a shard.
-//! - `actors`: the actors of one shard.
-//! - `lease`: the lease that the actors of a shard share.
-//! - `keyed`: starts an actor when its key is asked for.
-//! - `children`: starts the actors in a saved list, and restarts them.
-//! - `states`: the saved states of all actors of a shard, as one state.
-//! - `spread`: moves shards to the nodes where they belong.
-//! - `readers`: keeps shards on nodes that can read them; `shapes` tells which nodes can.
-
-mod actors;
-mod children;
-mod keyed;
-mod lease;
-mod readers;
-mod shapes;
-mod spread;
-mod states;
+//! Other nodes ask the actor [`Shard`]. The manager starts and stops a [`HostedShard`].
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -32,41 +15,18 @@ use quorate::{Lease, SaveError, StartError, System};
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
-use crate::id::ResourceId;
-use crate::id::{self, Epoch};
+use crate::id::Epoch;
 
-pub(crate) use self::children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
-pub(crate) use self::keyed::{KeyedFactory, MakeSpec, too_long};
-use self::lease::ShardLease;
-pub(super) use self::readers::ReaderRequest;
-use self::readers::ShardData;
-pub(super) use self::shapes::Shapes;
-pub(super) use self::spread::order_homes;
-pub(crate) use self::states::SavedState;
+use super::children::ChildEntry;
 use super::host::{HostedSingleton, SingletonHost, Task};
-use super::saves::LeaseStore;
+use super::lease::ShardLease;
+use super::readers::ShardData;
+use super::shapes::Shapes;
+use super::states::SavedState;
+use super::store::LeaseStore;
 
-/// The number of shards of each name. Nodes that divide keys differently would run two actors for a
-/// key, so this is no setting, and never changes.
-pub(crate) const SHARDS: u64 = 64;
-/// Stands between the name of keyed actors or children and the number of a shard.
-pub(crate) const SHARD_SUFFIX: &str = ".shard-";
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
-
-/// Returns the number of the shard that a key belongs to.
-pub(crate) fn shard_of(key: &str) -> usize {
-    usize::try_from(id::hash(&[key]) % SHARDS).expect("there are few shards")
-}
-
-/// Returns the scope and the name of a singleton, without the number of a shard.
-pub(crate) fn name_of(resource: &ResourceId) -> String {
-    let mut name = resource.to_string();
-    if let Some(end) = name.find(SHARD_SUFFIX) {
-        name.truncate(end);
-    }
-    name
-}
 
 /// The place where an actor runs.
 #[message]

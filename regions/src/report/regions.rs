@@ -8,16 +8,16 @@ use std::time::Duration;
 use crate::id::{NodeName, RegionName};
 use crate::lease::{STATES_BYTES_MAX, Time, VoterRow};
 
-use super::RegionStatus;
+use super::status::RegionStatus;
 
 /// How long a region may be without a spare voter before its leader warns. A restart of a node is
 /// shorter.
 const WARN_AFTER: Duration = Duration::from_mins(1);
 /// The share of the room for saved states, in percent, at which a region's leader warns.
-pub(super) const WARN_PERCENT: u64 = 80;
+pub(crate) const WARN_PERCENT: u64 = 80;
 
 /// The descriptions of all regions.
-pub(in crate::singleton) struct RegionTables {
+pub(crate) struct RegionTables {
     /// A region that was not heard for so long does not answer. Each is asked four times a term.
     silence_max: Duration,
     regions: BTreeMap<RegionName, (Time, RegionTable)>,
@@ -29,13 +29,13 @@ pub(in crate::singleton) struct RegionTables {
 
 /// The last description of a region.
 #[derive(Clone, Default)]
-pub(in crate::singleton) struct RegionTable {
-    pub(in crate::singleton) voters: Vec<VoterRow>,
-    pub(in crate::singleton) saved_bytes: u64,
+pub(crate) struct RegionTable {
+    pub(crate) voters: Vec<VoterRow>,
+    pub(crate) saved_bytes: u64,
 }
 
 impl RegionTables {
-    pub(in crate::singleton) fn new(term: Duration) -> Self {
+    pub(crate) fn new(term: Duration) -> Self {
         Self {
             silence_max: term,
             regions: BTreeMap::new(),
@@ -45,22 +45,17 @@ impl RegionTables {
     }
 
     /// Records the description of a region.
-    pub(in crate::singleton) fn refresh(
-        &mut self,
-        now: Time,
-        region: RegionName,
-        table: RegionTable,
-    ) {
+    pub(crate) fn refresh(&mut self, now: Time, region: RegionName, table: RegionTable) {
         self.regions.insert(region, (now, table));
     }
 
-    pub(super) fn answers(&self, now: Time, region: &RegionName) -> bool {
+    pub(crate) fn answers(&self, now: Time, region: &RegionName) -> bool {
         let known = self.regions.get(region);
         known.is_some_and(|(heard, _)| now.since(*heard) < self.silence_max)
     }
 
     /// Returns a region as it described itself last.
-    pub(in crate::singleton) fn status(&self, now: Time, region: &RegionName) -> RegionStatus {
+    pub(crate) fn status(&self, now: Time, region: &RegionName) -> RegionStatus {
         let known = self.regions.get(region);
         let silent_for = known.map(|(heard, _)| now.since(*heard));
         let table = known.map_or_else(RegionTable::default, |(_, table)| table.clone());
@@ -75,7 +70,7 @@ impl RegionTables {
 
     /// Returns the warnings of `node`, if it leads its region. Each is given once, until its reason
     /// has gone.
-    pub(in crate::singleton) fn warnings(
+    pub(crate) fn warnings(
         &mut self,
         now: Time,
         region: &RegionName,

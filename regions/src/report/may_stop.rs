@@ -1,14 +1,13 @@
 //! Decides whether the cluster can do without this node. Pure code.
 
-use crate::id::NodeName;
+use crate::id::{NodeName, short};
 use crate::lease::majority;
-use crate::singleton::Status;
 
-use super::names::short;
+use super::status::Status;
 
 /// Returns a sentence for each thing that would be lost if this node stopped now. `last_homes` are
 /// the names that no other node can run.
-pub(super) fn losses_by_a_stop(status: &Status, last_homes: &[String]) -> Vec<String> {
+pub(crate) fn losses_by_a_stop(status: &Status, last_homes: &[String]) -> Vec<String> {
     let mut losses = Vec::new();
     let mut answering = status.regions.iter().filter(|it| it.answers);
     let own_region = answering.find(|it| it.region == status.region);
@@ -36,7 +35,7 @@ pub(super) fn losses_by_a_stop(status: &Status, last_homes: &[String]) -> Vec<St
 }
 
 /// Says that a name would end with this node.
-pub(super) fn last_home(name: &str) -> String {
+pub(crate) fn last_home(name: &str) -> String {
     format!(
         "no other live node can run the singleton {name}; start one that has it and reads its saved data, or, if it is not needed any more, run `quorate retire {}`",
         short(name)
@@ -48,7 +47,7 @@ mod tests {
     use super::*;
     use crate::id::{ConfigVersion, RegionName};
     use crate::lease::VoterRow;
-    use crate::singleton::{MemberStatus, RegionStatus};
+    use crate::report::{MemberStatus, RegionStatus};
 
     /// The node `a`, with these voters in its region. Each is there with whether it answers, and
     /// whether it is draining.

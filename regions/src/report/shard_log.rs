@@ -3,10 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::id::ResourceId;
+use crate::id::{ResourceId, name_of};
 use crate::lease::Time;
-
-use super::shard::name_of;
 
 /// An event is over when it has touched no further shard for so long.
 const QUIET: Duration = Duration::from_millis(1_500);
@@ -14,7 +12,7 @@ const QUIET: Duration = Duration::from_millis(1_500);
 const DELAY_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ShardEvent {
+pub(crate) enum ShardEvent {
     HandedOff,
     Expired,
     Failed,
@@ -23,7 +21,7 @@ pub(super) enum ShardEvent {
 
 /// The events that are not logged yet. Dropping it logs them.
 #[derive(Default)]
-pub(super) struct ShardLog(BTreeMap<(String, ShardEvent), Count>);
+pub(crate) struct ShardLog(BTreeMap<(String, ShardEvent), Count>);
 
 struct Count {
     shards: usize,
@@ -34,7 +32,7 @@ struct Count {
 }
 
 impl ShardLog {
-    pub(super) fn count(&mut self, now: Time, shard: &ResourceId, event: ShardEvent, reason: &str) {
+    pub(crate) fn count(&mut self, now: Time, shard: &ResourceId, event: ShardEvent, reason: &str) {
         tracing::debug!(%shard, ?event, reason);
         let count = self.0.entry((name_of(shard), event));
         let count = count.or_insert_with(|| Count {
@@ -48,7 +46,7 @@ impl ShardLog {
     }
 
     /// Logs the events that are over.
-    pub(super) fn write_due(&mut self, now: Time) {
+    pub(crate) fn write_due(&mut self, now: Time) {
         self.write(|it| now.since(it.last) >= QUIET || now.since(it.first) >= DELAY_MAX);
     }
 

@@ -1,0 +1,38 @@
+//! Tells operators and programs how the cluster is. Pure code: nothing here changes the cluster.
+//!
+//! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
+//! - `view`: the events between two views.
+//! - `history`: the moves of each singleton, and why it moved; `hand_off` has the result of one.
+//! - `loss`, `may_stop`: the harm of losing a region, another node, or this node.
+//! - `metrics`, `shard_log`, `lateness`: numbers for the program's recorder, and lines for its log.
+
+mod hand_off;
+mod history;
+mod lateness;
+#[cfg_attr(not(feature = "admin"), allow(dead_code))]
+mod loss;
+#[cfg(feature = "admin")]
+mod may_stop;
+pub(crate) mod metrics;
+mod note;
+mod problems;
+mod regions;
+mod shard_log;
+mod status;
+mod view;
+
+pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
+pub(crate) use history::{History, NewHolder};
+pub use history::{MOVES_MAX, Move, MoveCause};
+pub(crate) use lateness::Lateness;
+pub(crate) use loss::{Loss, PlannedMove};
+#[cfg(feature = "admin")]
+pub(crate) use loss::{parse_loss, problems_after};
+#[cfg(feature = "admin")]
+pub(crate) use may_stop::{last_home, losses_by_a_stop};
+pub(crate) use note::{MemberNote, other_settings};
+pub(crate) use regions::{RegionTable, RegionTables};
+pub(crate) use shard_log::{ShardEvent, ShardLog};
+pub use status::{HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};
+pub use view::ClusterEvent;
+pub(crate) use view::ClusterView;
