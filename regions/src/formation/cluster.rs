@@ -20,7 +20,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{ConfigVersion, GroupId, ProcessId, RegionName};
-use crate::lease::{Acceptor, Binding, ConfigVote, Configuration, Drift, RequestKind, Time};
+use crate::lease::{Acceptor, Binding, ConfigVote, Drift, RegionSet, RequestKind, Time};
 
 use super::replacement::Replacement;
 
@@ -61,9 +61,9 @@ pub struct RegionView {
     pub region: RegionName,
     /// Its current configuration. Before the first common one, it lists this region alone and has
     /// version 0.
-    pub current: Configuration,
+    pub current: RegionSet,
     /// The first common configuration, if the region has accepted one.
-    pub accepted: Option<Configuration>,
+    pub accepted: Option<RegionSet>,
     /// Its vote about the next configuration. A region that recovers shows none (L36).
     pub vote: ConfigVote,
     /// The region's Raft group.
@@ -99,10 +99,10 @@ pub enum ClusterCommand {
     Query(RegionName),
     /// Propose [`OpKind::AcceptConfig`](crate::lease::OpKind::AcceptConfig) in this region's own
     /// log.
-    Accept(Configuration),
+    Accept(RegionSet),
     /// Propose [`OpKind::ActivateConfig`](crate::lease::OpKind::ActivateConfig) in this region's
     /// own log.
-    Activate(Configuration),
+    Activate(RegionSet),
     /// Send this request to another region. The answer is not needed, because its next
     /// [`RegionView`] shows the effect.
     Send {
@@ -169,10 +169,10 @@ pub enum ClusterProblem {
 
 impl ClusterSettings {
     /// Returns the common configuration that these regions would form.
-    fn common<'a>(&self, views: impl Iterator<Item = &'a RegionView>) -> Configuration {
+    fn common<'a>(&self, views: impl Iterator<Item = &'a RegionView>) -> RegionSet {
         let regions = views.map(|view| (view.region.clone(), view.group));
         let regions = regions.collect();
-        Configuration::common(self.first_version, regions, self.drift, self.term_max)
+        RegionSet::common(self.first_version, regions, self.drift, self.term_max)
     }
 }
 
@@ -247,7 +247,7 @@ pub struct ClusterFormation {
     /// Recent answers of the other regions, with the time when each arrived.
     pub(super) views: BTreeMap<(RegionName, GroupId), (Time, RegionView)>,
     /// The configuration that all regions would form, and since when it has been the same.
-    common: Option<(Configuration, Time)>,
+    common: Option<(RegionSet, Time)>,
     next_poll: Time,
     next_proposal: Time,
     commands: VecDeque<ClusterCommand>,
@@ -372,7 +372,7 @@ impl ClusterFormation {
         }
         let common = self.settings.common(views.iter().copied().chain([own]));
         for view in &views {
-            let Configuration {
+            let RegionSet {
                 drift, term_max, ..
             } = view.current;
             if (drift, term_max) != (common.drift, common.term_max) {
@@ -445,7 +445,7 @@ impl ClusterFormation {
 
     /// Changes to a newer configuration of this cluster, or leaves the group if it has no place
     /// there.
-    fn follow(own: &RegionView, newer: &Configuration) -> Vec<ClusterCommand> {
+    fn follow(own: &RegionView, newer: &RegionSet) -> Vec<ClusterCommand> {
         let is_listed = newer.regions.get(&own.region) == Some(&own.group);
         vec![if is_listed {
             ClusterCommand::Activate(newer.clone())
@@ -461,7 +461,7 @@ impl ClusterFormation {
     }
 }
 
-fn other_regions(view: &RegionView, theirs: &Configuration) -> ClusterProblem {
+fn other_regions(view: &RegionView, theirs: &RegionSet) -> ClusterProblem {
     ClusterProblem::RegionsDiffer {
         region: view.region.clone(),
         theirs: theirs.regions.clone(),

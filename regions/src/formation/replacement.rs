@@ -17,7 +17,7 @@
 use std::time::Duration;
 
 use crate::id::{ConfigVersion, ProcessId};
-use crate::lease::{Binding, ConfigBallot, Configuration, RequestKind, Time, majority};
+use crate::lease::{Binding, ConfigBallot, RegionSet, RequestKind, Time, majority};
 
 use super::cluster::{ClusterCommand, ClusterFormation, RegionView};
 
@@ -38,7 +38,7 @@ struct Proposal {
     ballot: ConfigBallot,
     /// The proposed configuration, as soon as a majority has promised the ballot. A ballot never
     /// gets another one.
-    config: Option<Configuration>,
+    config: Option<RegionSet>,
 }
 
 impl ClusterFormation {
@@ -48,7 +48,7 @@ impl ClusterFormation {
         &mut self,
         now: Time,
         own: &RegionView,
-        newest: &Configuration,
+        newest: &RegionSet,
     ) -> Vec<ClusterCommand> {
         let others = newest
             .regions

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::host::START_MAX;
 use super::lease::{Revocation, ShardLease};
 use super::readers::ShardData;
-use super::shard::{Location, Opened};
+use super::shard::{KeyAddress, Opened};
 use super::states::KeyStore;
 
 /// The pause before another look at a lease that has run out and has not ended.
@@ -31,8 +31,8 @@ pub(super) struct ShardActors<A: Actor> {
 }
 
 struct Known<A: Actor> {
-    /// Set when the shard is given up: then no actor starts any more.
-    is_given_up: bool,
+    /// Set when the shard is closed: then no actor starts any more.
+    is_closed: bool,
     actors: HashMap<String, Running<A>>,
 }
 
@@ -88,7 +88,7 @@ impl<A: Actor> ShardActors<A> {
             lease,
             data,
             known: Mutex::new(Known {
-                is_given_up: false,
+                is_closed: false,
                 actors: HashMap::new(),
             }),
         })
@@ -100,15 +100,15 @@ impl<A: Actor> ShardActors<A> {
 
     /// Returns whether no actor will ever start again. When the lease has run out, waits until the
     /// manager has ended or renewed it.
-    pub(super) async fn is_given_up(&self) -> bool {
-        while !self.is_closed() && !self.lease.is_valid() {
+    pub(super) async fn is_closed(&self) -> bool {
+        while !self.is_closed_now() && !self.lease.is_valid() {
             tokio::time::sleep(LAPSE_RETRY).await;
         }
-        self.is_closed()
+        self.is_closed_now()
     }
 
-    fn is_closed(&self) -> bool {
-        self.lease.has_ended() || self.known().is_given_up || self.system.is_shutting_down()
+    fn is_closed_now(&self) -> bool {
+        self.lease.has_ended() || self.known().is_closed || self.system.is_shutting_down()
     }
 
     /// Returns the actor of a key. Waits for the end of one that is ending.
@@ -126,7 +126,7 @@ impl<A: Actor> ShardActors<A> {
     ///
     /// # Errors
     ///
-    /// [`StartError::LeaseExpired`] when the shard is given up. Other errors come from the system.
+    /// [`StartError::LeaseExpired`] when the shard is closed. Other errors come from the system.
     pub(super) fn start(
         self: &Arc<Self>,
         key: &str,
@@ -139,7 +139,7 @@ impl<A: Actor> ShardActors<A> {
             spec = spec.with_store(Arc::new(store));
         }
         let mut known = self.known();
-        if known.is_given_up {
+        if known.is_closed {
             return Err(StartError::LeaseExpired);
         }
         let entry = match known.actors.entry(key.to_owned()) {
@@ -175,12 +175,12 @@ impl<A: Actor> ShardActors<A> {
         };
         let address = begun.ok().and_then(|it| ActorAddress::with_name(&it.actor));
         match (started, address) {
-            (Ok(()), Some(actor)) => Opened::Running(Location {
+            (Ok(()), Some(actor)) => Opened::Running(KeyAddress {
                 actor,
                 epoch: self.lease.epoch(),
             }),
             // A start that was interrupted by the move of the shard has not failed.
-            (Err(error), _) if self.lease.is_valid() && !self.is_closed() => {
+            (Err(error), _) if self.lease.is_valid() && !self.is_closed_now() => {
                 Opened::Failed(error.to_string())
             }
             _ => Opened::Moving,
@@ -197,9 +197,9 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Gives the shard up. Returns the actors that still run.
-    fn give_up(&self) -> Vec<ActorRef<A>> {
+    fn close(&self) -> Vec<ActorRef<A>> {
         let mut known = self.known();
-        known.is_given_up = true;
+        known.is_closed = true;
         let actors = known.actors.values();
         actors.map(|running| running.actor.clone()).collect()
     }
@@ -217,7 +217,7 @@ impl<A: Actor> ShardActors<A> {
     /// Stops all actors, and waits until they have ended. Their shutdown policies apply while the
     /// lease lasts.
     pub(super) async fn shut_down(&self) {
-        let actors = self.give_up();
+        let actors = self.close();
         if self.lease.is_valid() {
             for actor in &actors {
                 // The first poll begins the stop, so the actors stop side by side.
@@ -254,7 +254,7 @@ mod tests {
     use crate::os::clock::{HostClock, ValidityCell};
 
     #[tokio::test(start_paused = true)]
-    async fn a_lease_that_has_run_out_gives_the_shard_up_only_when_it_ends() {
+    async fn a_lease_that_has_run_out_closes_the_shard_only_when_it_ends() {
         for ends in [false, true] {
             let cell = Arc::new(ValidityCell::default());
             let granted = Lease::new("jobs", 1, Arc::clone(&cell) as _);
@@ -268,15 +268,15 @@ mod tests {
             };
             let data = ShardData::new(Arc::new(store), Shapes::default());
             let actors = ShardActors::<Shard>::new(System::new("test"), lease, data);
-            let mut is_given_up = Box::pin(actors.is_given_up());
-            assert_eq!((&mut is_given_up).now_or_never(), None);
+            let mut is_closed = Box::pin(actors.is_closed());
+            assert_eq!((&mut is_closed).now_or_never(), None);
             if ends {
                 actors.expire_lease();
             } else {
                 let (_, now) = HostClock::start(ClockRole::Holder, Drift::DEFAULT).read();
                 cell.set_end(now, Duration::from_hours(1));
             }
-            assert_eq!(is_given_up.await, ends);
+            assert_eq!(is_closed.await, ends);
         }
     }
 }

@@ -33,8 +33,8 @@ use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::shapes::Shapes;
-use super::shard::{HeldShard, KEY_BYTES_MAX, Location, Opened, Refused, ShardFactory};
-use super::states::{Removal, SavedState, SavedStates};
+use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
+use super::states::{Removal, SavedStates, ShapedBytes};
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
@@ -111,7 +111,7 @@ struct ShardChildren<A: Actor> {
 }
 
 /// The caller that starts a child.
-type Starter = oneshot::Sender<Result<Location, Refused>>;
+type Starter = oneshot::Sender<Result<KeyAddress, Refused>>;
 
 struct Child {
     /// Differs from that of an earlier child with the same id.
@@ -135,7 +135,7 @@ impl<A: Actor> ShardChildren<A> {
         let saved = loop {
             match self.data().states.read(|all| all.children.clone()).await {
                 Ok(saved) => break saved,
-                Err(_) if self.actors.is_given_up().await => return,
+                Err(_) if self.actors.is_closed().await => return,
                 Err(error) => {
                     let message =
                         "the list of children could not be read; trying again after the pause";
@@ -152,7 +152,7 @@ impl<A: Actor> ShardChildren<A> {
         listed.send_replace(true);
     }
 
-    fn spec(&self, id: &str, arguments: SavedState) -> Result<ChildSpec<A>, String> {
+    fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<ChildSpec<A>, String> {
         let make = || (self.spec)(id, arguments.into());
         caught(|| self.actors.system.read_saved(make))?
     }
@@ -162,7 +162,7 @@ impl<A: Actor> ShardChildren<A> {
     fn keep(
         self: &Arc<Self>,
         id: String,
-        arguments: SavedState,
+        arguments: ShapedBytes,
         starter: Option<Starter>,
     ) -> Result<(), Refused> {
         let mut children = self.children();
@@ -181,8 +181,13 @@ impl<A: Actor> ShardChildren<A> {
         Ok(())
     }
 
-    /// Runs a child until it has ended for good, or the shard is given up.
-    async fn run(self: Arc<Self>, id: String, arguments: SavedState, mut starter: Option<Starter>) {
+    /// Runs a child until it has ended for good, or the shard is closed.
+    async fn run(
+        self: Arc<Self>,
+        id: String,
+        arguments: ShapedBytes,
+        mut starter: Option<Starter>,
+    ) {
         let mut pause = PAUSE_MIN;
         // A start that is refused must not delete the state that a stop has kept.
         let mut refusal = Removal::KeepState;
@@ -218,7 +223,7 @@ impl<A: Actor> ShardChildren<A> {
                 };
                 let why = match opened {
                     Opened::Running(location) => {
-                        // The caller may have given up.
+                        // The caller may have stopped waiting.
                         let _ = starter.take().map(|it| it.send(Ok(location)));
                         None
                     }
@@ -235,7 +240,7 @@ impl<A: Actor> ShardChildren<A> {
                 Ok(Err(error)) => Err(ExitReason::error(error)),
                 Err(why) => Err(ExitReason::error(why)),
             };
-            let is_moving = self.actors.is_given_up().await;
+            let is_moving = self.actors.is_closed().await;
             let reason = match (ended, restart) {
                 // The child's `#[init]` has answered that the child is not wanted.
                 (Ok(None), _) | (Ok(Some(_)), Restart::Temporary) => break,
@@ -264,12 +269,12 @@ impl<A: Actor> ShardChildren<A> {
         self.remove(&id, Removal::WithState).await;
     }
 
-    /// Moves the shard if only another node can read the child. Returns whether it was given up.
+    /// Moves the shard if only another node can read the child. Returns whether it was closed.
     async fn moves_to_reader(&self, id: &str) -> bool {
-        while !self.actors.is_given_up().await && self.data().move_if_unreadable(id, None).await {
+        while !self.actors.is_closed().await && self.data().move_if_unreadable(id, None).await {
             tokio::time::sleep(MOVE_RETRY).await;
         }
-        self.actors.is_given_up().await
+        self.actors.is_closed().await
     }
 
     fn has_unknown_arguments(&self, id: &str) -> bool {
@@ -277,7 +282,7 @@ impl<A: Actor> ShardChildren<A> {
         shape.is_some_and(|shape| !self.data().readable.arguments.contains(&shape))
     }
 
-    fn is_temporary(&self, id: &str, arguments: &SavedState) -> bool {
+    fn is_temporary(&self, id: &str, arguments: &ShapedBytes) -> bool {
         let spec = self.spec(id, arguments.clone());
         spec.is_ok_and(|spec| spec.policy().restart == Restart::Temporary)
     }
@@ -289,7 +294,7 @@ impl<A: Actor> ShardChildren<A> {
         } else {
             Refused::InDoubt
         };
-        // The caller may have given up.
+        // The caller may have stopped waiting.
         let _ = starter.map(|starter| starter.send(Err(why)));
     }
 
@@ -310,14 +315,14 @@ impl<A: Actor> ShardChildren<A> {
     }
 
     /// Removes a child that does not run any more. Tries until this is saved.
-    /// Returns false when the shard was given up before.
+    /// Returns false when the shard was closed before.
     async fn remove(&self, id: &str, removal: Removal) -> bool {
         let change = |all: &mut SavedStates| {
             all.remove_child(id, removal);
             Ok(())
         };
         while let Err(error) = self.data().states.change(change).await {
-            if self.actors.is_given_up().await {
+            if self.actors.is_closed().await {
                 return false;
             }
             let message = "the end of a child was not saved; trying again after the pause";
@@ -358,8 +363,8 @@ impl<A: Actor> ShardChildren<A> {
     async fn start(
         self: Arc<Self>,
         id: String,
-        arguments: SavedState,
-    ) -> Result<Location, Refused> {
+        arguments: ShapedBytes,
+    ) -> Result<KeyAddress, Refused> {
         if id.len() > KEY_BYTES_MAX {
             return Err(Refused::NotStarted(too_long(&id)));
         }
@@ -449,8 +454,8 @@ impl<A: Actor> HeldShard for ShardChildren<A> {
     fn start_child(
         self: Arc<Self>,
         id: String,
-        arguments: SavedState,
-    ) -> Task<Result<Location, Refused>> {
+        arguments: ShapedBytes,
+    ) -> Task<Result<KeyAddress, Refused>> {
         Box::pin(async move { self.start(id, arguments).await })
     }
 

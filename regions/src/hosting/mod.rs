@@ -25,7 +25,7 @@ pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
 pub(crate) use readers::ReaderRequest;
 pub(crate) use shapes::Shapes;
 pub(crate) use shard::{
-    HostedShard, KEY_BYTES_MAX, Location, Opened, Refused, Shard, ShardFactory,
+    HostedShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory,
 };
-pub(crate) use states::SavedState;
+pub(crate) use states::ShapedBytes;
 pub(crate) use store::{Done, LeaseStore};

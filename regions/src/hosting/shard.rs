@@ -22,7 +22,7 @@ use super::host::{HostedSingleton, SingletonHost, Task};
 use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::shapes::Shapes;
-use super::states::SavedState;
+use super::states::ShapedBytes;
 use super::store::LeaseStore;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
@@ -30,7 +30,7 @@ pub(crate) const KEY_BYTES_MAX: usize = 1_024;
 
 /// The place where an actor runs.
 #[message]
-pub(crate) struct Location {
+pub(crate) struct KeyAddress {
     /// The address of the actor.
     pub(crate) actor: ActorAddress,
     /// The epoch of the shard's lease.
@@ -41,7 +41,7 @@ pub(crate) struct Location {
 #[message]
 pub(crate) enum Opened {
     /// The actor runs here.
-    Running(Location),
+    Running(KeyAddress),
     /// The actor does not run, for this reason.
     Failed(String),
     /// The shard is moving to another node.
@@ -75,8 +75,8 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
     fn start_child(
         self: Arc<Self>,
         id: String,
-        arguments: SavedState,
-    ) -> Task<Result<Location, Refused>> {
+        arguments: ShapedBytes,
+    ) -> Task<Result<KeyAddress, Refused>> {
         let _ = (id, arguments);
         no_supervisor()
     }
@@ -184,8 +184,8 @@ impl Shard {
     pub(crate) fn start_child(
         &mut self,
         id: String,
-        arguments: SavedState,
-        reply: ReplyPort<Result<Location, Refused>>,
+        arguments: ShapedBytes,
+        reply: ReplyPort<Result<KeyAddress, Refused>>,
     ) {
         self.answer(Arc::clone(&self.held).start_child(id, arguments), reply);
     }

@@ -18,29 +18,29 @@ const ENTRY_BYTES: usize = 96;
 #[message]
 #[derive(Default)]
 pub(super) struct SavedStates {
-    states: BTreeMap<String, SavedState>,
+    states: BTreeMap<String, ShapedBytes>,
     /// The arguments of each child of a cluster supervisor, by its id.
-    pub(super) children: BTreeMap<String, SavedState>,
+    pub(super) children: BTreeMap<String, ShapedBytes>,
 }
 
-type Entries = BTreeMap<String, SavedState>;
+type Entries = BTreeMap<String, ShapedBytes>;
 
 /// A [`StoredState`], or the arguments of a child.
 #[message]
 #[derive(Clone)]
-pub(crate) struct SavedState {
+pub(crate) struct ShapedBytes {
     pub(super) shape: u64,
     bytes: Vec<u8>,
 }
 
-impl From<StoredState> for SavedState {
+impl From<StoredState> for ShapedBytes {
     fn from(StoredState { shape, bytes }: StoredState) -> Self {
         Self { shape, bytes }
     }
 }
 
-impl From<SavedState> for StoredState {
-    fn from(SavedState { shape, bytes }: SavedState) -> Self {
+impl From<ShapedBytes> for StoredState {
+    fn from(ShapedBytes { shape, bytes }: ShapedBytes) -> Self {
         Self { shape, bytes }
     }
 }
@@ -51,7 +51,7 @@ impl SavedStates {
         &mut self,
         entries: fn(&mut Self) -> &mut Entries,
         key: String,
-        entry: SavedState,
+        entry: ShapedBytes,
     ) -> Result<(), SaveError> {
         let own = entry_bytes((&key, &entry));
         if own > STATE_BYTES_MAX {
@@ -107,7 +107,7 @@ pub(super) enum Removal {
     KeepState,
 }
 
-fn entry_bytes((key, entry): (&String, &SavedState)) -> usize {
+fn entry_bytes((key, entry): (&String, &ShapedBytes)) -> usize {
     ENTRY_BYTES + key.len() + entry.bytes.len()
 }
 
@@ -292,7 +292,7 @@ mod tests {
             let mut all = SavedStates::default();
             let mut number = 0_u64;
             let full = loop {
-                let entry = SavedState {
+                let entry = ShapedBytes {
                     shape: 1,
                     bytes: vec![1; length],
                 };
@@ -317,7 +317,7 @@ mod tests {
 
     #[test]
     fn an_entry_that_fits_into_no_state_is_refused_by_its_own_size() {
-        let entry = SavedState {
+        let entry = ShapedBytes {
             shape: 1,
             bytes: vec![1; STATE_BYTES_MAX],
         };

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::id::{Ballot, RegionName, ResourceId};
 
-use super::config::Configuration;
 use super::message::Request;
 use super::op::GrantTerms;
+use super::region_set::RegionSet;
 use super::saved::SaveLabel;
 use super::time::Time;
 
@@ -28,7 +28,7 @@ pub struct WonAttempt {
     /// Terms that the regions granted.
     pub terms: GrantTerms,
     /// Configuration under which the regions voted.
-    pub config: Configuration,
+    pub config: RegionSet,
     /// The regions that accepted, with the candidate's clock before the first byte of the Accept.
     pub accepted: BTreeMap<RegionName, Time>,
     /// The regions that were sent an Accept.
@@ -47,9 +47,9 @@ pub struct LostAttempt {
     /// The regions that were sent an Accept. They may have made a grant, which must be released.
     pub asked: BTreeSet<RegionName>,
     /// Configuration under which the attempt ran.
-    pub config: Configuration,
+    pub config: RegionSet,
     /// A newer configuration that a region answered with.
-    pub newer_config: Option<Configuration>,
+    pub newer_config: Option<RegionSet>,
     /// Regions that have recorded the other scope for the name (L20).
     pub scope_conflicts: BTreeSet<RegionName>,
     /// How long to wait before the next attempt.
@@ -58,7 +58,7 @@ pub struct LostAttempt {
 
 #[derive(Debug)]
 pub(super) struct Attempt {
-    pub(super) config: Configuration,
+    pub(super) config: RegionSet,
     pub(super) step: Step,
     /// Requests of the current step, with the time before the first byte was sent.
     pub(super) sent: BTreeMap<RegionName, (Request, Time)>,
@@ -70,7 +70,7 @@ pub(super) struct Attempt {
     pub(super) saved: BTreeMap<RegionName, Option<SaveLabel>>,
     /// Times until busy regions may be free, as they estimate them.
     pub(super) waits: Vec<Duration>,
-    pub(super) newer_config: Option<Configuration>,
+    pub(super) newer_config: Option<RegionSet>,
     /// Regions that reported the other scope for the name in the current step.
     pub(super) scope_conflicts: BTreeSet<RegionName>,
     /// Whether the region is known to have learned that a majority has this scope. Always true for

@@ -26,9 +26,9 @@ use std::time::Duration;
 use crate::id::{Ballot, Epoch, ProcessId, RegionName, ResourceId, SingletonScope};
 
 use super::attempt::{Attempt, AttemptResult, LostAttempt, Step, WonAttempt};
-use super::config::{Configuration, majority};
 use super::message::{Answer, ProbeResult, Reply, Request, RequestKind, Seq};
 use super::op::{Binding, GrantTerms, NameScope, Outcome, Refusal};
+use super::region_set::{RegionSet, majority};
 use super::time::Time;
 use super::timing::Timing;
 use super::validity::valid_until;
@@ -107,7 +107,7 @@ impl Candidate {
     /// [`Holder`](super::Holder) provides both. `entropy` is a random number.
     ///
     /// Does nothing if an attempt is in progress.
-    pub fn start(&mut self, now: Time, config: &Configuration, used_ballot: Ballot, entropy: u64) {
+    pub fn start(&mut self, now: Time, config: &RegionSet, used_ballot: Ballot, entropy: u64) {
         if self.attempt.is_some() {
             return;
         }

@@ -13,8 +13,8 @@ use crate::id::{
     Ballot, Epoch, NodeName, ProcessId, ResourceId, ResourceName, SingletonScope, StoreGeneration,
 };
 
-use super::config::{ConfigBallot, Configuration};
 use super::op::{Binding, GrantTerms, MemberRecord, NameScope, Outcome};
+use super::region_set::{ConfigBallot, RegionSet};
 use super::saved::{SaveLabel, SavedState, State};
 
 /// Maximum number of resources in one probe.
@@ -104,10 +104,10 @@ pub enum RequestKind {
         /// Number of the proposal.
         ballot: ConfigBallot,
         /// The proposed configuration; `None` asks for the promise only.
-        config: Option<Configuration>,
+        config: Option<RegionSet>,
     },
     /// Makes a configuration current on which a majority of the regions has agreed.
-    ActivateConfig(Configuration),
+    ActivateConfig(RegionSet),
     /// Removes a resource. An existing grant stays until it is released or expires.
     Remove(ResourceId),
     /// Records this scope of the name, unless it has one already, and asks which one it has (L20).

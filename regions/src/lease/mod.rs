@@ -39,7 +39,6 @@ mod apply_times;
 mod attempt;
 mod candidate;
 mod clock;
-mod config;
 mod digest;
 mod fence;
 mod holder;
@@ -47,6 +46,7 @@ mod message;
 mod mutations;
 mod op;
 mod recovery;
+mod region_set;
 mod saved;
 mod saver;
 mod time;
@@ -59,7 +59,6 @@ pub use apply_times::{ApplyTimes, Decision};
 pub use attempt::{AttemptResult, LostAttempt, WonAttempt};
 pub use candidate::{Candidate, CandidateCommand};
 pub use clock::{ClockDisagreement, ClockReadings, ClockRole, LeaseClock};
-pub use config::{ConfigBallot, ConfigVote, Configuration, majority};
 pub use digest::GrantsDigest;
 pub use fence::{Fence, Fenced};
 pub use holder::{BeginError, Holder, HolderCommand};
@@ -75,9 +74,14 @@ pub use op::{
     NameScope, OPS_MAX, Op, OpIndex, OpKind, Outcome, RECORD_BYTES_MAX, RESOURCES_MAX, Refusal,
 };
 pub use recovery::{Recovery, RecoveryCommand};
+pub use region_set::{ConfigBallot, ConfigVote, RegionSet, majority};
 pub use saved::{STATE_BYTES_MAX, STATES_BYTES_MAX, SaveFailure, SaveLabel, SavedState, State};
 pub use saver::{Saver, SaverCommand};
 pub use time::{Drift, DriftTooLarge, Time};
 pub use timing::{Timing, TimingError};
 pub use validity::{ValidityPeriod, valid_until};
 pub use vote_recovery::{VoteProposal, VoteRecovery};
+
+/// The former name of [`RegionSet`].
+#[deprecated(note = "renamed to `RegionSet`")]
+pub type Configuration = RegionSet;

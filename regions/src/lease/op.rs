@@ -15,8 +15,8 @@ use crate::id::{
     ResourceName, SingletonScope, StartId, StoreGeneration,
 };
 
-use super::config::{ConfigBallot, ConfigVote, Configuration};
 use super::digest::GrantsDigest;
+use super::region_set::{ConfigBallot, ConfigVote, RegionSet};
 use super::saved::{SaveLabel, SavedState, State};
 
 /// Maximum number of operations in one log entry. Further operations are refused.
@@ -136,15 +136,15 @@ pub enum OpKind {
         /// Name of the region.
         region: RegionName,
         /// The local configuration (version 0), which lists this region alone.
-        config: Configuration,
+        config: RegionSet,
         /// The new store generation.
         generation: StoreGeneration,
     },
     /// Accepts the first common configuration. A region accepts only one, for ever (L21).
-    AcceptConfig(Configuration),
+    AcceptConfig(RegionSet),
     /// Makes a configuration the current one. Sent only after every region has accepted it as the
     /// first one, or a majority as a later one.
-    ActivateConfig(Configuration),
+    ActivateConfig(RegionSet),
     /// Promises to refuse lower ballots for `resource` (L5).
     Promise {
         /// The resource.
@@ -217,7 +217,7 @@ pub enum OpKind {
         /// Number of the proposal.
         ballot: ConfigBallot,
         /// The proposed configuration; `None` asks for the promise only.
-        config: Option<Configuration>,
+        config: Option<RegionSet>,
     },
     /// Saves a state of a singleton (L29).
     Save {
@@ -301,14 +301,14 @@ pub enum Refusal {
     /// The message is for another group of this region, or for another cluster. Do not retry.
     WrongGroup(GroupId),
     /// The sender uses an older configuration. The current one is enclosed.
-    OutdatedConfig(Box<Configuration>),
+    OutdatedConfig(Box<RegionSet>),
     /// The sender uses a newer configuration than this region.
     UnknownConfig(ConfigVersion),
     /// The first common configuration is not active yet. Until then regions cannot vote together.
     NoCommonConfig,
     /// The region has accepted another first configuration, or the offered one does not list this
     /// group. An operator must decide which cluster the region belongs to.
-    ConfigConflict(Box<Configuration>),
+    ConfigConflict(Box<RegionSet>),
     /// The region has not accepted this configuration.
     ConfigNotAccepted,
     /// The resource belongs to another region, or it is global and the request is for one region.

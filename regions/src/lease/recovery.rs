@@ -17,8 +17,8 @@ use std::time::Duration;
 use crate::id::{Ballot, RegionName, ResourceId, StartId};
 
 use super::acceptor::Acceptor;
-use super::config::{Configuration, majority};
 use super::op::{OpIndex, OpKind};
+use super::region_set::{RegionSet, majority};
 use super::saved::SavedState;
 use super::time::Time;
 
@@ -184,7 +184,7 @@ impl Recovery {
 ///
 /// So many that each quorum with this region has one of them. If they have not answered for long,
 /// as many as a lease needs beside this region: without them it could win nothing.
-pub(super) fn enough(config: &Configuration, elapsed: Duration) -> usize {
+pub(super) fn enough(config: &RegionSet, elapsed: Duration) -> usize {
     let regions = config.regions.len();
     let is_late = elapsed > config.drift.stretch(config.term_max) * 2;
     let quorum = majority(regions);

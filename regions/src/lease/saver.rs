@@ -16,10 +16,10 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::id::{Epoch, GroupId, ProcessId, RegionName, ResourceId};
 
 use super::attempt::WonAttempt;
-use super::config::Configuration;
 use super::message::{Answer, Reply, Request, RequestKind, Seq};
 use super::mutations::{Mutation, Mutations};
 use super::op::{Binding, Outcome, Refusal};
+use super::region_set::RegionSet;
 use super::saved::{SaveFailure, SaveLabel, State};
 use super::time::Time;
 use super::timing::Timing;
@@ -33,7 +33,7 @@ pub struct Saver {
     process: ProcessId,
     resource: ResourceId,
     timing: Timing,
-    config: Configuration,
+    config: RegionSet,
     regions: BTreeMap<RegionName, RegionCopy>,
     newest: NewState,
     /// The state that a majority of the regions had last, with all of its labels. A restarted actor
@@ -221,7 +221,7 @@ impl Saver {
 
     /// Changes to a newer configuration. Answers under two configurations are never counted
     /// together.
-    pub fn adopt_config(&mut self, now: Time, config: &Configuration) {
+    pub fn adopt_config(&mut self, now: Time, config: &RegionSet) {
         if config.version <= self.config.version {
             return;
         }
@@ -368,7 +368,7 @@ impl Saver {
                     SaverCommand::Saved(version)
                 });
             } else if let Some(failure) = self.failure(is_early, quorum) {
-                self.give_up(now, failure);
+                self.fail_save(now, failure);
             }
         }
         if is_valid && self.newest.progress != Progress::Failed {
@@ -388,7 +388,7 @@ impl Saver {
     }
 
     /// A start is prepared again, under a new label. A failed save ends the instance.
-    fn give_up(&mut self, now: Time, failure: SaveFailure) {
+    fn fail_save(&mut self, now: Time, failure: SaveFailure) {
         let newest = &mut self.newest;
         if newest.is_start {
             newest.same.push(newest.label);

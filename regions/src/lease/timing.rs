@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::config::Configuration;
+use super::region_set::RegionSet;
 
 /// Lease term and stop budget of a holder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,7 +49,7 @@ impl Timing {
     /// # Errors
     ///
     /// [`TimingError`] says which of the two durations is too long.
-    pub fn check(&self, config: &Configuration) -> Result<(), TimingError> {
+    pub fn check(&self, config: &RegionSet) -> Result<(), TimingError> {
         let (term, term_max) = (self.term, config.term_max);
         if term > term_max {
             return Err(TimingError::TermAboveMax { term, term_max });
@@ -126,8 +126,7 @@ mod tests {
     #[test]
     fn a_timing_that_cannot_work_is_refused() {
         let region = RegionName::new("east").unwrap();
-        let config =
-            Configuration::local(region, GroupId(1), Drift::DEFAULT, Duration::from_secs(4));
+        let config = RegionSet::local(region, GroupId(1), Drift::DEFAULT, Duration::from_secs(4));
         assert_eq!(Timing::DEFAULT.check(&config), Ok(()));
         let long = Timing {
             term: Duration::from_secs(5),

@@ -16,9 +16,9 @@ use std::time::Duration;
 use crate::id::{ConfigVersion, ProcessId, RegionName};
 
 use super::acceptor::Acceptor;
-use super::config::{ConfigBallot, ConfigVote, Configuration};
 use super::op::OpIndex;
 use super::recovery::{INTERVAL, LOST_BALLOTS_MAX, enough};
+use super::region_set::{ConfigBallot, ConfigVote, RegionSet};
 use super::time::Time;
 
 /// The recovery of one region's vote. It is kept in memory only: another leader repeats the steps.
@@ -37,7 +37,7 @@ pub struct VoteRecovery {
 enum Step {
     Reading,
     Preparing(ConfigBallot),
-    Accepting(ConfigBallot, Configuration),
+    Accepting(ConfigBallot, RegionSet),
     Complete,
 }
 
@@ -51,7 +51,7 @@ pub struct VoteProposal {
     /// The number of the proposal.
     pub ballot: ConfigBallot,
     /// The proposed configuration; `None` asks for the promise only.
-    pub config: Option<Configuration>,
+    pub config: Option<RegionSet>,
 }
 
 impl VoteRecovery {

@@ -24,7 +24,7 @@ use crate::id::{
     StoreGeneration,
 };
 use crate::lease::{
-    Binding, ConfigVote, Configuration, Op, OpKind, Recovery, SavedState, Time, VoteRecovery,
+    Binding, ConfigVote, Op, OpKind, Recovery, RegionSet, SavedState, Time, VoteRecovery,
 };
 use crate::os::clock::HostClock;
 use crate::os::random;
@@ -399,7 +399,7 @@ impl Group {
             term_max,
             ..
         } = &self.settings.cluster;
-        let config = Configuration::local(region.clone(), group, *drift, *term_max);
+        let config = RegionSet::local(region.clone(), group, *drift, *term_max);
         let binding = Binding {
             config: config.version,
             group,

@@ -23,7 +23,7 @@ use crate::config::{
 use crate::discovery::{Contacts, Discovery};
 use crate::format::{self, FormatVersion};
 use crate::id::{ClusterName, ConfigVersion, MemberName, NodeName, ProcessId, RegionName};
-use crate::lease::Configuration;
+use crate::lease::RegionSet;
 use crate::os::{child, random};
 use crate::rpc::{
     AddressBook, OwnNode, RemoteActors, Replica, Sessions, VOTER, Voter, VoterConfig,
@@ -124,7 +124,7 @@ pub(super) struct Will {
     tls: Option<WillTls>,
     /// The names that each region's nodes may have, and where its nodes are.
     regions: BTreeMap<RegionName, (Vec<String>, Vec<String>)>,
-    groups: Configuration,
+    groups: RegionSet,
     term: Duration,
 }
 
@@ -177,7 +177,7 @@ impl Will {
     fn new(
         config: &Config,
         process: ProcessId,
-        groups: Configuration,
+        groups: RegionSet,
         contacts: &BTreeMap<RegionName, watch::Receiver<Contacts>>,
     ) -> Self {
         let addresses = |region: &RegionName| {

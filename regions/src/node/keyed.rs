@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
-use crate::hosting::{KEY_BYTES_MAX, Location, Opened, Shard, too_long};
+use crate::hosting::{KEY_BYTES_MAX, KeyAddress, Opened, Shard, too_long};
 use crate::id::shard_of;
 
 use super::known_keys::KnownKeys;
@@ -107,7 +107,7 @@ impl<A: Actor> KeyedActors<A> {
     }
 
     /// Returns the ref to the actor of a key that runs at `location`.
-    pub(super) fn found(&self, key: &str, location: Location) -> ActorRef<A> {
+    pub(super) fn found(&self, key: &str, location: KeyAddress) -> ActorRef<A> {
         let redirector = self.find(key);
         if let Some(at) = location.actor.into_ref(&self.0.system) {
             redirector.set(&at, location.epoch);
@@ -175,7 +175,7 @@ impl Search {
             .timeout(OPEN_TIMEOUT)
             .await;
         let failed = match opened {
-            Ok(Opened::Running(Location { actor, epoch })) => {
+            Ok(Opened::Running(KeyAddress { actor, epoch })) => {
                 let actor = actor.into_ref(&self.system);
                 let other = || ExitReason::error("the key's actor has another type on its node");
                 return Some(actor.map(|actor| (actor, epoch)).ok_or_else(other));

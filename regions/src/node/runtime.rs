@@ -16,7 +16,7 @@ use crate::formation::{ClusterSettings, FormationSettings};
 use crate::hosting::SingletonHost;
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
 use crate::lease::{
-    Binding, ClockRole, Configuration, Drift, MemberRecord, Request, RequestKind, Seq, Timing,
+    Binding, ClockRole, Drift, MemberRecord, RegionSet, Request, RequestKind, Seq, Timing,
 };
 use crate::os::clock::HostClock;
 use crate::os::random;
@@ -323,7 +323,7 @@ impl NodeRuntime {
     }
 
     /// Returns the set of regions that this node's region knows, as soon as the region has formed.
-    async fn region_config(&self) -> Result<Configuration, JoinError> {
+    async fn region_config(&self) -> Result<RegionSet, JoinError> {
         let (replica, mut failed) = (self.replica.clone(), self.group.clone());
         tokio::select! {
             config = config_of(replica, ConfigVersion::LOCAL) => Ok(config),
@@ -348,7 +348,7 @@ impl NodeRuntime {
 
 /// Returns the set of regions that a replica knows, as soon as it has this version or a later one.
 /// Waits for ever if the replica stops before.
-pub(super) async fn config_of(mut replica: Replica, least: ConfigVersion) -> Configuration {
+pub(super) async fn config_of(mut replica: Replica, least: ConfigVersion) -> RegionSet {
     let found = match replica.wait_for(Option::is_some).await {
         Ok(found) => found.clone(),
         Err(_) => None,
@@ -389,7 +389,7 @@ async fn report_freed(mut replica: Replica, manager: mpsc::Sender<Event>) {
 /// have answered.
 pub(super) async fn release_dead(
     clients: BTreeMap<RegionName, Arc<RegionClient>>,
-    config: Configuration,
+    config: RegionSet,
     process: ProcessId,
     dead: ProcessId,
 ) {

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use quorate::{Actor, ActorRef, CallError, Message, SaveError, StoredState};
 use tokio::time::Instant;
 
-use crate::hosting::{ChildEntry, Refused, SavedState, Shard};
+use crate::hosting::{ChildEntry, Refused, ShapedBytes, Shard};
 
 use super::keyed::KeyedActors;
 
@@ -92,7 +92,7 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may start nevertheless.
     pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
-        let arguments = SavedState::from(StoredState::of(&arguments));
+        let arguments = ShapedBytes::from(StoredState::of(&arguments));
         let shard = self.children.shard(id);
         let start = |timeout| {
             let start = shard.start_child(id.to_owned(), arguments.clone());

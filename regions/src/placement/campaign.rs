@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use crate::id::{Epoch, ProcessId, RegionName, ResourceId};
-use crate::lease::{Configuration, PROBED_MAX, ProbeResult, Time, Timing};
+use crate::lease::{PROBED_MAX, ProbeResult, RegionSet, Time, Timing};
 
 use super::pace::Pace;
 use super::rank::Turn;
@@ -210,7 +210,7 @@ impl Campaign {
         &self,
         now: Time,
         resource: &ResourceId,
-        config: &Configuration,
+        config: &RegionSet,
     ) -> Option<(ProcessId, Epoch)> {
         let watched = self.watched.get(resource)?;
         let (since, quorum) = (now.before(self.timing.term), config.quorum(resource));
@@ -226,7 +226,7 @@ impl Campaign {
         region: &RegionName,
         resources: &[ResourceId],
         results: &[ProbeResult],
-        config: &Configuration,
+        config: &RegionSet,
         rank_delay: &impl RankDelay,
     ) {
         self.deadline.take();
@@ -280,7 +280,7 @@ impl Campaign {
     }
 
     /// Starts the attempts and the probes that are due.
-    pub(crate) fn handle_timeout(&mut self, now: Time, config: &Configuration) {
+    pub(crate) fn handle_timeout(&mut self, now: Time, config: &RegionSet) {
         if self.next_deadline().is_some_and(|at| at <= now) {
             self.deadline.take();
             self.start_attempts(now);
@@ -347,7 +347,7 @@ impl Campaign {
 
     /// Sends a probe when one is due. It asks about all resources that are due soon: with times of
     /// their own, a thousand shards would send a thousand messages.
-    fn send_probes(&mut self, now: Time, config: &Configuration) {
+    fn send_probes(&mut self, now: Time, config: &RegionSet) {
         let is_waiting =
             |it: &WatchedResource| !it.busy && it.try_at.is_none_or(|at| at > it.probe_at);
         let mut all = self.watched.values();

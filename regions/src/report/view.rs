@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate::message;
 
 use crate::id::{NodeName, ProcessId, RegionName};
-use crate::lease::{Configuration, Time, majority};
+use crate::lease::{RegionSet, Time, majority};
 use crate::placement::MemberTables;
 
 /// A change of the cluster, as this node sees it.
@@ -62,7 +62,7 @@ impl Default for ClusterView {
 }
 
 impl ClusterView {
-    pub(crate) fn of(now: Time, members: &MemberTables, config: &Configuration) -> Self {
+    pub(crate) fn of(now: Time, members: &MemberTables, config: &RegionSet) -> Self {
         let nodes = members.all(now).filter_map(|(region, member)| {
             let name = (region.clone(), member.membership.node()?);
             Some((member.process, name))

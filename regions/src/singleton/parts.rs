@@ -11,7 +11,7 @@ use crate::config::{HostPort, SingletonConfig, SurvivalGoal};
 use crate::discovery::Contacts;
 use crate::hosting::SingletonHost;
 use crate::id::{ProcessId, RegionName, ResourceId};
-use crate::lease::{Configuration, MemberRecord, Timing};
+use crate::lease::{MemberRecord, RegionSet, Timing};
 use crate::os::clock::HostClock;
 use crate::report::{ClusterView, MemberNote};
 use crate::rpc::{RegionClient, RemoteActors, Replica, Sessions};
@@ -36,7 +36,7 @@ pub(crate) struct ManagerParts {
     pub(crate) contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
     pub(crate) replica: Replica,
     /// The newest set of regions that this node's own region knows at the start.
-    pub(crate) config: Configuration,
+    pub(crate) config: RegionSet,
     pub(crate) clients: BTreeMap<RegionName, Arc<RegionClient>>,
     /// Clients with connections of their own, for saved states.
     pub(crate) state_clients: BTreeMap<RegionName, Arc<RegionClient>>,

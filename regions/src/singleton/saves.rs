@@ -10,7 +10,7 @@ use quorate::{SaveError, StoredState};
 use crate::hosting::Done;
 use crate::id::{Epoch, ResourceId, name_of};
 use crate::lease::{
-    Configuration, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod,
+    RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod,
     WonAttempt,
 };
 
@@ -168,7 +168,7 @@ impl SingletonManager {
         }
     }
 
-    pub(super) fn savers_adopt(&mut self, now: Time, config: &Configuration) {
+    pub(super) fn savers_adopt(&mut self, now: Time, config: &RegionSet) {
         for (_, state) in self.states.iter_mut() {
             state.saver.adopt_config(now, config);
         }

@@ -3,8 +3,8 @@
 
 use crate::id::{Ballot, ConfigVersion, RegionName, StoreGeneration};
 
-use super::super::config::{ConfigBallot, ConfigVote, Configuration};
 use super::super::op::{Binding, OpIndex, Outcome, Refusal};
+use super::super::region_set::{ConfigBallot, ConfigVote, RegionSet};
 use super::{Acceptor, FormedRegion};
 
 impl Acceptor {
@@ -12,7 +12,7 @@ impl Acceptor {
         &mut self,
         binding: &Binding,
         region: &RegionName,
-        config: &Configuration,
+        config: &RegionSet,
         generation: StoreGeneration,
     ) -> Result<Outcome, Refusal> {
         if self.formed.is_some() {
@@ -37,7 +37,7 @@ impl Acceptor {
     pub(super) fn accept_config(
         &mut self,
         binding: &Binding,
-        config: &Configuration,
+        config: &RegionSet,
     ) -> Result<Outcome, Refusal> {
         let formed = self.check_group(binding)?;
         let known = self.joined_config.as_ref().unwrap_or(&formed.config);
@@ -66,7 +66,7 @@ impl Acceptor {
         &mut self,
         index: OpIndex,
         binding: &Binding,
-        config: &Configuration,
+        config: &RegionSet,
     ) -> Result<Outcome, Refusal> {
         let formed = self.check_group(binding)?;
         let is_listed = config.regions.get(&formed.region) == Some(&formed.group);
@@ -98,7 +98,7 @@ impl Acceptor {
         &mut self,
         binding: &Binding,
         ballot: ConfigBallot,
-        config: Option<&Configuration>,
+        config: Option<&RegionSet>,
     ) -> Result<Outcome, Refusal> {
         self.check_binding(binding, None)?;
         let current = self.config().ok_or(Refusal::NotFormed)?;

@@ -22,12 +22,12 @@ use crate::id::{
     StoreGeneration,
 };
 
-use super::config::{ConfigVote, Configuration};
 use super::mutations::Mutations;
 use super::op::{
     Binding, ExpiryEvidence, GrantTerms, MemberRecord, NameScope, OPS_MAX, Op, OpIndex, OpKind,
     Outcome, Refusal,
 };
+use super::region_set::{ConfigVote, RegionSet};
 use super::saved::SavedState;
 
 /// The replicated state of a region. It acts as one Paxos acceptor.
@@ -35,7 +35,7 @@ use super::saved::SavedState;
 pub struct Acceptor {
     formed: Option<FormedRegion>,
     /// The configuration with which the region has joined the others, once it has accepted it.
-    joined_config: Option<Configuration>,
+    joined_config: Option<RegionSet>,
     /// Vote about the configuration after the current one.
     config_vote: ConfigVote,
     /// The promised ballot of every unknown resource.
@@ -61,7 +61,7 @@ struct FormedRegion {
     region: RegionName,
     group: GroupId,
     generation: StoreGeneration,
-    config: Configuration,
+    config: RegionSet,
 }
 
 /// State of one resource.
@@ -133,14 +133,14 @@ impl Acceptor {
     }
 
     /// Returns the current configuration, or `None` before the region has formed.
-    pub fn config(&self) -> Option<&Configuration> {
+    pub fn config(&self) -> Option<&RegionSet> {
         self.formed.as_ref().map(|formed| &formed.config)
     }
 
     /// Returns the configuration with which the region has joined the others, if it has accepted
     /// one. It is the first common one, or a later one if this group took the place of a lost
     /// group.
-    pub fn joined_config(&self) -> Option<&Configuration> {
+    pub fn joined_config(&self) -> Option<&RegionSet> {
         self.joined_config.as_ref()
     }
 

@@ -36,10 +36,10 @@ use std::collections::{BTreeMap, VecDeque};
 
 use crate::id::{Ballot, Epoch, GroupId, ProcessId, RegionName, ResourceId};
 
-use super::config::Configuration;
 use super::message::{Answer, Reply, Request, RequestKind, Seq};
 use super::mutations::{Mutation, Mutations};
 use super::op::Binding;
+use super::region_set::RegionSet;
 use super::time::Time;
 use super::timing::Timing;
 use super::validity::ValidityPeriod;
@@ -54,7 +54,7 @@ use releases::Releases;
 pub struct Holder {
     process: ProcessId,
     timing: Timing,
-    config: Configuration,
+    config: RegionSet,
     regions: BTreeMap<RegionName, RegionProgress>,
     leases: BTreeMap<ResourceId, HeldLease>,
     /// Attempts in progress, with the highest ballot that was used before each.
@@ -107,7 +107,7 @@ pub enum HolderCommand {
         epoch: Epoch,
     },
     /// A newer configuration is in use from now on.
-    ConfigAdopted(Configuration),
+    ConfigAdopted(RegionSet),
 }
 
 /// Reason why an attempt may not begin.
@@ -124,7 +124,7 @@ pub enum BeginError {
 
 impl Holder {
     /// Creates a holder without leases, for a new process.
-    pub fn new(process: ProcessId, timing: Timing, config: Configuration, now: Time) -> Self {
+    pub fn new(process: ProcessId, timing: Timing, config: RegionSet, now: Time) -> Self {
         let regions = config
             .regions
             .iter()
@@ -153,7 +153,7 @@ impl Holder {
     }
 
     /// Returns the configuration in use.
-    pub fn config(&self) -> &Configuration {
+    pub fn config(&self) -> &RegionSet {
         &self.config
     }
 
@@ -184,7 +184,7 @@ impl Holder {
 
     /// Changes to a newer configuration. Leases stay valid as long as the old configuration had
     /// granted them.
-    pub fn adopt_config(&mut self, now: Time, config: Configuration) {
+    pub fn adopt_config(&mut self, now: Time, config: RegionSet) {
         if config.version <= self.config.version {
             return;
         }

@@ -26,8 +26,8 @@ fn billing() -> ResourceId {
     ResourceId::global(ResourceName::new("billing").unwrap())
 }
 
-fn config() -> Configuration {
-    let mut config = Configuration::local(
+fn config() -> RegionSet {
+    let mut config = RegionSet::local(
         region("a"),
         GroupId(1),
         Drift::DEFAULT,

@@ -9,7 +9,7 @@ use quorate_regions::id::{
     ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, ResourceName, StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, ApplyTimes, Binding, Configuration, Decision, Drift, Op, OpKind, Outcome, Request,
+    Acceptor, ApplyTimes, Binding, Decision, Drift, Op, OpKind, Outcome, RegionSet, Request,
     RequestKind, Seq, Time,
 };
 
@@ -56,7 +56,7 @@ impl Region {
             reports: Vec::new(),
             is_discarded: false,
         };
-        let config = Configuration::local(name(text), GroupId(group), drift, TERM);
+        let config = RegionSet::local(name(text), GroupId(group), drift, TERM);
         let form = OpKind::Form {
             region: name(text),
             config,
@@ -229,7 +229,7 @@ fn a_region_that_was_unreachable_adopts_the_active_configuration() {
         .iter()
         .map(|region| (region.name.clone(), region.group));
     let (version, drift) = (ConfigVersion::FIRST, Drift::DEFAULT);
-    let common = Configuration::common(version, groups.collect(), drift, TERM);
+    let common = RegionSet::common(version, groups.collect(), drift, TERM);
     for region in &mut regions {
         region.apply(OpKind::AcceptConfig(common.clone()));
     }

@@ -6,7 +6,7 @@ use quorate_regions::formation::{
     ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings,
 };
 use quorate_regions::id::{ConfigVersion, GroupId, ProcessId, RegionName};
-use quorate_regions::lease::{Binding, Configuration, Drift, OpKind, RequestKind, Time};
+use quorate_regions::lease::{Binding, Drift, OpKind, RegionSet, RequestKind, Time};
 
 use super::cluster::{Region, name, run, settings, three};
 use super::world::Dice;
@@ -106,7 +106,7 @@ fn replace_two_at_once(seed: u64) -> bool {
     run(&mut regions, 0..10, None);
     regions[3] = new_group("up", 14, &FIVE, 4);
     regions[4] = new_group("west", 15, &FIVE, 5);
-    let mut agreed: BTreeMap<ConfigVersion, Configuration> = BTreeMap::new();
+    let mut agreed: BTreeMap<ConfigVersion, RegionSet> = BTreeMap::new();
     let mut late: Vec<(u64, RegionName, Binding, RequestKind)> = Vec::new();
     for round in 10..600 {
         let now = Time(round * 500_000_000);

@@ -9,8 +9,8 @@ use std::time::Duration;
 use quorate_regions::formation::{ClusterCommand, ClusterFormation, ClusterSettings, RegionView};
 use quorate_regions::id::{ConfigVersion, GroupId, ProcessId, RegionName, StoreGeneration};
 use quorate_regions::lease::{
-    Acceptor, ConfigBallot, ConfigVote, Configuration, Drift, Op, OpKind, Outcome, RequestKind,
-    Time, VoteRecovery,
+    Acceptor, ConfigBallot, ConfigVote, Drift, Op, OpKind, Outcome, RegionSet, RequestKind, Time,
+    VoteRecovery,
 };
 
 use super::dice::Dice;
@@ -27,7 +27,7 @@ enum Message {
         from: Option<usize>,
         to: usize,
         ballot: ConfigBallot,
-        config: Option<Configuration>,
+        config: Option<RegionSet>,
     },
     Vote {
         from: usize,
@@ -43,7 +43,7 @@ enum Message {
 struct Walk {
     dice: Dice,
     now: Time,
-    config: Configuration,
+    config: RegionSet,
     regions: Vec<(Acceptor, VoteRecovery)>,
     proposers: Vec<ClusterFormation>,
     messages: Vec<Message>,
@@ -65,7 +65,7 @@ impl Walk {
         let groups = (0..count)
             .map(|at| (name(at), GroupId(at as u128)))
             .collect();
-        let config = Configuration::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
+        let config = RegionSet::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
         let region = |at| {
             let acceptor = active(&config, &name(at), StoreGeneration(0));
             (acceptor, VoteRecovery::new(ProcessId(at as u128)))
@@ -96,7 +96,7 @@ impl Walk {
         };
         let own = RegionView {
             region: name(lost),
-            current: Configuration::local(name(lost), GroupId(id), Drift::DEFAULT, TERM),
+            current: RegionSet::local(name(lost), GroupId(id), Drift::DEFAULT, TERM),
             accepted: None,
             vote: ConfigVote::default(),
             group: GroupId(id),

@@ -10,7 +10,7 @@ use quorate_regions::id::{
     StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Binding, Configuration, Drift, GrantTerms, Mutation, Mutations, Op, OpKind, Outcome,
+    Acceptor, Binding, Drift, GrantTerms, Mutation, Mutations, Op, OpKind, Outcome, RegionSet,
     SaveLabel, State,
 };
 
@@ -46,7 +46,7 @@ impl Regions {
         let mutations = mutation.map(Mutations::only).unwrap_or_default();
         let name = |at| RegionName::new(&format!("region-{at}")).unwrap();
         let group = |at| GroupId(at as u128);
-        let config = Configuration {
+        let config = RegionSet {
             version: ConfigVersion::FIRST,
             regions: (0..count).map(|at| (name(at), group(at))).collect(),
             first_ballot: 0,
@@ -54,7 +54,7 @@ impl Regions {
             term_max: TERM,
         };
         let region = |at| {
-            let local = Configuration::local(name(at), group(at), config.drift, TERM);
+            let local = RegionSet::local(name(at), group(at), config.drift, TERM);
             let binding = Binding {
                 config: local.version,
                 group: group(at),

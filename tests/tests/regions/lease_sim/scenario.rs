@@ -9,9 +9,9 @@ use quorate_regions::id::{
     StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand,
-    Configuration, Decision, Drift, Holder, HolderCommand, Mutation, Mutations, Op, OpKind,
-    Outcome, Recovery, RecoveryCommand, Reply, Request, RequestKind, Seq, Time, Timing, WonAttempt,
+    Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand, Decision,
+    Drift, Holder, HolderCommand, Mutation, Mutations, Op, OpKind, Outcome, Recovery,
+    RecoveryCommand, RegionSet, Reply, Request, RequestKind, Seq, Time, Timing, WonAttempt,
 };
 
 use super::world::states_after;
@@ -35,7 +35,7 @@ pub(crate) enum Link {
 
 pub(crate) struct Scenario {
     pub(crate) now: Time,
-    pub(crate) config: Configuration,
+    pub(crate) config: RegionSet,
     regions: Vec<(RegionName, Acceptor, ApplyTimes)>,
     mutations: Mutations,
 }
@@ -67,7 +67,7 @@ impl Scenario {
             .iter()
             .cloned()
             .zip([GroupId(1), GroupId(2), GroupId(3)]);
-        let config = Configuration {
+        let config = RegionSet {
             version: ConfigVersion::FIRST,
             regions: groups.collect(),
             first_ballot: 0,
@@ -160,7 +160,7 @@ impl Scenario {
     /// [see it](ScriptedProcess::sees_old_group). The new group votes after its recovery.
     pub(crate) fn replace_group(&mut self) {
         let (name, group) = (self.name(2), GroupId(4));
-        let own = Configuration::local(name.clone(), group, self.config.drift, TERM);
+        let own = RegionSet::local(name.clone(), group, self.config.drift, TERM);
         let form = OpKind::Form {
             region: name.clone(),
             config: own,
@@ -380,12 +380,12 @@ pub(crate) fn global(name: &str) -> ResourceId {
 
 /// Returns the state of a region that has formed and uses the common configuration.
 pub(crate) fn active(
-    config: &Configuration,
+    config: &RegionSet,
     region: &RegionName,
     generation: StoreGeneration,
 ) -> Acceptor {
     let group = config.regions[region];
-    let own = Configuration::local(region.clone(), group, config.drift, config.term_max);
+    let own = RegionSet::local(region.clone(), group, config.drift, config.term_max);
     let binding = Binding {
         config: own.version,
         group,

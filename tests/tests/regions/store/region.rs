@@ -12,7 +12,7 @@ use quorate_regions::id::{
     Ballot, ConfigVersion, GroupId, NodeName, ProcessId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Binding, Configuration, Drift, Op, OpKind, Outcome, Request, RequestKind, Seq, Time,
+    Acceptor, Binding, Drift, Op, OpKind, Outcome, RegionSet, Request, RequestKind, Seq, Time,
 };
 use quorate_regions::store::{
     DataDir, DataDirOwner, MemoryNetwork, RaftId, RaftNode, RaftTiming, RaftTransport, RegionStore,
@@ -340,7 +340,7 @@ pub(crate) fn op(process: u128, kind: OpKind) -> Op {
 }
 
 pub(crate) fn form() -> Op {
-    let config = Configuration::local(east(), GROUP, Drift::DEFAULT, TERM);
+    let config = RegionSet::local(east(), GROUP, Drift::DEFAULT, TERM);
     op(
         1,
         OpKind::Form {

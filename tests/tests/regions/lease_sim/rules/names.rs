@@ -260,7 +260,7 @@ fn l20_scopes_need_the_common_configuration() {
     let mut acceptor = Acceptor::default();
     let scenario = Scenario::new(None);
     let (region, group) = scenario.config.regions.iter().next().unwrap();
-    let own = quorate_regions::lease::Configuration::local(
+    let own = quorate_regions::lease::RegionSet::local(
         region.clone(),
         *group,
         scenario.config.drift,

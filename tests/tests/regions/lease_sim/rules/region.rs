@@ -7,8 +7,8 @@ use quorate_regions::id::{
     StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, ApplyTimes, Binding, Configuration, Decision, Drift, GrantTerms, Op, OpKind, Outcome,
-    Refusal, Reply, Request, RequestKind, Seq, Time,
+    Acceptor, ApplyTimes, Binding, Decision, Drift, GrantTerms, Op, OpKind, Outcome, Refusal,
+    RegionSet, Reply, Request, RequestKind, Seq, Time,
 };
 
 pub(super) const TERM: Duration = Duration::from_secs(2);
@@ -149,11 +149,11 @@ pub(super) fn drift() -> Drift {
     Drift::from_ppm(50_000).unwrap()
 }
 
-pub(super) fn formed_config() -> Configuration {
-    Configuration::local(east(), GROUP, drift(), TERM_MAX)
+pub(super) fn formed_config() -> RegionSet {
+    RegionSet::local(east(), GROUP, drift(), TERM_MAX)
 }
 
-pub(super) fn common_config() -> Configuration {
+pub(super) fn common_config() -> RegionSet {
     let mut config = formed_config();
     config.version = ConfigVersion::FIRST;
     config

@@ -1,7 +1,7 @@
 //! Rules of a region when a new group takes the place of a lost one (L28).
 
 use quorate_regions::id::{ConfigVersion, GroupId, RegionName};
-use quorate_regions::lease::{ConfigBallot, ConfigVote, Configuration, OpKind, Outcome, Refusal};
+use quorate_regions::lease::{ConfigBallot, ConfigVote, OpKind, Outcome, Refusal, RegionSet};
 
 use super::region::*;
 
@@ -10,13 +10,13 @@ fn ballot(round: u64) -> ConfigBallot {
     ConfigBallot { round, proposer }
 }
 
-fn propose(region: &mut Region, round: u64, config: Option<&Configuration>) -> Outcome {
+fn propose(region: &mut Region, round: u64, config: Option<&RegionSet>) -> Outcome {
     let config = config.cloned();
     let ballot = ballot(round);
     region.apply_op(A, OpKind::ProposeConfig { ballot, config })
 }
 
-fn replacing(group: u128) -> Configuration {
+fn replacing(group: u128) -> RegionSet {
     let west = RegionName::new("west").unwrap();
     common_config().replacing(&west, GroupId(group))
 }

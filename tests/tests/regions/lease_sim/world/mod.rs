@@ -22,8 +22,8 @@ use quorate_regions::id::{
     ConfigVersion, Epoch, GroupId, NodeName, ProcessId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Answer, ApplyTimes, Binding, Configuration, Drift, Mutation, Mutations, Op, OpKind,
-    Recovery, Request, Time, Timing,
+    Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, Recovery,
+    RegionSet, Request, Time, Timing,
 };
 
 use super::check::{Checker, Violation};
@@ -149,7 +149,7 @@ pub(crate) struct World {
     events: BTreeMap<(u64, u64), Event>,
     scheduled: u64,
     pub(crate) steps: u64,
-    config: Configuration,
+    config: RegionSet,
     regions: Vec<Region>,
     nodes: Vec<Node>,
     to_cut: BTreeSet<(usize, usize)>,
@@ -174,7 +174,7 @@ impl World {
         let group = |at: usize| GroupId(100 + at as u128);
         let groups = names.iter().cloned().enumerate();
         let groups = groups.map(|(at, name)| (name, group(at))).collect();
-        let config = Configuration::common(ConfigVersion::FIRST, groups, drift, TERM);
+        let config = RegionSet::common(ConfigVersion::FIRST, groups, drift, TERM);
 
         let mutations = plan.mutation.map(Mutations::only).unwrap_or_default();
         let regions = names.iter().enumerate().map(|(at, name)| {
@@ -351,9 +351,9 @@ fn form(
     mutations: Mutations,
     name: &RegionName,
     group: GroupId,
-    (drift, accepted): (Drift, Option<&Configuration>),
+    (drift, accepted): (Drift, Option<&RegionSet>),
 ) -> Region {
-    let config = Configuration::local(name.clone(), group, drift, TERM);
+    let config = RegionSet::local(name.clone(), group, drift, TERM);
     let binding = Binding {
         config: config.version,
         group,

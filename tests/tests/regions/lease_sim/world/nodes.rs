@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use quorate_regions::id::{Epoch, ProcessId, RegionName, ResourceId, ResourceName};
 use quorate_regions::lease::{
-    Answer, AttemptResult, Candidate, CandidateCommand, Configuration, Holder, HolderCommand,
-    Mutations,
+    Answer, AttemptResult, Candidate, CandidateCommand, Holder, HolderCommand, Mutations, RegionSet,
 };
 use quorate_regions::placement::{EligibleNode, rank_delay};
 
@@ -24,7 +23,7 @@ impl World {
         let config = if self.dice.percent(30) {
             let name = self.regions[region].name.clone();
             let group = self.config.regions[&name];
-            Configuration::local(name, group, self.config.drift, self.config.term_max)
+            RegionSet::local(name, group, self.config.drift, self.config.term_max)
         } else {
             self.config.clone()
         };

@@ -16,7 +16,8 @@ use super::time::Drift;
 
 /// One version of the set of regions. Two configurations are equal if their content is.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Configuration {
+#[serde(rename = "Configuration")]
+pub struct RegionSet {
     /// The configuration's version.
     pub version: ConfigVersion,
     /// The regions that vote, each with the id of its one Raft group.
@@ -31,7 +32,7 @@ pub struct Configuration {
     pub term_max: Duration,
 }
 
-impl Configuration {
+impl RegionSet {
     /// Returns the local configuration of a region that has just formed.
     pub fn local(region: RegionName, group: GroupId, drift: Drift, term_max: Duration) -> Self {
         let regions = BTreeMap::from([(region, group)]);
@@ -129,7 +130,7 @@ pub struct ConfigVote {
     /// The highest promised ballot. Proposals with a lower one are ignored.
     pub promised: Option<ConfigBallot>,
     /// The configuration that the region accepted last, and its ballot.
-    pub accepted: Option<(ConfigBallot, Configuration)>,
+    pub accepted: Option<(ConfigBallot, RegionSet)>,
 }
 
 /// Returns the smallest number of voters for which any two sets of that size share a voter.
