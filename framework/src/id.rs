@@ -1,4 +1,4 @@
-//! The ids of actors and nodes.
+//! The ids of actors, of their types, of children and of nodes.
 
 use std::cell::Cell;
 use std::fmt;
@@ -74,4 +74,32 @@ impl fmt::Display for NodeId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{:016x}", self.name, self.incarnation)
     }
+}
+
+/// A type of actors, for reports.
+#[derive(Debug)]
+pub(crate) struct Type {
+    /// The actor's wire name.
+    pub(crate) name: &'static str,
+    pub(crate) methods: &'static [&'static str],
+}
+
+/// The number of a child within its supervisor. Keys grow in start order and are never reused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct Key(pub(crate) u64);
+
+impl Key {
+    /// Returns the lowest key that a child behind this one may have.
+    pub(crate) fn next(self) -> Self {
+        Self(self.0 + 1)
+    }
+}
+
+/// Returns a random number other than 0. Uses the clock if the operating system has no random
+/// source.
+pub(crate) fn random() -> u64 {
+    getrandom::u64().unwrap_or_else(|_| {
+        let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
+        since.map_or(1, |since| since.as_nanos() as u64)
+    }) | 1
 }

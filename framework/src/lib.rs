@@ -210,8 +210,10 @@ pub use crate::actor::saved::{
     FileStore, MemoryStore, SaveError, Saving, StateStore, Stateful, StoredState, Storing,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
+pub use crate::actor::start_error::StartError;
+pub use crate::actor::system::System;
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
-pub use crate::error::{Error, StartError};
+pub use crate::error::Error;
 pub use crate::header::deadlock::WaitStep;
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::{ExitError, Info, LinkError};
@@ -227,4 +229,4 @@ pub use crate::supervision::pool::{
     POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
 };
 pub use crate::supervision::tree::{MailboxLevel, Tree, TreeNode};
-pub use crate::system::{Starting, System, SystemBuilder};
+pub use crate::system::{Starting, SystemBuilder};

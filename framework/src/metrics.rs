@@ -16,9 +16,7 @@ use ::metrics::{
     describe_counter, describe_gauge, describe_histogram, gauge, histogram, with_recorder,
 };
 
-use crate::actor::request::CallError;
-use crate::header::Type;
-use crate::header::exit::ExitReason;
+use crate::id::Type;
 
 const MESSAGES: &str = "quorate_messages_total";
 const HANDLER: &str = "quorate_handler_seconds";
@@ -35,7 +33,7 @@ const RECEIVED: &str = "quorate_session_received_bytes_total";
 const QUEUED: &str = "quorate_session_queued_bytes";
 const ROUND_TRIP: &str = "quorate_session_round_trip_seconds";
 
-/// The labels of all [`CallError`]s.
+/// The labels of all [`CallError`](crate::CallError)s.
 const ERRORS: &[&str] = &[
     "timeout",
     "deadlock",
@@ -54,7 +52,7 @@ const ERRORS: &[&str] = &[
     "reply_too_long",
     "unencodable",
 ];
-/// The labels of the [`ExitReason`]s that are failures.
+/// The labels of the [`ExitReason`](crate::ExitReason)s that are failures.
 const FAILURES: &[&str] = &[
     "killed",
     "panic",
@@ -301,10 +299,9 @@ pub(crate) fn found_full(actor: &'static str) {
 
 /// Counts a call without a reply.
 #[cold]
-pub(crate) fn call_failed(actor: &'static str, method: &'static str, error: &CallError) {
-    debug_assert!(ERRORS.contains(&error.label()), "add it to `ERRORS`");
-    counter!(CALL_ERRORS, "actor" => actor, "method" => method, "error" => error.label())
-        .increment(1);
+pub(crate) fn call_failed(actor: &'static str, method: &'static str, error: &'static str) {
+    debug_assert!(ERRORS.contains(&error), "add it to `ERRORS`");
+    counter!(CALL_ERRORS, "actor" => actor, "method" => method, "error" => error).increment(1);
 }
 
 /// Counts a cast that was not handled.
@@ -315,8 +312,8 @@ pub(crate) fn lost(actor: &'static str, reason: &'static str) {
 
 /// Counts an actor that has failed.
 #[cold]
-pub(crate) fn failed(actor: &'static str, reason: &ExitReason) {
-    counter!(EXITS, "actor" => actor, "reason" => reason.label()).increment(1);
+pub(crate) fn failed(actor: &'static str, reason: &'static str) {
+    counter!(EXITS, "actor" => actor, "reason" => reason).increment(1);
 }
 
 /// Counts a restart.

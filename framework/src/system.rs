@@ -1,57 +1,30 @@
-//! [`System`]: the root supervisor, the names and the identity of one node.
+//! Starts a [`System`], spawns actors under its root supervisor, and shuts it down.
 //!
 //! A process may have several systems, which share nothing but the runtime they run on.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use tokio::sync::oneshot;
-use tokio::sync::watch;
 use tokio::task::coop;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::child::Child;
-use crate::actor::names::{Name, Names};
-use crate::actor::raw_ref::RawRef;
 use crate::actor::spec::Spec;
-use crate::error::{Error, StartError};
+use crate::actor::start_error::StartError;
+use crate::actor::system::System;
+use crate::error::Error;
 use crate::header::signals::Signal;
-use crate::header::{Header, HeaderRef, current, panics};
-use crate::id::NodeId;
-use crate::lease::fencing::FencingTable;
+use crate::header::{current, panics};
+use crate::id::{NodeId, random};
 use crate::metrics;
 use crate::remote::node_table::NodeTable;
-use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy};
-use crate::runtime::scheduler::Scheduler;
+use crate::runtime::inline::{self, InlinePolicy};
 use crate::supervision::root::Root;
 use crate::supervision::tree::Tree;
-use crate::supervision::unclean_exits::UncleanExits;
 use crate::supervision::{ChildError, GivenUpWatch, ShutdownReport};
 use crate::trace;
-
-/// The actors of one node, under one root supervisor.
-///
-/// A clone is cheap and stands for the same system. Dropping all clones stops no actor: call
-/// [`shutdown`](Self::shutdown).
-#[derive(Clone)]
-pub struct System(Arc<Inner>);
-
-struct Inner {
-    name: Arc<str>,
-    node: NodeId,
-    runtime: tokio::runtime::Handle,
-    scheduler: Arc<Scheduler>,
-    inline_calls: InlinePolicy,
-    names: Names,
-    nodes: NodeTable,
-    highest: Arc<FencingTable>,
-    root: Arc<Root>,
-    unclean_exits: Arc<UncleanExits>,
-    ended: Mutex<Option<oneshot::Receiver<()>>>,
-    /// The result of the shutdown, for all callers that wait for it.
-    result: watch::Sender<Option<ShutdownReport>>,
-}
 
 /// The settings of a new [`System`].
 #[derive(Clone, Debug)]
@@ -82,29 +55,14 @@ impl SystemBuilder {
     pub fn start(self) -> System {
         panics::install_hook();
         metrics::describe();
-        let runtime = tokio::runtime::Handle::current();
-        let (end, ended) = oneshot::channel();
-        let unclean_exits = Arc::default();
-        let root = Root::start(&runtime, &unclean_exits, end);
+        let root = Root::start(&tokio::runtime::Handle::current());
         let name = self.name;
         let node = self.node.unwrap_or_else(|| NodeId {
             name: Arc::clone(&name),
             incarnation: random(),
         });
-        System(Arc::new(Inner {
-            name,
-            node,
-            scheduler: Scheduler::of(&runtime),
-            runtime,
-            inline_calls: self.inline_calls,
-            names: Names::default(),
-            nodes: NodeTable::default(),
-            highest: Arc::default(),
-            root,
-            unclean_exits,
-            ended: Mutex::new(Some(ended)),
-            result: watch::Sender::new(None),
-        }))
+        let node_table = Box::new(NodeTable::default());
+        System::from_parts(name, node, self.inline_calls, root, node_table)
     }
 }
 
@@ -201,7 +159,7 @@ impl System {
         }
         let (actor, child) = spec.build(self, None)?.into_parts();
         let (reply, answer) = oneshot::channel();
-        self.0.root.add(Arc::clone(&child), reply);
+        Root::of(self).add(Arc::clone(&child), reply);
         let system = self.clone();
         let starting = Starting {
             system,
@@ -227,7 +185,7 @@ impl System {
             return true;
         };
         let (done, ended) = oneshot::channel();
-        self.0.root.terminate(header, done);
+        Root::of(self).terminate(header, done);
         !matches!(
             ended.await,
             Ok(Err(ChildError::Stuck | ChildError::SelfWait))
@@ -249,12 +207,6 @@ impl System {
         self.terminate(actor).await
     }
 
-    /// Finds an actor of this system by its name. The actor may be between two incarnations.
-    pub fn whereis<A: Actor>(&self, name: Name<A>) -> Option<ActorRef<A>> {
-        let cell = self.0.names.get::<A>(name.as_str())?;
-        (!cell.header.is_gone()).then(|| ActorRef::from_raw(RawRef::local(cell)))
-    }
-
     /// Stops all actors in the reverse order of their start, each within its own shutdown timeout.
     /// Waits until they have ended.
     ///
@@ -269,7 +221,7 @@ impl System {
     /// for its end.
     pub async fn shutdown(&self) -> Result<(), Error> {
         let report = self.shutdown_report().await;
-        if self.0.root.current_actor().is_some() {
+        if Root::of(self).current_actor().is_some() {
             return Err(Error::SelfWait);
         }
         if report.stuck.is_empty() {
@@ -284,38 +236,12 @@ impl System {
     /// In a handler of one of the system's actors, this begins the shutdown and returns at once.
     /// The report then lists only that actor, as stuck.
     pub async fn shutdown_report(&self) -> ShutdownReport {
-        self.0.unclean_exits.start_recording();
-        self.0.root.header.signal(Signal::Shutdown);
-        let ended = self
-            .0
-            .ended
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        if let Some(ended) = ended {
-            // A task of its own, so that dropping this future does not lose the result for other
-            // callers.
-            let system = self.clone();
-            self.0.runtime.spawn(async move {
-                // An error means that the root was dropped with its runtime, so it has ended, too.
-                let _ = ended.await;
-                let report = system.0.unclean_exits.report();
-                system.0.result.send_replace(Some(report));
-            });
-        }
-        if let Some(actor) = self.0.root.current_actor() {
-            return ShutdownReport::of_caller(&actor);
-        }
-        let mut result = self.0.result.subscribe();
-        match result.wait_for(Option::is_some).await {
-            Ok(report) => report.clone().unwrap_or_default(),
-            Err(_) => ShutdownReport::default(),
-        }
+        Root::of(self).shut_down().await
     }
 
     /// Returns whether a [`shutdown`](Self::shutdown) has begun.
     pub fn is_shutting_down(&self) -> bool {
-        self.0.root.header.signals.signal().is_some()
+        Root::of(self).header.signals.signal().is_some()
     }
 
     /// Watches for actors that are given up after too many restarts, from now on.
@@ -335,7 +261,7 @@ impl System {
     /// # }
     /// ```
     pub fn watch_given_up(&self) -> GivenUpWatch {
-        GivenUpWatch::new(&self.0.root)
+        GivenUpWatch::new(self)
     }
 
     /// Returns the tree of all actors that run now. To print it, write
@@ -344,86 +270,6 @@ impl System {
     /// # Cancel safety
     /// May be dropped at any time.
     pub async fn tree(&self) -> Tree {
-        Tree::of(Arc::clone(&self.0.name), &self.0.root).await
+        Tree::of(self.name().into(), Root::of(self)).await
     }
-
-    /// Returns the system's name.
-    pub fn name(&self) -> &str {
-        &self.0.name
-    }
-
-    /// Returns the node's identity.
-    pub fn node(&self) -> &NodeId {
-        &self.0.node
-    }
-
-    /// Returns the runtime that the actors run on.
-    pub(crate) fn runtime(&self) -> &tokio::runtime::Handle {
-        &self.0.runtime
-    }
-
-    /// Returns the scheduler that runs the actors.
-    pub(crate) fn scheduler(&self) -> &Arc<Scheduler> {
-        &self.0.scheduler
-    }
-
-    /// Returns the header of the root supervisor, which ends with the system.
-    pub(crate) fn root(&self) -> &HeaderRef {
-        &self.0.root.header
-    }
-
-    /// Tells the root supervisor that the lease of one of its children has expired.
-    pub(crate) fn notify_lease_expired(&self) {
-        self.0.root.notify_lease_expired();
-    }
-
-    pub(crate) fn notify_given_up(&self, actor: &Header) {
-        self.0.root.notify_given_up(actor);
-    }
-
-    pub(crate) fn unclean_exits(&self) -> &Arc<UncleanExits> {
-        &self.0.unclean_exits
-    }
-
-    pub(crate) fn registry(&self) -> &Names {
-        &self.0.names
-    }
-
-    /// Returns the actors that other nodes may address, and the sessions with these nodes.
-    pub(crate) fn nodes(&self) -> &NodeTable {
-        &self.0.nodes
-    }
-
-    /// Returns a new actor's handler time, for this setting of the actor.
-    #[inline]
-    pub(crate) fn handler_time(&self, actor: InlineCalls) -> HandlerTime {
-        let time = HandlerTime::new(self.0.inline_calls, actor);
-        if trace::is_on() {
-            time.trace();
-        }
-        time
-    }
-
-    /// Returns the highest epoch of each singleton that this system has heard from.
-    pub(crate) fn highest(&self) -> &Arc<FencingTable> {
-        &self.0.highest
-    }
-}
-
-impl fmt::Debug for System {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("System")
-            .field("name", &self.0.name)
-            .field("node", &self.0.node)
-            .finish()
-    }
-}
-
-/// Returns a random number other than 0. Uses the clock if the operating system has no random
-/// source.
-pub(crate) fn random() -> u64 {
-    getrandom::u64().unwrap_or_else(|_| {
-        let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-        since.map_or(1, |since| since.as_nanos() as u64)
-    }) | 1
 }

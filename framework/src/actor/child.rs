@@ -1,10 +1,12 @@
 //! A child as its supervisor sees it: an object to start, to signal and to close, whatever its
 //! type; and the reports that it sends back.
 
+use std::any::Any;
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 
@@ -12,14 +14,10 @@ use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
 use crate::header::exit::ExitReason;
-use crate::header::policy::Policy;
+use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{Begun, Header, HeaderRef, NotBegun};
-use crate::supervision::ChildKind;
-use crate::supervision::request::RequestSender;
-use crate::supervision::root::Root;
-use crate::supervision::state::Key;
-pub(crate) use crate::supervision::state::{ChildPolicy, SharedPolicy};
+use crate::id::Key;
 
 /// A child of a supervisor.
 pub(crate) trait Child: Send + Sync + 'static {
@@ -38,8 +36,8 @@ pub(crate) trait Child: Send + Sync + 'static {
         into.push(self.header_ref());
     }
 
-    /// The way to ask the child, when it is a supervisor.
-    fn request_sender(&self) -> Option<&RequestSender> {
+    /// Returns the child's `SupervisorClient`, when it is a supervisor.
+    fn supervisor_client(&self) -> Option<&(dyn Any + Send + Sync)> {
         None
     }
 
@@ -79,6 +77,39 @@ pub(crate) trait Child: Send + Sync + 'static {
     fn signal(&self, signal: Signal) {
         self.header().signal_from_parent(signal);
     }
+}
+
+/// Whether a child is an actor or has children itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ChildKind {
+    /// An actor or a task.
+    Worker,
+    /// A supervisor.
+    Supervisor,
+}
+
+/// The root supervisor of a system, as its actors see it.
+pub(crate) trait RootSupervisor: Any + Send + Sync {
+    /// Returns the header, which ends with the system.
+    fn header(&self) -> &Header;
+
+    /// Returns the runtime of the system.
+    fn runtime(&self) -> &Handle;
+
+    fn has_ended(&self) -> bool;
+
+    /// Handles the report of a child.
+    fn handle_event(&self, event: Event);
+
+    /// Forgets a child that has ended, if nothing else follows from its exit. Otherwise returns
+    /// false, and the caller must [report](Self::handle_event) the exit.
+    fn remove_exited(&self, key: Key, child: &Header, reason: &ExitReason) -> bool;
+
+    /// Tells the root that the lease of a child has expired.
+    fn notify_lease_expired(&self);
+
+    /// Tells the watchers of the system that an actor is given up.
+    fn notify_given_up(&self, actor: &Header);
 }
 
 /// An actor that runs on and cannot be stopped, as its handler does not yield.
@@ -127,7 +158,7 @@ pub(crate) enum ReportTo {
     /// The queue of the supervisor's task.
     Queue(mpsc::Sender<Event>),
     /// The root of a system, which handles a report at once, on the thread of the child.
-    Root(Arc<Root>),
+    Root(Arc<dyn RootSupervisor>),
 }
 
 impl ReportTo {
@@ -169,8 +200,11 @@ impl Report {
     /// Reports the exit of an actor. When the supervisor's queue is full, a task waits for room.
     pub(crate) fn ended<A: Actor>(self, cell: &ActorCell<A>, exit: Exit) {
         if let (ReportTo::Root(root), Exit::Ended(_) | Exit::Idle) = (&self.to, &exit)
-            && root.remove_exited(cell, self.key, exit.reason())
+            && root.remove_exited(self.key, &cell.header, exit.reason())
         {
+            // In this order: the name is free when `ActorRef::gone` returns.
+            cell.forget();
+            cell.close();
             return;
         }
         let event = self.event(match exit {
@@ -223,19 +257,6 @@ impl Report {
             key: self.key,
             happened,
             left: Vec::new(),
-        }
-    }
-}
-
-impl ChildPolicy {
-    /// Returns the part of a policy that a supervisor needs.
-    pub(crate) const fn of(policy: &Policy) -> Self {
-        Self {
-            restart: policy.restart,
-            shutdown: policy.shutdown,
-            backoff: policy.backoff,
-            is_significant: policy.significant,
-            pauses: false,
         }
     }
 }

@@ -19,6 +19,7 @@ use crate::actor::cell::sampler::Sampler;
 use crate::actor::names::Name;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::saved::StateStore;
+use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::current::{self, Current};
 use crate::header::exit::ExitReason;
@@ -26,7 +27,6 @@ use crate::header::link::{self, LinkEnd, LinkError};
 use crate::header::monitor::{Down, MonitorId, Watcher};
 use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
-use crate::system::System;
 
 /// The greatest number of tasks that one incarnation may run at a time, see [`Context::spawn`].
 pub const TASKS_MAX: usize = 1_024;

@@ -26,7 +26,9 @@ pub(crate) mod redirect;
 pub(crate) mod request;
 pub(crate) mod saved;
 pub(crate) mod spec;
+pub(crate) mod start_error;
 pub(crate) mod start_fn;
+pub(crate) mod system;
 use std::future::Future;
 use std::time::Duration;
 

@@ -25,7 +25,6 @@ use crate::id::ActorId;
 use crate::lease::fencing::FencingToken;
 use crate::metrics;
 use crate::runtime::mailbox::MessageNode;
-use crate::supervision::client::SupervisorClient;
 use crate::trace;
 
 /// The address that generated handles wrap. Programs use [`ActorRef`](crate::ActorRef).
@@ -81,19 +80,6 @@ impl<A: Actor> RawRef<A> {
             .and_then(|children| children.downcast_ref::<C>())
             .expect("a supervisor's cell is made with its children")
             .clone()
-    }
-
-    /// Returns the client side of a supervisor.
-    ///
-    /// # Panics
-    /// When this is not a local ref to a supervisor: supervisors have no other refs.
-    pub(crate) fn supervisor_client(&self) -> &SupervisorClient {
-        match &self.to {
-            To::Local(cell) => cell
-                .supervisor_client()
-                .expect("a supervisor's cell is made with its client"),
-            To::Remote(_) | To::Redirected(_) => panic!("a supervisor has local refs only"),
-        }
     }
 
     pub(crate) fn id(&self) -> ActorId {

@@ -18,7 +18,7 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::header::exit::ExitReason;
-use crate::header::ref_name::{Rank, RefName};
+use crate::header::ref_name::{Named, Rank, RefName};
 use crate::id::ActorId;
 
 /// The target of a redirected ref. All clones of the ref share it.
@@ -309,5 +309,47 @@ impl<A: Actor> fmt::Debug for Redirector<A> {
         f.debug_tuple("Redirector")
             .field(&self.0.location())
             .finish()
+    }
+}
+
+impl RefName {
+    /// Names a [redirected](ActorRef::redirected) ref. Does nothing for any other ref, or for one
+    /// that has a name.
+    pub fn give_to<A: Actor>(self, actor: &ActorRef<A>) {
+        if let To::Redirected(target) = &ActorRef::raw(actor).to {
+            let _ = target.name.set(self);
+        }
+    }
+}
+
+impl Rank {
+    /// Returns the rank of the instance `at`, whose lease has this epoch.
+    pub(crate) fn of<A: Actor>(at: &RawRef<A>, epoch: u64) -> Self {
+        let serial = Named::of_instance(at).map_or(0, |named| named.rank.serial);
+        Self { epoch, serial }
+    }
+}
+
+impl Named {
+    /// Returns the name of a ref, and the ref to the ranked instance. A pinned ref has no name, as
+    /// it must not follow its actor.
+    pub(crate) fn of<A: Actor>(actor: &RawRef<A>) -> Option<(Self, RawRef<A>)> {
+        let To::Redirected(target) = &actor.to else {
+            let named = Self::of_instance(actor).filter(|_| actor.incarnation == 0)?;
+            return Some((named.clone(), actor.clone()));
+        };
+        let name = target.name.get()?.clone();
+        let (at, rank) = target
+            .newest()
+            .unwrap_or_else(|| (actor.clone(), Rank::default()));
+        Some((Self { name, rank }, at))
+    }
+
+    fn of_instance<A: Actor>(at: &RawRef<A>) -> Option<&Self> {
+        match &at.to {
+            To::Local(cell) => cell.header.named(),
+            To::Remote(remote) => remote.named.as_ref(),
+            To::Redirected(_) => None,
+        }
     }
 }

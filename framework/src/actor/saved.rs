@@ -12,8 +12,7 @@ use std::task::{self, Poll};
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::header::Header;
-use crate::header::exit::ExitReason;
-use crate::lease::shared_log::log_failure;
+use crate::header::exit::{ExitReason, log_failure};
 use crate::message::{Archive, Body, DecodeError, Message, fingerprint, shape};
 use crate::runtime::sync::{Mutex, lock};
 

@@ -13,17 +13,18 @@ use crate::actor::context::Context;
 use crate::actor::names::Name;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::saved::{self, StateStore, Stateful};
+use crate::actor::start_error::StartError;
 use crate::actor::start_fn::StartFn;
-use crate::error::StartError;
+use crate::actor::system::System;
+use crate::header::Header;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 use crate::header::ref_name::RefName;
-use crate::header::{Header, Type};
+use crate::id::Type;
 use crate::lease::Lease;
 use crate::message::Message;
 use crate::runtime::inline::InlineCalls;
-use crate::system::System;
 
 /// The future of an async start.
 #[doc(hidden)]

@@ -2,8 +2,8 @@
 
 use super::Header;
 use crate::header::ref_name::{Named, Rank, RefName};
+use crate::id::random;
 use crate::lease::Lease;
-use crate::system::random;
 
 impl Header {
     /// Returns the number that other nodes address the actor by: random, and chosen on first use.

@@ -10,8 +10,6 @@ use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::ptr::NonNull;
 
-#[cfg(doc)]
-use crate::actor::cell::ActorCell;
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::header::exit::ExitReason;
 use crate::header::{Header, HeaderRef};
@@ -55,7 +53,7 @@ pub(crate) trait ActingActor: Send + Sync + 'static {
 
     fn header_ref(&self) -> HeaderRef;
 
-    /// Marks the end of the incarnation in its mailbox: see [`ActorCell::mark_end`]. Does nothing
+    /// Marks the end of the incarnation in its mailbox: see `ActorCell::mark_end`. Does nothing
     /// outside of the actor's own turns.
     fn mark_end(&self);
 }

@@ -12,11 +12,11 @@
 //! The search does not see calls of tasks beside the turn, calls that are kept for a later turn,
 //! and a reply port that was passed on.
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::actor::request::transport::RemoteActor;
 use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
 
@@ -61,7 +61,7 @@ impl Edge {
     fn local_target(&self) -> Option<&HeaderRef> {
         match &self.target {
             Callee::Local(header) => Some(header),
-            Callee::Remote(_) => None,
+            Callee::Remote(..) => None,
         }
     }
 }
@@ -70,7 +70,8 @@ impl Edge {
 #[derive(Clone)]
 pub(crate) enum Callee {
     Local(HeaderRef),
-    Remote(Arc<RemoteActor>),
+    /// An actor on another node, with its `RemoteActor`. Only a probe reads that address.
+    Remote(ActorId, Arc<dyn Any + Send + Sync>),
 }
 
 #[derive(Default)]
@@ -107,7 +108,7 @@ impl WaitEdge {
     pub(crate) fn new(from: HeaderRef, target: Callee, method: &'static str) -> Option<Self> {
         let id = match &target {
             Callee::Local(header) => header.id,
-            Callee::Remote(remote) => ActorId::remote(remote.target),
+            Callee::Remote(id, _) => *id,
         };
         let mut edges = from.note_waits().lock();
         if edges.open.len() >= EDGES_MAX {

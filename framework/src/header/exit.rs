@@ -101,3 +101,24 @@ impl fmt::Display for ExitReason {
         }
     }
 }
+
+/// Logs a failure of the actor with this header, in its [shared log](crate::lease::shared_log) if
+/// it has one.
+macro_rules! log_failure {
+    ($header:expr, $level:ident, $message:literal, $($fields:tt)+) => {{
+        let header: &$crate::header::Header = $header;
+        let actor = header.type_name();
+        if let Some(log) = header.lease().and_then(|lease| lease.log.as_deref()) {
+            let (name, key) = (log.shared.name(), log.key.as_deref());
+            if let Some(last_10s) = log.count($message) {
+                tracing::event!(target: "quorate::exit", tracing::Level::$level, { last_10s, name, key, actor, $($fields)+ }, $message);
+            } else {
+                tracing::event!(target: "quorate::exit", tracing::Level::DEBUG, { name, key, actor, $($fields)+ }, $message);
+            }
+        } else {
+            tracing::event!(target: "quorate::exit", tracing::Level::$level, { name = header.name(), actor, $($fields)+ }, $message);
+        }
+    }};
+}
+
+pub(crate) use log_failure;

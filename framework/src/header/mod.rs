@@ -47,21 +47,13 @@ use crate::header::link::Links;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::ref_name::Named;
 use crate::header::signals::{ControlSignals, Signal};
-use crate::id::ActorId;
+use crate::id::{ActorId, Type};
 use crate::lease::fencing::{FencingTable, FencingToken};
 use crate::lease::{Lease, Running};
 use crate::runtime::sync::{Mutex, lock};
 
 /// The index of the current method while no message is being handled.
 const NO_METHOD: u32 = u32::MAX;
-
-/// A type of actors, for reports.
-#[derive(Debug)]
-pub(crate) struct Type {
-    /// The actor's wire name.
-    pub(crate) name: &'static str,
-    pub(crate) methods: &'static [&'static str],
-}
 
 pub(crate) struct Header {
     pub(crate) id: ActorId,

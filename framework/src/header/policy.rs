@@ -1,6 +1,8 @@
 //! The policy of an actor: how it is restarted and stopped. The annotation on the struct writes it
 //! as a constant, and a [`ChildSpec`](crate::ChildSpec) may override it.
 
+use std::ops::Deref;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::runtime::inline::InlineCalls;
@@ -142,5 +144,53 @@ impl Policy {
 impl Default for Policy {
     fn default() -> Self {
         Self::DEFAULT
+    }
+}
+
+/// The part of a child's policy that decides about its restarts and its stop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ChildPolicy {
+    pub(crate) restart: Restart,
+    pub(crate) shutdown: Shutdown,
+    pub(crate) backoff: Option<Backoff>,
+    pub(crate) is_significant: bool,
+    /// After too many restarts, a root pauses the child for a period, and does not give it up.
+    pub(crate) pauses: bool,
+}
+
+impl ChildPolicy {
+    /// Returns the part of a policy that a supervisor needs.
+    pub(crate) const fn of(policy: &Policy) -> Self {
+        Self {
+            restart: policy.restart,
+            shutdown: policy.shutdown,
+            backoff: policy.backoff,
+            is_significant: policy.significant,
+            pauses: false,
+        }
+    }
+}
+
+/// A policy that all actors of a type share, or that one child has alone.
+#[derive(Clone, Debug)]
+pub(crate) enum SharedPolicy {
+    Type(&'static ChildPolicy),
+    Own(Arc<ChildPolicy>),
+}
+
+impl Deref for SharedPolicy {
+    type Target = ChildPolicy;
+
+    fn deref(&self) -> &ChildPolicy {
+        match self {
+            Self::Type(policy) => policy,
+            Self::Own(policy) => policy,
+        }
+    }
+}
+
+impl From<ChildPolicy> for SharedPolicy {
+    fn from(policy: ChildPolicy) -> Self {
+        Self::Own(Arc::new(policy))
     }
 }

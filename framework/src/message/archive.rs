@@ -15,7 +15,7 @@ use rkyv::{Place, Serialize};
 
 use super::body::BODY_ALIGN;
 use super::{Archived, Body, DecodeError, FrameBuf, Message, encode};
-use crate::remote::refs::Form;
+use crate::message::form::Form;
 
 /// The validated archive of one `T`: received from a peer, or made from a value. Derefs to
 /// [`Archived<T>`]. A clone shares the bytes.

@@ -16,12 +16,15 @@
 //! | `collections` | Maps and sets as fields of messages |
 //! | `slices` | [`Text`] and [`Bytes`], for `&str` and `&[u8]` |
 //! | `body` | The buffers that archives are written to and read from |
+//! | `form` | The form of the refs in an archive |
+//! | `shape`, `fingerprint` | Hashes by which two versions of a program are told apart |
 
 mod archive;
 mod arguments;
 mod body;
 pub(crate) mod collections;
 pub mod fingerprint;
+pub(crate) mod form;
 mod impls;
 pub mod shape;
 mod slices;
@@ -38,6 +41,9 @@ use rkyv::api::high::{HighDeserializer, HighSerializer, HighValidator};
 use rkyv::bytecheck::CheckBytes;
 use rkyv::rancor::{BoxedError, Error};
 use rkyv::ser::allocator::ArenaHandle;
+
+/// The longest archive that a frame has room for.
+pub(crate) const ARCHIVE_BYTES_MAX: usize = (8 << 20) - 64;
 
 /// The archived form of `T`, which is read in place in a receive buffer.
 pub type Archived<T> = <T as rkyv::Archive>::Archived;

@@ -18,14 +18,14 @@ use super::handshake::{self, Hello, HelloError};
 use super::open_session::SessionLink;
 use super::peer::Peer;
 use super::peer_check::{PeerCheck, PeerInfo};
-use super::refs::Form;
 use super::session::Heartbeat;
 use super::socket::{Connection, OptionalTls, untrusted_reason};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]
 use super::tls::Tls;
+use crate::actor::system::System;
 use crate::id::NodeId;
-use crate::system::System;
+use crate::message::form::Form;
 
 /// How much later the next address of a node is tried.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -233,7 +233,7 @@ impl System {
             let session = driver::open(&system, node, options.heartbeat, ready, ());
             session.session().align_pings(*PINGS_FROM);
             let session = SessionLink::new(session);
-            system.nodes().add_session(&session);
+            system.nodes().add_session(&system, &session);
             Ok(Peer::new(addr, session))
         });
         connecting.await.unwrap_or(Err(ConnectError::Shutdown))
@@ -291,7 +291,7 @@ async fn connect(
     addr: SocketAddr,
     options: &ConnectOptions,
 ) -> Result<Connected, ConnectError> {
-    if system.root().is_gone() {
+    if system.root().header().is_gone() {
         return Err(ConnectError::Shutdown);
     }
     let node = system.node();

@@ -25,18 +25,19 @@ use super::incoming::Incoming;
 use super::open_session::{DriverHandles, FLUSH_TIMEOUT, OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Heartbeat, Pulse};
 use super::socket::Connection;
-use super::{code, convert, refs};
+use super::{code, convert};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::transport::{Answer, Endpoint, RequestHead, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal, probe};
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
+use crate::message::form::Form;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::system::System;
 
 /// How long a message waits for room in a full mailbox. Its session reads nothing meanwhile.
 pub const FULL_MAILBOX_TIMEOUT: Duration = Duration::from_millis(100);
@@ -63,7 +64,7 @@ pub(crate) fn open<P: Send + 'static>(
     system: &System,
     peer: NodeId,
     heartbeat: Heartbeat,
-    connection: impl Future<Output = io::Result<(Connection, refs::Form)>> + Send + 'static,
+    connection: impl Future<Output = io::Result<(Connection, Form)>> + Send + 'static,
     permit: P,
 ) -> Arc<OpenSession> {
     let session = OpenSession::new(peer, heartbeat, Instant::now());
@@ -86,11 +87,14 @@ pub(crate) fn open<P: Send + 'static>(
                 session.session().handle_bytes(Instant::now());
                 let shutdown = MonitorId::next();
                 let ending = Arc::downgrade(&session);
-                system.root().monitor(Watcher::new(shutdown, move |_| {
-                    if let Some(session) = ending.upgrade() {
-                        session.close(CloseReason::Shutdown);
-                    }
-                }));
+                system
+                    .root()
+                    .header()
+                    .monitor(Watcher::new(shutdown, move |_| {
+                        if let Some(session) = ending.upgrade() {
+                            session.close(CloseReason::Shutdown);
+                        }
+                    }));
                 let untrusted = connection.untrusted();
                 let close_untrusted = async {
                     untrusted.await;
@@ -102,7 +106,7 @@ pub(crate) fn open<P: Send + 'static>(
                     () = drive(Arc::clone(&session), connection, system.clone()) => {}
                     () = close_untrusted => {}
                 }
-                system.root().demonitor(shutdown);
+                system.root().header().demonitor(shutdown);
             }
             Err(_) => session.close(CloseReason::Disconnected),
         }
@@ -130,7 +134,7 @@ async fn drive(session: Arc<OpenSession>, connection: Connection, system: System
         full_targets: HashSet::new(),
         dead_letters: LogLimiter::new(),
     };
-    let mut reading = refs::receiving(system, reader.read(reading)).await;
+    let mut reading = system.receiving(reader.read(reading)).await;
     // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
     // the connection, and the peer would not see the goodbye.
     let drain = async {
@@ -324,7 +328,8 @@ impl Reader {
                 }
             }
             Refusal::UnknownMessage if head.id == probe::ID => {
-                match probe::answer(to.to_header(), &head, &body, &self.answer) {
+                let (actor, id) = (to.to_header(), RequestId(head.request));
+                match probe::answer(actor, id, head.shape, head.timeout, &body, &self.answer) {
                     Ok(()) => return,
                     Err(refusal) => refusal,
                 }

@@ -15,8 +15,8 @@
 
 use std::fmt;
 
-use super::refs::Form;
 use crate::message::fingerprint;
+use crate::message::form::Form;
 
 /// The oldest protocol version that this build speaks. In version 1 the fencing token had no
 /// singleton, and replies had no token.

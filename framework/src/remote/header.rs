@@ -10,7 +10,8 @@ pub const FRAME_ALIGN: usize = 16;
 /// context of [`TRACE_BYTES`] on top.
 pub const BODY_BYTES_MAX: usize = 8 << 20;
 /// The longest archive of arguments or of a reply that is sent: 8 MiB less 64 bytes.
-pub const ARCHIVE_BYTES_MAX: usize = BODY_BYTES_MAX - REQUEST_HEAD_BYTES;
+pub const ARCHIVE_BYTES_MAX: usize = crate::message::ARCHIVE_BYTES_MAX;
+const _: () = assert!(ARCHIVE_BYTES_MAX + REQUEST_HEAD_BYTES == BODY_BYTES_MAX);
 /// The longest body of every other kind.
 pub const CONTROL_BYTES_MAX: usize = 4096;
 /// The longest text in a refusal, a `Down` or a goodbye; a longer one is cut before it is sent.

@@ -35,9 +35,9 @@ use super::socket::{Connection, OptionalTls};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]
 use super::tls::Tls;
+use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::system::System;
 
 /// Connections that may be in their handshake at one time. When one more comes, the one that was
 /// silent for longest is closed.
@@ -427,7 +427,7 @@ impl Shared {
         let system = self
             .systems()
             .get(label)
-            .filter(|system| !system.root().is_gone())
+            .filter(|system| !system.root().header().is_gone())
             .cloned();
         let (name, incarnation) = system.as_ref().map_or(("", 0), |system| {
             (&*system.node().name, system.node().incarnation)

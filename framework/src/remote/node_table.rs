@@ -8,22 +8,21 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak};
 use std::time::Duration;
 
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
 use super::open_session::SessionLink;
-use super::refs::Form;
+use super::refs::Resolvers;
 use super::session::Heartbeat;
 use super::socket::Connection;
 use crate::actor::request::transport::{DeadEnd, Endpoint, Link};
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
-use crate::header::ref_name::Resolvers;
 use crate::id::NodeId;
+use crate::message::form::Form;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::system::System;
 
 /// The most sessions of one system that refs in messages lead through. A ref to a further node
 /// fails with `NodeDown`.
@@ -64,9 +63,8 @@ pub(crate) struct NodeTable {
     exports: RwLock<Exports>,
     /// The sessions of this system, whichever end has opened them.
     sessions: Mutex<HashMap<NodeId, Weak<SessionLink>>>,
-    has_peers: AtomicBool,
     finder: OnceLock<NodeFinder>,
-    pub(crate) resolvers: Resolvers,
+    pub(super) resolvers: Resolvers,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,
 }
@@ -102,15 +100,9 @@ impl NodeTable {
         exports.endpoints.get(&number)?.upgrade()
     }
 
-    /// Returns whether this system has ever had a session.
-    #[inline]
-    pub(crate) fn has_peers(&self) -> bool {
-        self.has_peers.load(Ordering::Relaxed)
-    }
-
     /// Notes a session, which refs to its node may use while it is open.
-    pub(super) fn add_session(&self, session: &Arc<SessionLink>) {
-        self.has_peers.store(true, Ordering::Relaxed);
+    pub(super) fn add_session(&self, system: &System, session: &Arc<SessionLink>) {
+        system.set_has_peers();
         let mut sessions = self.sessions();
         if open_session(&sessions, session.node()).is_none() && has_room(&mut sessions) {
             sessions.insert(session.node().clone(), Arc::downgrade(session));
@@ -119,7 +111,7 @@ impl NodeTable {
 
     /// Notes a session that the other end has opened. That end also closes it.
     pub(super) fn add_accepted(&self, system: &System, session: Arc<SessionLink>) {
-        self.add_session(&session);
+        self.add_session(system, &session);
         let runtime = system.runtime();
         runtime.spawn(async move { session.session().until_closed().await });
     }
@@ -141,7 +133,7 @@ impl NodeTable {
             let reason = ExitReason::NodeDown;
             return Arc::new(DeadEnd { node, reason });
         };
-        self.has_peers.store(true, Ordering::Relaxed);
+        system.set_has_peers();
         let connection = connect(system.clone(), finder.clone(), node.clone());
         let session = driver::open(system, node.clone(), Heartbeat::default(), connection, ());
         let session = SessionLink::new(session);
@@ -226,6 +218,12 @@ async fn close_when_idle(session: Arc<SessionLink>) {
 }
 
 impl System {
+    pub(super) fn nodes(&self) -> &NodeTable {
+        self.node_table()
+            .downcast_ref()
+            .expect("`SystemBuilder::start` has made the table")
+    }
+
     /// Says how to reach the nodes of a cluster by their names. Then a ref to an actor on a third
     /// node can be used when it comes in a message: its first use opens a session to that node.
     ///

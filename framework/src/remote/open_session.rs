@@ -17,7 +17,6 @@ use tokio::sync::{Notify, oneshot, watch};
 use super::convert;
 use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, Request};
 use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
-use super::refs::Form;
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::writer::Writer;
 use crate::actor::request::transport::{
@@ -28,6 +27,7 @@ use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
+use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
 use crate::trace;

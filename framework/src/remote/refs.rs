@@ -8,9 +8,9 @@
 //! In a saved state only the name counts. The state outlives the nodes that addresses lead to.
 
 use std::any::Any;
-use std::cell::Cell;
+use std::collections::HashMap;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 
 use rkyv::rancor::{Fallible, Source};
 use rkyv::ser::Writer;
@@ -21,71 +21,16 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::transport::{DeadEnd, Endpoint, Link, RemoteActor};
+use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
-use crate::header::ref_name::{Named, SEPARATOR};
+use crate::header::ref_name::{Named, RefName, SEPARATOR};
 use crate::id::NodeId;
+use crate::message::form::Form;
 use crate::message::{Message, shape};
 use crate::runtime::log_limiter::LogLimiter;
-use crate::system::System;
-
-tokio::task_local! {
-    /// The system that receives the message which is being read.
-    static RECEIVER: System;
-}
-
-thread_local! {
-    /// The form of the refs in the archive that this thread writes or reads. The traits of rkyv
-    /// have no parameter for it.
-    static FORM: Cell<Form> = const { Cell::new(Form::Message) };
-}
-
-/// The form of the refs in an archive.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Form {
-    /// The name, the address, or both.
-    Message,
-    /// The address only, for a peer that reads no names (rule W40).
-    Address,
-    /// The name only. A ref without a name is gone when it is read.
-    Saved,
-}
-
-impl Form {
-    /// Writes or reads an archive in this form.
-    pub(crate) fn scope<T>(self, work: impl FnOnce() -> T) -> T {
-        /// Restores the outer form, after a panic too.
-        struct Restore(Form);
-
-        impl Drop for Restore {
-            fn drop(&mut self) {
-                FORM.set(self.0);
-            }
-        }
-
-        let _restore = Restore(FORM.replace(self));
-        work()
-    }
-}
-
-impl System {
-    /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are
-    /// made for the use in this system.
-    pub fn read_saved<T>(&self, read: impl FnOnce() -> T) -> T {
-        Form::Saved.scope(|| receive(self.clone(), read))
-    }
-}
-
-/// Runs a future that reads messages for `system`.
-pub(crate) async fn receiving<F: Future>(system: System, reading: F) -> F::Output {
-    RECEIVER.scope(system, reading).await
-}
-
-/// Reads one message for `system`.
-pub(crate) fn receive<T>(system: System, read: impl FnOnce() -> T) -> T {
-    RECEIVER.sync_scope(system, read)
-}
 
 /// The address of an actor without its type: a message that can become an [`ActorRef`].
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]
@@ -203,13 +148,50 @@ impl ActorAddress {
     }
 }
 
+type Resolver<A> = Box<dyn Fn(&str) -> Option<ActorRef<A>> + Send + Sync>;
+
+/// The [`Resolver`] of each name that a system follows.
+#[derive(Default)]
+pub(super) struct Resolvers(RwLock<HashMap<String, Arc<dyn Any + Send + Sync>>>);
+
+impl Resolvers {
+    /// Returns the target of the system's own ref. `None` if it has none of this name and type.
+    fn resolve<A: Actor>(&self, name: &RefName) -> Option<Arc<RedirectTarget<A>>> {
+        let (name, key) = name.parts();
+        let resolvers = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let resolver = Arc::clone(resolvers.get(name)?);
+        drop(resolvers);
+        let actor = resolver.downcast_ref::<Resolver<A>>()?(key)?;
+        match &ActorRef::raw(&actor).to {
+            To::Redirected(target) => Some(Arc::clone(target)),
+            To::Local(_) | To::Remote(_) => None,
+        }
+    }
+}
+
+impl System {
+    /// Makes refs with this [name](RefName) follow their actors when they are read here. `resolve`
+    /// takes a key, and returns a redirected ref. It must not block, nor keep this system alive.
+    #[doc(hidden)]
+    pub fn resolve_refs_by<A: Actor>(
+        &self,
+        name: &str,
+        resolve: impl Fn(&str) -> Option<ActorRef<A>> + Send + Sync + 'static,
+    ) {
+        let resolver: Resolver<A> = Box::new(resolve);
+        let resolvers = self.nodes().resolvers.0.write();
+        let mut resolvers = resolvers.unwrap_or_else(PoisonError::into_inner);
+        resolvers.insert(name.to_owned(), Arc::new(resolver));
+    }
+}
+
 /// Archives the node of an address. Leaves out the actor's name for a peer that reads no names.
 struct NodeField;
 
 impl NodeField {
     fn text(node: &str) -> &str {
         match node.split_once(SEPARATOR) {
-            Some((own, _)) if FORM.get() == Form::Address => own,
+            Some((own, _)) if Form::current() == Form::Address => own,
             _ => node,
         }
     }
@@ -289,7 +271,7 @@ impl<A: Actor> Archive for ActorRef<A> {
 
 impl<A: Actor, S: Fallible<Error: Source> + Writer + ?Sized> Serialize<S> for ActorRef<A> {
     fn serialize(&self, serializer: &mut S) -> Result<Self::Resolver, S::Error> {
-        let address = ActorAddress::write(self, FORM.get());
+        let address = ActorAddress::write(self, Form::current());
         let address = address.ok_or_else(|| S::Error::new(RefError::NotLocated))?;
         let resolver = address.serialize(serializer)?;
         Ok((address, resolver))
@@ -301,9 +283,10 @@ impl<A: Actor, D: Fallible<Error: Source> + ?Sized> Deserialize<ActorRef<A>, D>
 {
     fn deserialize(&self, deserializer: &mut D) -> Result<ActorRef<A>, D::Error> {
         let address: ActorAddress = self.deserialize(deserializer)?;
-        let system = RECEIVER.try_with(System::clone);
-        let system = system.map_err(|_| D::Error::new(RefError::NoReceiver))?;
-        let actor = address.read(&system, FORM.get()).map(ActorRef::from_raw);
+        let system = System::receiver().ok_or_else(|| D::Error::new(RefError::NoReceiver))?;
+        let actor = address
+            .read(&system, Form::current())
+            .map(ActorRef::from_raw);
         actor.ok_or_else(|| D::Error::new(RefError::OtherActor))
     }
 }

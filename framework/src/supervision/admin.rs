@@ -9,7 +9,7 @@ use super::request::{ChildError, ChildSelector, RestartError, SupervisorRequest}
 use super::spec::Supervisor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::spec::Spec;
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 use crate::header::current;
 
 impl<S: Supervisor> ActorRef<S> {

@@ -12,19 +12,23 @@ macro_rules! builtin_supervisor {
         impl<$($generics)*> $crate::supervision::Supervisor for $supervisor {}
 
         #[diagnostic::do_not_recommend]
-        impl<$($generics)*> $crate::Actor for $supervisor {
+        impl<$($generics)*> $crate::actor::Actor for $supervisor {
             type Message = $crate::supervision::SupervisorMessage;
             type Envelope = $crate::supervision::SupervisorMessage;
             type Handle = $handle;
-            const POLICY: $crate::Policy = $crate::Policy::DEFAULT;
+            const POLICY: $crate::header::policy::Policy = $crate::header::policy::Policy::DEFAULT;
             const NAME: &'static str = $name;
-            const WIRE: Option<$crate::__private::ActorWire<Self>> = None;
+            const WIRE: Option<$crate::actor::request::ActorWire<Self>> = None;
 
             fn is_async(message: &Self::Message) -> bool {
                 match *message {}
             }
 
-            fn handle_now(&mut self, message: Self::Message, _: &mut $crate::Context<Self>) {
+            fn handle_now(
+                &mut self,
+                message: Self::Message,
+                _: &mut $crate::actor::context::Context<Self>,
+            ) {
                 match message {}
             }
 
@@ -36,18 +40,18 @@ macro_rules! builtin_supervisor {
                 message
             }
 
-            fn port(message: &mut Self::Message) -> &mut dyn $crate::__private::Port {
+            fn port(message: &mut Self::Message) -> &mut dyn $crate::actor::request::reply::Port {
                 message.port()
             }
         }
 
-        impl<$($generics)*> $crate::ActorHandle<$supervisor> for $handle {
-            fn from_raw(raw: $crate::RawRef<$supervisor>) -> Self {
+        impl<$($generics)*> $crate::actor::ActorHandle<$supervisor> for $handle {
+            fn from_raw(raw: $crate::actor::raw_ref::RawRef<$supervisor>) -> Self {
                 $(let $children = raw.children();)?
                 Self { raw $(, $children)? }
             }
 
-            fn raw(&self) -> &$crate::RawRef<$supervisor> {
+            fn raw(&self) -> &$crate::actor::raw_ref::RawRef<$supervisor> {
                 &self.raw
             }
         }

@@ -4,17 +4,8 @@
 use std::sync::Arc;
 
 use super::state::ChildState;
-use crate::actor::child::Child;
+use crate::actor::child::{Child, ChildKind};
 use crate::id::ActorId;
-
-/// Whether a child is an actor or has children itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum ChildKind {
-    /// An actor or a task.
-    Worker,
-    /// A supervisor.
-    Supervisor,
-}
 
 /// The status of a child, as its supervisor sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

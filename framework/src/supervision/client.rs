@@ -9,11 +9,13 @@ use super::spec::check_child;
 use super::state::Kind;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::child::{Child, ChildPolicy};
+use crate::actor::child::Child;
+use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::spec::Spec;
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
+use crate::actor::system::System;
 use crate::header::current;
-use crate::system::System;
+use crate::header::policy::ChildPolicy;
 
 /// Sends requests to a supervisor, and knows which children it may have.
 pub(crate) struct SupervisorClient {
@@ -90,5 +92,21 @@ impl SupervisorClient {
         let listed = self.requests.call(SupervisorRequest::List).await;
         let listed = listed.unwrap_or_default().into_iter();
         listed.map(|child| child.info).collect()
+    }
+}
+
+impl<A: Actor> RawRef<A> {
+    /// Returns the client side of a supervisor.
+    ///
+    /// # Panics
+    /// When this is not a local ref to a supervisor: supervisors have no other refs.
+    pub(super) fn supervisor_client(&self) -> &SupervisorClient {
+        match &self.to {
+            To::Local(cell) => cell
+                .supervisor_client()
+                .and_then(|client| client.downcast_ref())
+                .expect("a supervisor's cell is made with its client"),
+            To::Remote(_) | To::Redirected(_) => panic!("a supervisor has local refs only"),
+        }
     }
 }

@@ -10,7 +10,7 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::spec::Spec;
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 
 /// A supervisor of any number of `A`s, started while it runs (Elixir: `DynamicSupervisor`, OTP:
 /// simple_one_for_one).

@@ -1,11 +1,11 @@
 //! Tells the program of actors that are given up after too many restarts.
 
 use std::fmt;
-use std::sync::Arc;
 
 use tokio::sync::broadcast;
 
 use super::root::Root;
+use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::exit::ExitReason;
 use crate::id::ActorId;
@@ -51,14 +51,14 @@ impl std::error::Error for GivenUp {}
 /// [`System::watch_given_up`](crate::System::watch_given_up).
 pub struct GivenUpWatch {
     events: broadcast::Receiver<Box<GivenUp>>,
-    root: Arc<Root>,
+    system: System,
 }
 
 impl GivenUpWatch {
-    pub(crate) fn new(root: &Arc<Root>) -> Self {
+    pub(crate) fn new(system: &System) -> Self {
         Self {
-            events: root.given_up.subscribe(),
-            root: Arc::clone(root),
+            events: Root::of(system).given_up.subscribe(),
+            system: system.clone(),
         }
     }
 
@@ -74,7 +74,7 @@ impl GivenUpWatch {
                 event = self.events.recv() => if let Ok(event) = event {
                     return Some(*event);
                 },
-                () = self.root.header.gone() => return None,
+                () = self.system.root().header().gone() => return None,
             }
         }
     }

@@ -165,18 +165,18 @@ pub mod rules {
 
 use std::time::Duration;
 
-pub use self::child_info::{ChildCounts, ChildInfo, ChildKind, ChildStatus};
+pub use self::child_info::{ChildCounts, ChildInfo, ChildStatus};
 pub use self::dynamic::{DynamicSupervisor, DynamicSupervisorHandle};
 pub use self::given_up::{GIVEN_UP_MAX, GivenUp, GivenUpWatch};
 pub use self::partition::{PartitionSupervisor, PartitionSupervisorHandle};
 pub use self::request::{ChildError, RestartError};
-pub use self::spec::{
-    Children, Dynamic, SpecProblem, Supervisor, SupervisorMessage, SupervisorSpec,
-};
+pub use self::spec::{Children, Dynamic, Supervisor, SupervisorMessage, SupervisorSpec};
 pub use self::tasks::{
     LinkedTask, Task, TaskError, TaskStream, TaskSupervisor, TaskSupervisorHandle,
 };
 pub use self::unclean_exits::{ShutdownReport, UNCLEAN_EXITS_MAX, UncleanExit};
+pub use crate::actor::child::ChildKind;
+pub use crate::actor::start_error::SpecProblem;
 
 /// The default number of restarts that a supervisor allows within [`DEFAULT_PERIOD`] (Elixir: 3).
 pub const DEFAULT_INTENSITY: u32 = 3;

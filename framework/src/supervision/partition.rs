@@ -5,12 +5,12 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use super::builtin::builtin_supervisor;
-use super::spec::{SpecProblem, SupervisorSpec};
+use super::spec::SupervisorSpec;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::spec::ChildSpec;
-use crate::error::StartError;
+use crate::actor::start_error::{SpecProblem, StartError};
 
 /// A supervisor of several `A`s of one spec, which divide keys among them (Elixir:
 /// `PartitionSupervisor`).

@@ -8,7 +8,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::child_info::ListedChild;
 use super::state::ChildBusy;
 use crate::actor::child::Child;
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 use crate::header::{HeaderRef, WeakHeaderRef};
 
 /// Requests that wait in a supervisor's queue. As many again wait in the supervisor itself during a

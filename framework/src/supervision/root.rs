@@ -12,11 +12,12 @@
 //! Starts and signals happen under the lock, which keeps their order. Code of users runs after the
 //! lock is released.
 
+use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, broadcast, oneshot};
+use tokio::sync::{Notify, broadcast, oneshot, watch};
 use tokio::time::Instant;
 
 use super::Flags;
@@ -26,13 +27,14 @@ use super::given_up::{GIVEN_UP_MAX, GivenUp};
 use super::request::{ChildReply, ChildSelector, StartReply};
 use super::server::{next_signal, wait_until};
 use super::state::{Key, Kind};
-use super::unclean_exits::UncleanExits;
-use crate::actor::Actor;
-use crate::actor::cell::ActorCell;
-use crate::actor::child::{Child, Event, ReportTo};
+use super::unclean_exits::{ShutdownReport, UncleanExits};
+use crate::actor::child::{Child, Event, ReportTo, RootSupervisor};
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
-use crate::header::{Header, HeaderRef, Parent, Type, current};
+use crate::header::signals::Signal;
+use crate::header::{Header, HeaderRef, Parent, current};
+use crate::id::Type;
 
 const ROOT: &Type = &Type {
     name: "quorate::Root",
@@ -48,6 +50,11 @@ pub(crate) struct Root {
     /// Wakes the task after a change that concerns it.
     changed: Notify,
     pub(super) given_up: broadcast::Sender<Box<GivenUp>>,
+    pub(super) unclean_exits: Arc<UncleanExits>,
+    /// Receives a message when the root has ended. The first shutdown takes it.
+    ended: Mutex<Option<oneshot::Receiver<()>>>,
+    /// The result of the shutdown, for all callers that wait for it.
+    result: watch::Sender<Option<ShutdownReport>>,
 }
 
 #[derive(Default)]
@@ -59,12 +66,9 @@ struct GuardedDriver {
 }
 
 impl Root {
-    /// Starts a root on the runtime. `ended` receives a message when the root has ended.
-    pub(crate) fn start(
-        runtime: &Handle,
-        unclean_exits: &Arc<UncleanExits>,
-        ended: oneshot::Sender<()>,
-    ) -> Arc<Self> {
+    /// Starts a root on the runtime.
+    pub(crate) fn start(runtime: &Handle) -> Arc<Self> {
+        let (end, ended) = oneshot::channel();
         let header = HeaderRef::new(Arc::new(Header::new(ROOT, Some(Label::Name("root")), None)));
         let _begun = header.begin(0);
         header.life.run();
@@ -77,30 +81,68 @@ impl Root {
             has_ended: AtomicBool::new(false),
             changed: Notify::new(),
             given_up: broadcast::Sender::new(GIVEN_UP_MAX),
+            unclean_exits: Arc::default(),
+            ended: Mutex::new(Some(ended)),
+            result: watch::Sender::new(None),
         });
         let mut driver = Driver::new(
             parent,
-            Arc::clone(unclean_exits),
+            Arc::clone(&root.unclean_exits),
             Flags::DEFAULT,
             Kind::Root,
             &[],
             None,
-            ReportTo::Root(Arc::clone(&root)),
+            ReportTo::Root(Arc::clone(&root) as _),
         );
         driver.step().run();
         root.guarded().driver = Some(driver);
         let task = RootTask(Arc::clone(&root));
-        let unclean_exits = Arc::clone(unclean_exits);
         runtime.spawn(async move {
             let Ended { outcome, stuck } = task.run().await;
             task.0.header.end(&outcome.exit_reason());
             task.0.header.close();
             for actor in &stuck {
-                unclean_exits.add_stuck(actor);
+                task.0.unclean_exits.add_stuck(actor);
             }
-            let _ = ended.send(());
+            let _ = end.send(());
         });
         root
+    }
+
+    /// Returns the root of a system.
+    pub(crate) fn of(system: &System) -> &Self {
+        let root: &dyn Any = system.root();
+        root.downcast_ref().expect("the only root supervisor")
+    }
+
+    /// Stops all children: see [`System::shutdown_report`].
+    pub(crate) async fn shut_down(&self) -> ShutdownReport {
+        self.unclean_exits.start_recording();
+        self.header.signal(Signal::Shutdown);
+        let ended = self
+            .ended
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        if let Some(ended) = ended {
+            // A task of its own, so that dropping this future does not lose the result for other
+            // callers.
+            let (unclean_exits, result) = (Arc::clone(&self.unclean_exits), self.result.clone());
+            self.runtime.spawn(async move {
+                // An error means that the root was dropped with its runtime, so it has ended, too.
+                let _ = ended.await;
+                let report = unclean_exits.report();
+                result.send_replace(Some(report));
+            });
+        }
+        if let Some(actor) = self.current_actor() {
+            return ShutdownReport::of_caller(&actor);
+        }
+        let mut result = self.result.subscribe();
+        match result.wait_for(Option::is_some).await {
+            Ok(report) => report.clone().unwrap_or_default(),
+            Err(_) => ShutdownReport::default(),
+        }
     }
 
     /// Starts a child. `reply` receives the result of the start, or is dropped when the root has
@@ -124,61 +166,11 @@ impl Root {
         lineage.into_iter().next()
     }
 
-    /// Tells the root that the lease of a child has expired.
-    pub(crate) fn notify_lease_expired(&self) {
-        self.parent.lease_expired.notify_one();
-    }
-
-    /// Tells the watchers of the system that an actor is given up.
-    pub(crate) fn notify_given_up(&self, actor: &Header) {
-        // An error means that the program does not watch.
-        let _ = self.given_up.send(Box::new(GivenUp::of(actor)));
-    }
-
     /// Lists the children in start order.
     pub(crate) fn list(&self) -> Vec<ListedChild> {
         let guarded = self.guarded();
         let driver = guarded.driver.as_ref();
         driver.map(Driver::list).unwrap_or_default()
-    }
-
-    /// Forgets an actor that has ended, if nothing else follows from its exit.
-    ///
-    /// Otherwise returns false, and the caller must report the exit to
-    /// [`handle_event`](Self::handle_event).
-    #[inline]
-    pub(crate) fn remove_exited<A: Actor>(
-        &self,
-        cell: &ActorCell<A>,
-        key: Key,
-        reason: &ExitReason,
-    ) -> bool {
-        let is_removed = {
-            let driver = &mut self.guarded().driver;
-            driver
-                .as_mut()
-                .is_some_and(|driver| driver.remove_exited(key, &cell.header, reason))
-        };
-        if is_removed {
-            // In this order: the name is free when `ActorRef::gone` returns.
-            cell.forget();
-            cell.close();
-        }
-        is_removed
-    }
-
-    /// Handles the report of a child.
-    pub(crate) fn handle_event(&self, event: Event) {
-        self.update(|driver| driver.handle_event(event));
-    }
-
-    /// Returns the runtime of the system.
-    pub(crate) fn runtime(&self) -> &Handle {
-        &self.runtime
-    }
-
-    pub(crate) fn has_ended(&self) -> bool {
-        self.has_ended.load(Ordering::Acquire)
     }
 
     /// Changes the driver and carries out what follows. Does nothing when the root has ended.
@@ -206,6 +198,40 @@ impl Root {
     #[inline]
     fn guarded(&self) -> MutexGuard<'_, GuardedDriver> {
         self.guarded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl RootSupervisor for Root {
+    fn header(&self) -> &Header {
+        &self.header
+    }
+
+    fn handle_event(&self, event: Event) {
+        self.update(|driver| driver.handle_event(event));
+    }
+
+    fn runtime(&self) -> &Handle {
+        &self.runtime
+    }
+
+    fn has_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Acquire)
+    }
+
+    fn remove_exited(&self, key: Key, child: &Header, reason: &ExitReason) -> bool {
+        let driver = &mut self.guarded().driver;
+        driver
+            .as_mut()
+            .is_some_and(|driver| driver.remove_exited(key, child, reason))
+    }
+
+    fn notify_lease_expired(&self) {
+        self.parent.lease_expired.notify_one();
+    }
+
+    fn notify_given_up(&self, actor: &Header) {
+        // An error means that the program does not watch.
+        let _ = self.given_up.send(Box::new(GivenUp::of(actor)));
     }
 }
 

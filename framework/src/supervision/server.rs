@@ -4,6 +4,7 @@
 //! time. Requests come before retries, so a supervisor can be stopped in the middle of a restart
 //! loop. Requests that change something wait during a boot or a group restart.
 
+use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -12,18 +13,17 @@ use tokio::time::{Instant, sleep_until};
 use tracing::{Instrument, Span};
 
 use super::Flags;
-use super::child_info::ChildKind;
 use super::driver::{Driver, Ended};
-use super::request::{REQUESTS_MAX, RequestSender, SupervisorRequest};
+use super::request::{REQUESTS_MAX, SupervisorRequest};
 use super::spec::Supervisor;
 use super::state::{Kind, Outcome};
 use super::unclean_exits::UncleanExits;
 use crate::actor::cell::ActorCell;
 use crate::actor::child::{
-    Child, Event, Happened, Report, ReportTo, SharedPolicy, begin_when_vacant, span,
+    Child, ChildKind, Event, Happened, Report, ReportTo, begin_when_vacant, span,
 };
 use crate::header::exit::ExitReason;
-use crate::header::policy::Restart;
+use crate::header::policy::{Restart, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{Header, HeaderRef, Parent};
 use crate::runtime::log_limiter::log_limited;
@@ -70,8 +70,8 @@ impl<S: Supervisor> Child for SupervisorChild<S> {
         }
     }
 
-    fn request_sender(&self) -> Option<&RequestSender> {
-        self.cell.supervisor_client().map(|client| &client.requests)
+    fn supervisor_client(&self) -> Option<&(dyn Any + Send + Sync)> {
+        self.cell.supervisor_client()
     }
 
     fn start(self: Arc<Self>, report: Report) {
@@ -128,7 +128,7 @@ impl<S: Supervisor> SupervisorChild<S> {
         };
         report.send_without(happened, ended.stuck).await;
         if ended.outcome == Outcome::Escalated && self.policy.restart != Restart::Permanent {
-            self.cell.system().notify_given_up(&header);
+            self.cell.system().root().notify_given_up(&header);
         }
     }
 

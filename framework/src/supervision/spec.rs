@@ -10,21 +10,22 @@ use tokio::sync::{Mutex, mpsc};
 
 use super::client::SupervisorClient;
 use super::request::{REQUESTS_MAX, RequestSender};
+use super::root::Root;
 use super::server::SupervisorChild;
 use super::state::Kind;
 use super::{AutoShutdown, Flags};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
-use crate::actor::child::{Child, ChildPolicy};
+use crate::actor::child::Child;
 use crate::actor::request::reply::Port;
 use crate::actor::spec::{Built, Spec, type_of};
-use crate::error::StartError;
+use crate::actor::start_error::{SpecProblem, StartError};
+use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::label::Label;
-use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+use crate::header::policy::{Backoff, ChildPolicy, Policy, Restart, Shutdown};
 use crate::runtime::inline::InlineCalls;
-use crate::system::System;
 
 /// A supervisor, declared with `#[supervisor]`.
 ///
@@ -46,57 +47,6 @@ impl SupervisorMessage {
     #[doc(hidden)]
     pub fn port(&mut self) -> &mut dyn Port {
         match *self {}
-    }
-}
-
-/// An error in the spec of a supervisor or of its child.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum SpecProblem {
-    /// A significant child is permanent, so it never ends for good.
-    SignificantPermanent,
-    /// A child is significant, but its supervisor has no automatic shutdown.
-    SignificantWithoutAutoShutdown,
-    /// A child of a dynamic supervisor is significant.
-    SignificantDynamic,
-    /// The period of the restart intensity is zero.
-    ZeroPeriod,
-    /// A partition supervisor has no partitions.
-    NoPartitions,
-    /// A pool has no workers.
-    NoWorkers,
-}
-
-impl SpecProblem {
-    fn of_child(policy: &ChildPolicy, flags: &Flags, kind: Kind) -> Option<Self> {
-        if !policy.is_significant {
-            None
-        } else if kind != Kind::Declared {
-            Some(Self::SignificantDynamic)
-        } else if policy.restart == Restart::Permanent {
-            Some(Self::SignificantPermanent)
-        } else if flags.auto_shutdown == AutoShutdown::Never {
-            Some(Self::SignificantWithoutAutoShutdown)
-        } else {
-            None
-        }
-    }
-}
-
-impl fmt::Display for SpecProblem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::SignificantPermanent => {
-                "a significant child must be transient or temporary: a permanent one never ends for good"
-            }
-            Self::SignificantWithoutAutoShutdown => {
-                "a significant child needs a supervisor with `auto_shutdown = any_significant` or `all_significant`"
-            }
-            Self::SignificantDynamic => "a child of a dynamic supervisor cannot be significant",
-            Self::ZeroPeriod => "the period of the restart intensity must be more than zero",
-            Self::NoPartitions => "a partition supervisor must have at least one partition",
-            Self::NoWorkers => "a pool must have at least one worker",
-        })
     }
 }
 
@@ -256,13 +206,19 @@ pub(super) fn check_child(
     flags: &Flags,
     kind: Kind,
 ) -> Result<(), StartError> {
-    match SpecProblem::of_child(policy, flags, kind) {
-        None => Ok(()),
-        Some(problem) => Err(StartError::Spec {
-            child: id.into(),
-            problem,
-        }),
-    }
+    let problem = if !policy.is_significant {
+        return Ok(());
+    } else if kind != Kind::Declared {
+        SpecProblem::SignificantDynamic
+    } else if policy.restart == Restart::Permanent {
+        SpecProblem::SignificantPermanent
+    } else if flags.auto_shutdown == AutoShutdown::Never {
+        SpecProblem::SignificantWithoutAutoShutdown
+    } else {
+        return Ok(());
+    };
+    let child = id.into();
+    Err(StartError::Spec { child, problem })
 }
 
 impl<S: Supervisor> Spec for SupervisorSpec<S> {
@@ -315,7 +271,7 @@ impl<S: Supervisor> Spec for SupervisorSpec<S> {
             flags: self.flags,
             kind: self.kind,
         };
-        cell.set_supervising(refs, client);
+        cell.set_supervising(refs, Box::new(client));
         let child = SupervisorChild {
             cell: Arc::clone(&cell),
             children: children.added.into(),
@@ -327,7 +283,7 @@ impl<S: Supervisor> Spec for SupervisorSpec<S> {
             flags: self.flags,
             kind: self.kind,
             requests: Arc::new(Mutex::new(requests)),
-            unclean_exits: Arc::clone(system.unclean_exits()),
+            unclean_exits: Arc::clone(&Root::of(system).unclean_exits),
         };
         let child = Arc::new(child);
         Ok(Built { cell, child })

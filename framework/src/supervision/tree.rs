@@ -7,8 +7,10 @@ use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use super::client::SupervisorClient;
+use crate::actor::child::ChildKind;
 use crate::header::exit::ExitReason;
-use crate::supervision::child_info::{ChildInfo, ChildKind, ChildStatus, ListedChild};
+use crate::supervision::child_info::{ChildInfo, ChildStatus, ListedChild};
 use crate::supervision::request::SupervisorRequest;
 use crate::supervision::root::Root;
 
@@ -84,8 +86,11 @@ fn nodes_of(listed: Vec<ListedChild>) -> Pin<Box<dyn Future<Output = Vec<TreeNod
                 mailbox: child
                     .mailbox()
                     .map(|(waiting, bound)| MailboxLevel { waiting, bound }),
-                children: match child.request_sender() {
-                    Some(requests) => {
+                children: match child
+                    .supervisor_client()
+                    .and_then(|client| client.downcast_ref())
+                {
+                    Some(SupervisorClient { requests, .. }) => {
                         let listed = requests.call(SupervisorRequest::List).await;
                         nodes_of(listed.unwrap_or_default()).await
                     }

@@ -15,16 +15,16 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::incarnation::Incarnation;
 use crate::actor::cell::{ActorCell, Inbox};
-use crate::actor::child::{Child, Report, SharedPolicy, begin_when_vacant, span};
+use crate::actor::child::{Child, Report, begin_when_vacant, span};
 use crate::actor::request::Refusal;
 use crate::actor::spec::{Built, Spec, type_of};
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
-use crate::header::policy::{Policy, Restart};
+use crate::header::policy::{Policy, Restart, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{Header, HeaderRef};
-use crate::system::System;
 
 /// The greatest number of messages that a [`Probe`] keeps. Further ones wait in its mailbox, until
 /// that is full too.

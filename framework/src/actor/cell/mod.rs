@@ -46,22 +46,20 @@ use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::incarnation::Incarnation;
 use crate::actor::cell::state::StateCell;
-use crate::actor::child::SharedPolicy;
 use crate::actor::request::Refusal;
 use crate::actor::start_fn::StartFn;
+use crate::actor::system::System;
 use crate::header::current::ActingActor;
 use crate::header::exit::ExitReason;
 use crate::header::link::{ExitError, ExitSignal, LinkEnd, Via};
 use crate::header::monitor::Down;
-use crate::header::policy::Policy;
+use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
 use crate::runtime::inline::{self, HandlerTime};
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Sent};
 use crate::runtime::scheduler::Scheduler;
-use crate::supervision::client::SupervisorClient;
-use crate::system::System;
 use crate::trace;
 
 /// Why a message is not accepted now.
@@ -142,7 +140,8 @@ struct CustomPolicy {
 struct SupervisorParts {
     /// The refs to its children, in the type that its handle expects.
     children: Box<dyn Any + Send + Sync>,
-    client: SupervisorClient,
+    /// Its `SupervisorClient`, a type of the layer above.
+    client: Box<dyn Any + Send + Sync>,
 }
 
 impl<A: Actor> ActorCell<A> {
@@ -244,7 +243,7 @@ impl<A: Actor> ActorCell<A> {
     pub(crate) fn set_supervising(
         &self,
         children: Box<dyn Any + Send + Sync>,
-        client: SupervisorClient,
+        client: Box<dyn Any + Send + Sync>,
     ) {
         self.supervisor
             .get_or_init(|| Box::new(SupervisorParts { children, client }));
@@ -254,15 +253,15 @@ impl<A: Actor> ActorCell<A> {
         self.supervisor.get().map(|parts| &*parts.children)
     }
 
-    pub(crate) fn supervisor_client(&self) -> Option<&SupervisorClient> {
-        self.supervisor.get().map(|parts| &parts.client)
+    pub(crate) fn supervisor_client(&self) -> Option<&(dyn Any + Send + Sync)> {
+        self.supervisor.get().map(|parts| &*parts.client)
     }
 
     /// Signals the present incarnation.
     #[inline]
     pub(crate) fn signal(&self, signal: Signal) {
         if self.header.signal(signal) {
-            self.system.notify_lease_expired();
+            self.system.root().notify_lease_expired();
         }
         self.notify();
     }

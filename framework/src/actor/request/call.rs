@@ -76,7 +76,7 @@ impl<M: Method> Call<'_, M> {
 /// Counts the error of a call.
 #[cold]
 fn failed<M: Method>(error: CallError) -> CallError {
-    metrics::call_failed(<M::Actor as Actor>::NAME, M::NAME, &error);
+    metrics::call_failed(<M::Actor as Actor>::NAME, M::NAME, error.label());
     error
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use tokio::task::AbortHandle;
 
+use crate::actor::Actor;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::request::Method;
 use crate::header::current;
@@ -41,7 +42,7 @@ pub(super) fn cast_after<M: Method>(to: RawRef<M::Actor>, method: M, delay: Dura
             None => cast.await,
         };
         if let Err(error) = sent {
-            let (actor, method) = (<M::Actor as crate::Actor>::NAME, M::NAME);
+            let (actor, method) = (<M::Actor as Actor>::NAME, M::NAME);
             metrics::lost(actor, "delayed");
             if let Some(last_10s) = LIMITER.count() {
                 tracing::warn!(target: "quorate::dead_letter", last_10s, actor, method, %error, "a delayed cast was not sent");
@@ -54,7 +55,7 @@ pub(super) fn cast_after<M: Method>(to: RawRef<M::Actor>, method: M, delay: Dura
 }
 
 fn report_sender_ended<M: Method>() {
-    let (actor, method) = (<M::Actor as crate::Actor>::NAME, M::NAME);
+    let (actor, method) = (<M::Actor as Actor>::NAME, M::NAME);
     metrics::lost(actor, "sender_ended");
     tracing::debug!(
         target: "quorate::dead_letter", actor, method,

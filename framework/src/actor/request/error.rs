@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use crate::header::deadlock::WaitStep;
 use crate::header::exit::ExitReason;
-use crate::message::{EncodeError, TooLong};
 #[cfg(doc)]
-use crate::remote::frame::ARCHIVE_BYTES_MAX;
+use crate::message::ARCHIVE_BYTES_MAX;
+use crate::message::{EncodeError, TooLong};
 
 /// The error of a call: why there is no reply, and whether the message may have been handled.
 ///

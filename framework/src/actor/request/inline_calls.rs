@@ -19,8 +19,9 @@ use crate::actor::cell::state::ActorState;
 use crate::header::exit::ExitReason;
 use crate::header::{current, panics};
 use crate::lease::fencing::FencingToken;
-use crate::runtime::inline::{Nesting, budget};
+use crate::runtime::inline::budget;
 use crate::runtime::mailbox::RunGuard;
+use crate::runtime::scheduler::Nesting;
 
 /// How often a caller tries to get the turn while another caller has it. Each try waits twice as
 /// long as the last. The first tries take a part of a microsecond, and all of them a few: less than

@@ -18,11 +18,9 @@ use super::Refusal;
 use crate::actor::request::transport::{Answer, RemoteActor, RequestHead, RequestId};
 use crate::header::deadlock::{Callee, Edge, VISITED_MAX, WaitStep, open_edges};
 use crate::header::{Header, HeaderRef};
-use crate::id::ActorId;
+use crate::id::{ActorId, random};
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, FrameBuf, Message, decode_reply, encode, shape};
-use crate::remote::frame::Request;
-use crate::system::random;
 
 /// The id of the message. No method can have this name.
 pub(crate) const ID: u64 = shape::message_id("quorate", "wait-for probe");
@@ -79,19 +77,21 @@ pub(super) async fn search(
 /// Follows the probe of another node from this actor on, and then answers it.
 pub(crate) fn answer(
     actor: HeaderRef,
-    head: &Request,
+    id: RequestId,
+    shape: u64,
+    timeout: Option<Duration>,
     body: &Body,
     session: &Arc<dyn Answer>,
 ) -> Result<(), Refusal> {
     static RUNNING: Semaphore = Semaphore::const_new(PROBES_MAX);
-    if head.shape != Probe::SHAPE {
+    if shape != Probe::SHAPE {
         return Err(Refusal::SchemaMismatch);
     }
-    let probe = Probe::read(body).filter(|probe| head.request > 0 && probe.steps.is_empty());
+    let probe = Probe::read(body).filter(|probe| id.0 > 0 && probe.steps.is_empty());
     let mut probe = probe.ok_or(Refusal::Malformed)?;
     let permit = RUNNING.try_acquire().map_err(|_| Refusal::Expired)?;
-    let deadline = Instant::now() + head.timeout.unwrap_or_default().min(SEARCH_MAX);
-    let (session, id) = (Arc::clone(session), RequestId(head.request));
+    let deadline = Instant::now() + timeout.unwrap_or_default().min(SEARCH_MAX);
+    let session = Arc::clone(session);
     tokio::spawn(async move {
         probe.visit(&actor, deadline).await;
         session.reply(id, FencingToken::NONE, &mut |buf| encode(&probe, buf));
@@ -111,7 +111,10 @@ impl Probe {
         edge.method.clone_into(&mut self.method);
         match &edge.target {
             Callee::Local(actor) => self.visit(actor, deadline).await,
-            Callee::Remote(actor) => {
+            Callee::Remote(_, address) => {
+                let actor = address
+                    .downcast_ref()
+                    .expect("`note_wait` has made the edge");
                 if let Some(back) = self.send(actor, deadline).await {
                     (self.visited, self.steps) = (back.visited, back.steps);
                     self.has_travelled = !self.steps.is_empty();

@@ -35,7 +35,6 @@ use crate::header::deadlock::{Callee, WaitEdge};
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::metrics;
-use crate::remote::refs;
 use crate::runtime::mailbox::MessageNode;
 use crate::runtime::{oneshot, stopwatch};
 use crate::trace;
@@ -170,7 +169,7 @@ impl<'a, M: Method> Queued<'a, M> {
     fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let timer = self.timer.get_or_insert_with(|| {
             let has_peers = || match &self.to.to {
-                To::Local(cell) => cell.system().nodes().has_peers(),
+                To::Local(cell) => cell.system().has_peers(),
                 To::Remote(_) | To::Redirected(_) => true,
             };
             CallTimer::new(self.deadline, current::is_set() && has_peers())
@@ -208,7 +207,7 @@ impl<'a, M: Method> Queued<'a, M> {
                     id,
                 }),
                 Poll::Ready(Ok(Ok((body, system)))) => {
-                    Step::Done(refs::receive(system, || decode::<M>(&body)))
+                    Step::Done(system.receive(|| decode::<M>(&body)))
                 }
                 Poll::Ready(Ok(Err(failure))) => self.refused(Some(method), failure),
                 Poll::Ready(Err(_)) => Step::Done(Err(CallError::NodeDown)),
@@ -421,7 +420,9 @@ impl<'a, M: Method> Queued<'a, M> {
         }
         self.wait_edge = match &to.to {
             To::Local(cell) => current::wait_for(|| Callee::Local(cell.header_ref()), M::NAME),
-            To::Remote(remote) => current::wait_for(|| Callee::Remote(Arc::clone(remote)), M::NAME),
+            To::Remote(remote) => {
+                current::wait_for(|| Callee::Remote(to.id(), Arc::clone(remote) as _), M::NAME)
+            }
             To::Redirected(_) => None,
         };
     }

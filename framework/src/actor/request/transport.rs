@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal};
+use crate::actor::system::System;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -19,7 +20,6 @@ use crate::header::ref_name::Named;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, EncodeError, FrameBuf};
-use crate::system::System;
 use crate::trace::TraceParent;
 
 /// The fields of a request that are sent before its arguments.
@@ -63,7 +63,7 @@ pub(crate) type RemoteReply = (Body, System);
 pub(crate) type ReplySender = oneshot::Sender<Result<RemoteReply, Failure>>;
 
 /// Writes an archive. Called again when the archive is too long for the first buffer, or is needed
-/// in another [form](crate::remote::refs::Form).
+/// in another [form](crate::message::form::Form).
 pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>;
 
 /// A session to one incarnation of another node, as refs use it.

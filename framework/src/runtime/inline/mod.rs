@@ -13,11 +13,9 @@
 //! An actor that does not run inline is queued: nothing is refused here.
 
 pub(crate) mod budget;
-pub(crate) mod current_runtime;
 mod handler_time;
 mod settings;
 
-use std::cell::Cell;
 use std::future::poll_fn;
 use std::task::{Context, Poll};
 
@@ -29,18 +27,10 @@ pub(crate) use self::settings::default_policy;
 #[cfg(feature = "test-util")]
 pub(crate) use self::settings::with_default;
 pub use self::settings::{InlineCalls, InlinePolicy};
-use super::scheduler::{self, Scheduler};
-use super::sync::set;
-
-/// How many actors may run within one another on one thread: each takes some of its stack.
-const NESTED_MAX: u8 = 8;
+use super::scheduler::{self, Nesting, Scheduler};
 
 /// Turns of queued actors that a task runs before it looks whether it has to wait after all.
 const TURNS_MAX: u32 = 4;
-
-thread_local! {
-    static NESTED: Cell<u8> = const { Cell::new(0) };
-}
 
 /// Runs actors from this thread's run queue for a task that would otherwise wait, until `is_done`.
 /// False when the task has to wait: its budget is spent, or the queue has nothing that it may run.
@@ -51,7 +41,7 @@ pub(crate) fn run_queued_until(
     is_done: impl Fn() -> bool,
     cx: &mut Context<'_>,
 ) -> bool {
-    if NESTED.get() > 0 || !has_budget_remaining() {
+    if Nesting::is_entered() || !has_budget_remaining() {
         return false;
     }
     let Some(_nesting) = Nesting::enter() else {
@@ -74,26 +64,4 @@ pub(crate) async fn run_queued_before_wait(scheduler: &Scheduler, is_done: impl 
         Poll::Ready(())
     })
     .await;
-}
-
-/// One level of actors that run within one another on this thread.
-pub(crate) struct Nesting;
-
-impl Nesting {
-    /// Goes one level deeper. `None` when the thread is at its limit.
-    #[inline]
-    pub(crate) fn enter() -> Option<Self> {
-        let depth = NESTED.get();
-        (depth < NESTED_MAX).then(|| {
-            set(&NESTED, depth + 1);
-            Self
-        })
-    }
-}
-
-impl Drop for Nesting {
-    #[inline]
-    fn drop(&mut self) {
-        set(&NESTED, NESTED.get() - 1);
-    }
 }

@@ -8,8 +8,7 @@ use std::sync::atomic::{Ordering, fence};
 use crossbeam_deque::Worker;
 
 use super::stall_monitor::QueueProgress;
-use super::{Queue, Runnable, Scheduler};
-use crate::runtime::inline::Nesting;
+use super::{Nesting, Queue, Runnable, Scheduler};
 
 pub(super) struct LocalQueue {
     scheduler: Arc<Scheduler>,

@@ -1,11 +1,12 @@
 //! Runs actors inside the workers of a tokio runtime, from run queues of its own.
 //!
 //! ```text
-//! local          the run queue of one thread
-//! dispatcher     a tokio task that runs queued actors, turn by turn
-//! parker         parks a dispatcher, and wakes it
-//! stall_monitor  a thread that finds actors queued behind code that does not yield
-//! runnable       the entry of a queue: the right to run the next turn of an actor
+//! local            the run queue of one thread
+//! dispatcher       a tokio task that runs queued actors, turn by turn
+//! parker           parks a dispatcher, and wakes it
+//! stall_monitor    a thread that finds actors queued behind code that does not yield
+//! runnable         the entry of a queue: the right to run the next turn of an actor
+//! current_runtime  the runtime that a task belongs to
 //! ```
 //! An actor is queued on the worker that makes it runnable, or, from outside of the runtime, on a
 //! common queue. A runtime has one scheduler, with as many dispatchers as the runtime has workers.
@@ -31,6 +32,7 @@
 //! dispatcher yields after half a millisecond, and a [cheap operation](super::inline::budget) costs
 //! a task a part of a unit of its budget.
 
+mod current_runtime;
 mod dispatcher;
 mod local;
 mod parker;
@@ -40,6 +42,7 @@ mod stall_monitor;
 #[cfg(all(test, quorate_loom))]
 mod loom_tests;
 
+use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Waker;
@@ -47,12 +50,13 @@ use std::task::Waker;
 use crossbeam_deque::{Injector, Steal, Stealer};
 use tokio::runtime::{self, Handle};
 
+use self::current_runtime::current_runtime;
 use self::local::LocalQueue;
 pub(crate) use self::local::run_queued;
 use self::parker::Parker;
 pub(crate) use self::runnable::{Runnable, Schedulable, TurnEnd};
 use self::stall_monitor::{QueueProgress, StallMonitor};
-use super::inline::current_runtime::current_runtime;
+use super::sync::set;
 
 /// The schedulers of all runtimes that have one.
 static ALL: Mutex<Vec<(runtime::Id, Weak<Scheduler>)>> = Mutex::new(Vec::new());
@@ -275,5 +279,39 @@ fn retried<T>(steal: impl Fn() -> Steal<T>) -> Option<T> {
             Steal::Empty => return None,
             Steal::Retry => std::hint::spin_loop(),
         }
+    }
+}
+
+/// How many actors may run within one another on one thread: each takes some of its stack.
+const NESTED_MAX: u8 = 8;
+
+thread_local! {
+    static NESTED: Cell<u8> = const { Cell::new(0) };
+}
+
+/// One level of actors that run within one another on this thread.
+pub(crate) struct Nesting;
+
+impl Nesting {
+    /// Returns whether an actor runs on this thread.
+    pub(super) fn is_entered() -> bool {
+        NESTED.get() > 0
+    }
+
+    /// Goes one level deeper. `None` when the thread is at its limit.
+    #[inline]
+    pub(crate) fn enter() -> Option<Self> {
+        let depth = NESTED.get();
+        (depth < NESTED_MAX).then(|| {
+            set(&NESTED, depth + 1);
+            Self
+        })
+    }
+}
+
+impl Drop for Nesting {
+    #[inline]
+    fn drop(&mut self) {
+        set(&NESTED, NESTED.get() - 1);
     }
 }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::{ChildEntry, Driver};
 use crate::actor::child::{ReportTo, StuckActor};
+use crate::header::exit::log_failure;
 use crate::header::policy::Shutdown;
 use crate::header::signals::Signal;
-use crate::lease::shared_log::log_failure;
 use crate::metrics;
 use crate::runtime::log_limiter::log_limited;
 use crate::supervision::request::ChildError;

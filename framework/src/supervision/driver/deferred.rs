@@ -5,12 +5,11 @@
 
 use std::sync::Arc;
 
-use crate::actor::child::Child;
-use crate::error::StartError;
+use crate::actor::child::{Child, RootSupervisor};
+use crate::actor::start_error::StartError;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
 use crate::supervision::request::{ChildError, ChildReply, StartReply};
-use crate::supervision::root::Root;
 
 #[derive(Default)]
 #[must_use = "deferred actions must be run"]
@@ -26,7 +25,7 @@ enum Action {
     CloseAndRemove(Arc<dyn Child>),
     /// Tells the watchers of a stuck actor that it counts as ended.
     GiveUp(Arc<dyn Child>, Arc<str>),
-    NotifyGivenUp(Arc<Root>, HeaderRef),
+    NotifyGivenUp(Arc<dyn RootSupervisor>, HeaderRef),
 }
 
 impl DeferredActions {
@@ -51,7 +50,7 @@ impl DeferredActions {
     }
 
     /// Tells the program of an actor with too many restarts, once earlier actions freed its name.
-    pub(super) fn notify_given_up(&mut self, root: Arc<Root>, actor: HeaderRef) {
+    pub(super) fn notify_given_up(&mut self, root: Arc<dyn RootSupervisor>, actor: HeaderRef) {
         self.actions.push(Action::NotifyGivenUp(root, actor));
     }
 

@@ -27,7 +27,7 @@ use super::Flags;
 use super::state::{Command, Key, Kind, Outcome, State};
 use super::unclean_exits::UncleanExits;
 use crate::actor::child::{Child, Event, Happened, ReportTo, StuckActor};
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::signals::Signal;
 use crate::header::{Header, Parent};
@@ -71,7 +71,7 @@ impl Driver {
         report_to: ReportTo,
     ) -> Self {
         let mut driver = Self {
-            state: State::new(flags, kind, crate::system::random()),
+            state: State::new(flags, kind, crate::id::random()),
             ids: HashMap::new(),
             report_to,
             parent,

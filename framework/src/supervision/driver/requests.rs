@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::{ChildEntry, Driver};
 use crate::actor::child::{Child, ReportTo};
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 use crate::header::{Header, HeaderRef};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
 use crate::supervision::request::{

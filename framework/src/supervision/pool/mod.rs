@@ -18,10 +18,10 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::request::DEFAULT_CALL_TIMEOUT;
 use crate::actor::spec::ChildSpec;
-use crate::error::StartError;
+use crate::actor::start_error::{SpecProblem, StartError};
 use crate::header::policy::Restart;
+use crate::supervision::SupervisorSpec;
 use crate::supervision::builtin::builtin_supervisor;
-use crate::supervision::{SpecProblem, SupervisorSpec};
 
 /// The number of callers that may wait for a worker, by default.
 pub const POOL_WAITING_MAX: usize = 1024;

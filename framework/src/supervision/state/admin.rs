@@ -2,7 +2,8 @@
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildRecord, ChildState, Key, Kind, Phase, SharedPolicy, State};
+use super::{Cause, ChildRecord, ChildState, Key, Kind, Phase, State};
+use crate::header::policy::SharedPolicy;
 
 /// The dynamic supervisor has reached `max_children`. Nothing was started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -37,9 +37,9 @@ impl<E> State<E> {
 mod tests {
     use tokio::time::Instant;
 
-    use super::super::{ChildPolicy, Command};
+    use super::super::Command;
     use super::*;
-    use crate::header::policy::{Restart, Shutdown};
+    use crate::header::policy::{ChildPolicy, Restart, Shutdown};
     use crate::supervision::Flags;
 
     const NOTHING: &[Command] = &[];

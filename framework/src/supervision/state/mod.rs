@@ -43,15 +43,14 @@ use tokio::time::Instant;
 
 pub(crate) use self::admin::ChildBusy;
 use self::group::GroupRestart;
-pub(crate) use self::model::{
-    Cause, ChildPolicy, ChildState, Command, Key, Kind, Outcome, SharedPolicy,
-};
+pub(crate) use self::model::{Cause, ChildState, Command, Kind, Outcome};
 use self::record::ChildRecord;
 use self::table::Table;
 use super::Flags;
 use super::intensity::RestartWindow;
 use crate::header::exit::ExitReason;
 use crate::header::policy::Restart;
+pub(crate) use crate::id::Key;
 
 /// Time between a kill and the report that the child is stuck.
 pub(crate) const STUCK_AFTER: Duration = Duration::from_millis(500);

@@ -1,58 +1,9 @@
-//! The types that the supervisor's state machine shares with its driver: policies, child states and
-//! commands.
+//! The types that the supervisor's state machine shares with its driver: child states and commands.
 
-use std::ops::Deref;
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Backoff, Restart, Shutdown};
-
-/// The number of a child within its supervisor. Keys grow in start order and are never reused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(crate) struct Key(pub(crate) u64);
-
-impl Key {
-    /// Returns the lowest key that a child behind this one may have.
-    pub(super) fn next(self) -> Self {
-        Self(self.0 + 1)
-    }
-}
-
-/// The part of a child's policy that decides about its restarts and its stop.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ChildPolicy {
-    pub(crate) restart: Restart,
-    pub(crate) shutdown: Shutdown,
-    pub(crate) backoff: Option<Backoff>,
-    pub(crate) is_significant: bool,
-    /// After too many restarts, a root pauses the child for a period, and does not give it up.
-    pub(crate) pauses: bool,
-}
-
-/// A policy that all actors of a type share, or that one child has alone.
-#[derive(Clone, Debug)]
-pub(crate) enum SharedPolicy {
-    Type(&'static ChildPolicy),
-    Own(Arc<ChildPolicy>),
-}
-
-impl Deref for SharedPolicy {
-    type Target = ChildPolicy;
-
-    fn deref(&self) -> &ChildPolicy {
-        match self {
-            Self::Type(policy) => policy,
-            Self::Own(policy) => policy,
-        }
-    }
-}
-
-impl From<ChildPolicy> for SharedPolicy {
-    fn from(policy: ChildPolicy) -> Self {
-        Self::Own(Arc::new(policy))
-    }
-}
+use crate::id::Key;
 
 /// The kind of a supervisor: where its children come from, and what too many restarts end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildPolicy, ChildState, SharedPolicy};
+use super::{Cause, ChildState};
 use crate::header::exit::ExitReason;
-use crate::header::policy::Policy;
+use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::supervision::intensity::RestartWindow;
 
 /// Fills the field for the type's policy when a child has a policy of its own.

@@ -8,10 +8,10 @@ use tokio::sync::oneshot;
 use tracing::{Instrument, Span};
 
 use super::TaskResult;
-use crate::actor::child::{Child, ChildPolicy, Report, SharedPolicy, begin_when_vacant, span};
+use crate::actor::child::{Child, Report, begin_when_vacant, span};
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
-use crate::header::policy::{DEFAULT_SHUTDOWN, Restart, Shutdown};
+use crate::header::policy::{ChildPolicy, DEFAULT_SHUTDOWN, Restart, SharedPolicy, Shutdown};
 use crate::header::signals::Signal;
 use crate::header::{Header, HeaderRef, panics};
 use crate::runtime::log_limiter::log_limited;

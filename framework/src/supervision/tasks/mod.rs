@@ -24,10 +24,11 @@ use super::child_info::ChildCounts;
 use super::client::SupervisorClient;
 use super::spec::{Dynamic, SupervisorSpec};
 use crate::actor::raw_ref::RawRef;
-use crate::error::StartError;
+use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
-use crate::header::{Header, HeaderRef, Type, current};
+use crate::header::{Header, HeaderRef, current};
+use crate::id::Type;
 
 /// A supervisor of tasks (Elixir: `Task.Supervisor`).
 ///

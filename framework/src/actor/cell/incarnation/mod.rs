@@ -36,11 +36,10 @@ use crate::actor::cell::state::{ActorState, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::child::Report;
 use crate::actor::request::Refusal;
-use crate::header::exit::ExitReason;
+use crate::header::exit::{ExitReason, log_failure};
 use crate::header::policy::Restart;
 use crate::header::signals::Signal;
 use crate::header::{Header, current};
-use crate::lease::shared_log::log_failure;
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
@@ -284,11 +283,11 @@ fn log_exit(header: &Header, exit: &Exit) {
     let actor = header.type_name();
     match exit {
         Exit::Ended(reason) if !reason.is_expected() => {
-            metrics::failed(actor, reason);
+            metrics::failed(actor, reason.label());
             log_failure!(header, ERROR, "an actor ended", %reason);
         }
         Exit::NotStarted(reason) => {
-            metrics::failed(actor, reason);
+            metrics::failed(actor, reason.label());
             log_failure!(header, ERROR, "an actor was not started", %reason);
         }
         Exit::Ended(_) | Exit::Idle | Exit::Ignored => {}

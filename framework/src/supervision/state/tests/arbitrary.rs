@@ -8,8 +8,8 @@ use proptest::strategy::Strategy as Generator;
 
 use super::harness::WORKER;
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Backoff, Restart, Shutdown};
-use crate::supervision::state::{ChildPolicy, Kind};
+use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
+use crate::supervision::state::Kind;
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 /// An event. Numbers choose among the children that the event can happen to.

@@ -5,11 +5,9 @@ use std::time::Duration;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Backoff, Restart, Shutdown};
+use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
 use crate::supervision::state::admin::{ChildBusy, TooManyChildren};
-use crate::supervision::state::{
-    Cause, ChildPolicy, ChildState, Command, Key, Kind, Outcome, STUCK_AFTER,
-};
+use crate::supervision::state::{Cause, ChildState, Command, Key, Kind, Outcome, STUCK_AFTER};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 use Command::{Booted, Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};

@@ -5,8 +5,8 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Restart, Shutdown};
-use crate::supervision::state::{ChildPolicy, ChildState, Command, Key, Kind, State};
+use crate::header::policy::{ChildPolicy, Restart, Shutdown};
+use crate::supervision::state::{ChildState, Command, Key, Kind, State};
 use crate::supervision::{Flags, Strategy};
 
 pub(super) const A: Key = Key(0);

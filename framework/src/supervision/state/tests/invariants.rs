@@ -18,11 +18,9 @@ use tokio::time::Instant;
 
 use super::arbitrary::{Case, Step, cases};
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Restart, Shutdown};
+use crate::header::policy::{ChildPolicy, Restart, Shutdown};
 use crate::supervision::Strategy;
-use crate::supervision::state::{
-    Cause, ChildPolicy, ChildState, Command, Key, Kind, Outcome, Phase, State,
-};
+use crate::supervision::state::{Cause, ChildState, Command, Key, Kind, Outcome, Phase, State};
 
 /// The state of a child's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

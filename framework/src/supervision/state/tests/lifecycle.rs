@@ -6,11 +6,9 @@ use tokio::time::Instant;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Backoff, Restart, Shutdown};
+use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
 use crate::supervision::intensity::RestartWindow;
-use crate::supervision::state::{
-    Cause, ChildPolicy, ChildState, Command, Kind, Outcome, STUCK_AFTER,
-};
+use crate::supervision::state::{Cause, ChildState, Command, Kind, Outcome, STUCK_AFTER};
 
 use Command::{Booted, Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};
 

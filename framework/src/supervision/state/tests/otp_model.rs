@@ -16,8 +16,8 @@ use tokio::time::Instant;
 use super::arbitrary::{all_flags, kinds, policies, reasons};
 use super::harness::WORKER;
 use crate::header::exit::ExitReason;
-use crate::header::policy::Restart;
-use crate::supervision::state::{ChildPolicy, ChildState, Command, Key, Kind, Outcome, State};
+use crate::header::policy::{ChildPolicy, Restart};
+use crate::supervision::state::{ChildState, Command, Key, Kind, Outcome, State};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 /// The answer of a start.

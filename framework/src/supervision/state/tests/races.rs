@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
-use crate::header::policy::{Backoff, Restart};
+use crate::header::policy::{Backoff, ChildPolicy, Restart};
 use crate::supervision::intensity::RestartWindow;
-use crate::supervision::state::{ChildPolicy, ChildState, Command, Kind, Outcome, STUCK_AFTER};
+use crate::supervision::state::{ChildState, Command, Kind, Outcome, STUCK_AFTER};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 use Command::{Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};

@@ -1,0 +1,164 @@
+//! [`System`] as its actors see it: the runtime, the names, the fencing table and the root.
+//!
+//! The methods that need a higher layer are there: [`crate::system`] starts and stops a system, and
+//! [`crate::remote`] connects it.
+
+use std::any::Any;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::child::RootSupervisor;
+use crate::actor::names::{Name, Names};
+use crate::actor::raw_ref::RawRef;
+use crate::id::NodeId;
+use crate::lease::fencing::FencingTable;
+use crate::message::form::Form;
+use crate::runtime::inline::{HandlerTime, InlineCalls, InlinePolicy};
+use crate::runtime::scheduler::Scheduler;
+use crate::trace;
+
+tokio::task_local! {
+    /// The system that receives the message which is being read.
+    static RECEIVER: System;
+}
+
+/// The actors of one node, under one root supervisor.
+///
+/// A clone is cheap and stands for the same system. Dropping all clones stops no actor: call
+/// [`shutdown`](Self::shutdown).
+#[derive(Clone)]
+pub struct System(Arc<Inner>);
+
+struct Inner {
+    name: Arc<str>,
+    node: NodeId,
+    runtime: tokio::runtime::Handle,
+    scheduler: Arc<Scheduler>,
+    inline_calls: InlinePolicy,
+    names: Names,
+    highest: Arc<FencingTable>,
+    root: Arc<dyn RootSupervisor>,
+    /// The `NodeTable`, a type that only `remote` knows.
+    node_table: Box<dyn Any + Send + Sync>,
+    has_peers: AtomicBool,
+}
+
+impl System {
+    /// Creates a system on the runtime of its root.
+    pub(crate) fn from_parts(
+        name: Arc<str>,
+        node: NodeId,
+        inline_calls: InlinePolicy,
+        root: Arc<dyn RootSupervisor>,
+        node_table: Box<dyn Any + Send + Sync>,
+    ) -> Self {
+        Self(Arc::new(Inner {
+            name,
+            node,
+            runtime: root.runtime().clone(),
+            scheduler: Scheduler::of(root.runtime()),
+            inline_calls,
+            names: Names::default(),
+            highest: Arc::default(),
+            root,
+            node_table,
+            has_peers: AtomicBool::new(false),
+        }))
+    }
+
+    /// Finds an actor of this system by its name. The actor may be between two incarnations.
+    pub fn whereis<A: Actor>(&self, name: Name<A>) -> Option<ActorRef<A>> {
+        let cell = self.0.names.get::<A>(name.as_str())?;
+        (!cell.header.is_gone()).then(|| ActorRef::from_raw(RawRef::local(cell)))
+    }
+
+    /// Returns the system's name.
+    pub fn name(&self) -> &str {
+        &self.0.name
+    }
+
+    /// Returns the node's identity.
+    pub fn node(&self) -> &NodeId {
+        &self.0.node
+    }
+
+    /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are
+    /// made for the use in this system.
+    pub fn read_saved<T>(&self, read: impl FnOnce() -> T) -> T {
+        Form::Saved.scope(|| self.clone().receive(read))
+    }
+
+    /// Reads one message for this system.
+    pub(crate) fn receive<T>(self, read: impl FnOnce() -> T) -> T {
+        RECEIVER.sync_scope(self, read)
+    }
+
+    /// Runs a future that reads messages for this system.
+    pub(crate) async fn receiving<F: Future>(self, reading: F) -> F::Output {
+        RECEIVER.scope(self, reading).await
+    }
+
+    /// Returns the system for which a message is being read.
+    pub(crate) fn receiver() -> Option<Self> {
+        RECEIVER.try_with(Self::clone).ok()
+    }
+
+    pub(crate) fn root(&self) -> &dyn RootSupervisor {
+        &*self.0.root
+    }
+
+    pub(crate) fn node_table(&self) -> &dyn Any {
+        &*self.0.node_table
+    }
+
+    /// Returns whether this system has ever had a session.
+    #[inline]
+    pub(crate) fn has_peers(&self) -> bool {
+        self.0.has_peers.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_has_peers(&self) {
+        self.0.has_peers.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the runtime that the actors run on.
+    pub(crate) fn runtime(&self) -> &tokio::runtime::Handle {
+        &self.0.runtime
+    }
+
+    /// Returns the scheduler that runs the actors.
+    pub(crate) fn scheduler(&self) -> &Arc<Scheduler> {
+        &self.0.scheduler
+    }
+
+    pub(crate) fn registry(&self) -> &Names {
+        &self.0.names
+    }
+
+    /// Returns a new actor's handler time, for this setting of the actor.
+    #[inline]
+    pub(crate) fn handler_time(&self, actor: InlineCalls) -> HandlerTime {
+        let time = HandlerTime::new(self.0.inline_calls, actor);
+        if trace::is_on() {
+            time.trace();
+        }
+        time
+    }
+
+    /// Returns the highest epoch of each singleton that this system has heard from.
+    pub(crate) fn highest(&self) -> &Arc<FencingTable> {
+        &self.0.highest
+    }
+}
+
+impl fmt::Debug for System {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("System")
+            .field("name", &self.0.name)
+            .field("node", &self.0.node)
+            .finish()
+    }
+}
