@@ -78,7 +78,7 @@ impl fmt::Display for NodeId {
 
 /// A type of actors, for reports.
 #[derive(Debug)]
-pub(crate) struct Type {
+pub(crate) struct ActorType {
     /// The actor's wire name.
     pub(crate) name: &'static str,
     pub(crate) methods: &'static [&'static str],

@@ -16,7 +16,7 @@ use ::metrics::{
     describe_counter, describe_gauge, describe_histogram, gauge, histogram, with_recorder,
 };
 
-use crate::id::Type;
+use crate::id::ActorType;
 
 const MESSAGES: &str = "quorate_messages_total";
 const HANDLER: &str = "quorate_handler_seconds";
@@ -156,13 +156,13 @@ pub(crate) fn describe() {
 /// Creates the counters of an actor type with 0, when this process first runs or addresses it.
 /// Prometheus sees no increase in a series that begins with 1.
 #[inline]
-pub(crate) fn register(actor: &'static Type) {
+pub(crate) fn register(actor: &'static ActorType) {
     thread_local! {
         /// A direct-mapped cache of the addresses of registered types, so a spawn takes no lock.
         static SEEN: [Cell<usize>; 64] = const { [const { Cell::new(0) }; 64] };
     }
     let address = std::ptr::from_ref(actor).addr();
-    let slot = address / size_of::<Type>();
+    let slot = address / size_of::<ActorType>();
     if SEEN.with(|seen| seen[slot % seen.len()].replace(address)) != address {
         register_once(actor.name, actor.methods);
     }
@@ -225,11 +225,11 @@ impl Hasher for IdHasher {
     }
 }
 
-type Keys = HashMap<KeyId, (KeyTexts, Key), BuildHasherDefault<IdHasher>>;
+type KeyCache = HashMap<KeyId, (KeyTexts, Key), BuildHasherDefault<IdHasher>>;
 
 thread_local! {
     /// The keys of the metrics that change with messages. To make one takes memory and time.
-    static KEYS: RefCell<Keys> = RefCell::default();
+    static KEYS: RefCell<KeyCache> = RefCell::default();
 }
 
 static METADATA: Metadata<'static> = Metadata::new("quorate", Level::INFO, None);

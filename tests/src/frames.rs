@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::remote::frame::{Frame, Outcome, Reply, Request};
+use quorate::remote::frame::{Frame, Outcome, Reply, RequestHead};
 use quorate::remote::incoming::Incoming;
 use quorate::remote::outgoing::Outgoing;
 use rkyv::util::AlignedVec;
 
 /// Returns the head of a cast.
-pub const fn cast_head(target: u64) -> Request {
-    Request {
+pub const fn cast_head(target: u64) -> RequestHead {
+    RequestHead {
         target,
         id: 2,
         shape: 3,
@@ -24,8 +24,8 @@ pub const fn cast_head(target: u64) -> Request {
 }
 
 /// Returns the head of a call with a timeout of 5 s.
-pub const fn call_head(target: u64, id: u64, shape: u64, request: u64) -> Request {
-    Request {
+pub const fn call_head(target: u64, id: u64, shape: u64, request: u64) -> RequestHead {
+    RequestHead {
         id,
         shape,
         request,

@@ -368,22 +368,22 @@ impl<T> NoShape for FieldShape<T> {}
 /// Stands in for the archive of a field that `#[message]` has refused, so that the refusal is the
 /// only error. The program does not compile, so nothing here ever runs.
 #[derive(Debug)]
-pub struct Refused;
+pub struct RefusedField;
 
-impl<T> ArchiveWith<T> for Refused {
+impl<T> ArchiveWith<T> for RefusedField {
     type Archived = ();
     type Resolver = ();
 
     fn resolve_with(_: &T, (): (), _: Place<()>) {}
 }
 
-impl<T, S: Fallible + ?Sized> SerializeWith<T, S> for Refused {
+impl<T, S: Fallible + ?Sized> SerializeWith<T, S> for RefusedField {
     fn serialize_with(_: &T, _: &mut S) -> Result<(), S::Error> {
         Ok(())
     }
 }
 
-impl<T, D: Fallible + ?Sized> DeserializeWith<(), T, D> for Refused {
+impl<T, D: Fallible + ?Sized> DeserializeWith<(), T, D> for RefusedField {
     fn deserialize_with((): &(), _: &mut D) -> Result<T, D::Error> {
         unreachable!("a program with a refused field does not compile")
     }

@@ -6,7 +6,7 @@ pub use rkyv;
 
 pub use self::macro_support::{
     ActorMovesBetweenThreads, ArgumentOf, ChildOf, DefaultSpec, Field, FieldShape, FinishResult,
-    HasArgument, HasArguments, HasReply, NeedsArguments, NoShape, Refused, RemoteArgument,
+    HasArgument, HasArguments, HasReply, NeedsArguments, NoShape, RefusedField, RemoteArgument,
     RemoteReply, StartsAsDefault, Visible, decode_reply_of, encode_reply_of, expect_actor,
     with_intensity,
 };

@@ -12,7 +12,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard, Wea
 
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
-use crate::actor::request::transport::Endpoint;
+use crate::actor::request::node_link::Endpoint;
 use crate::id::ActorId;
 
 /// The name of an actor of type `A`.

@@ -11,8 +11,8 @@ use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::cell::{ActorCell, NoRoom};
 use crate::actor::redirect::RedirectTarget;
+use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
-use crate::actor::request::transport::{RemoteActor, RequestHead, SendError};
 use crate::actor::request::{CastError, Method};
 use crate::actor::spec::type_of;
 use crate::header::exit::ExitReason;
@@ -330,7 +330,7 @@ fn cast_remote<M: Method>(
     let Some(wire) = M::WIRE else {
         return Err(CastError::Unencodable(message_of(method)));
     };
-    let head = RequestHead {
+    let head = MessageHead {
         target: remote.target,
         id: wire.id,
         shape: wire.shape,

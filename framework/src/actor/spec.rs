@@ -21,7 +21,7 @@ use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 use crate::header::ref_name::RefName;
-use crate::id::Type;
+use crate::id::ActorType;
 use crate::lease::Lease;
 use crate::message::Message;
 use crate::runtime::inline::InlineCalls;
@@ -349,9 +349,9 @@ impl<A: Actor> Built<A> {
 }
 
 /// Describes the type of an actor, for reports.
-pub(crate) const fn type_of<A: Actor>() -> &'static Type {
+pub(crate) const fn type_of<A: Actor>() -> &'static ActorType {
     const {
-        &Type {
+        &ActorType {
             name: A::NAME,
             methods: A::METHODS,
         }

@@ -21,12 +21,12 @@ use crate::runtime::sync::set;
 thread_local! {
     /// The innermost frame of this thread: a local variable of an [`enter_frame`] that has not
     /// returned, or null.
-    static CURRENT: Cell<*const Frame> = const { Cell::new(std::ptr::null()) };
+    static CURRENT: Cell<*const ActorFrame> = const { Cell::new(std::ptr::null()) };
 }
 
 /// The actor that runs, for as long as its code is on the stack.
 #[derive(Clone, Copy)]
-struct Frame {
+struct ActorFrame {
     actor: NonNull<dyn ActingActor>,
     /// The header of `actor`.
     header: NonNull<Header>,
@@ -35,7 +35,7 @@ struct Frame {
     is_beside: bool,
 }
 
-impl Frame {
+impl ActorFrame {
     fn actor(&self) -> &dyn ActingActor {
         // SAFETY: frames are reached through `with` only, which runs while the function that made
         // the frame borrows the actor.
@@ -63,7 +63,7 @@ pub(crate) trait ActingActor: Send + Sync + 'static {
 pub(crate) fn enter<W: ActingActor, R>(actor: &W, f: impl FnOnce() -> R) -> R {
     let header = actor.header();
     let actor: &dyn ActingActor = actor;
-    let frame = Frame {
+    let frame = ActorFrame {
         actor: NonNull::from(actor),
         header: NonNull::from(header),
         incarnation: header.incarnation(),
@@ -74,9 +74,9 @@ pub(crate) fn enter<W: ActingActor, R>(actor: &W, f: impl FnOnce() -> R) -> R {
 
 /// Runs `f` within a frame, whose actor the caller borrows until this returns.
 #[inline(always)]
-fn enter_frame<R>(frame: Frame, f: impl FnOnce() -> R) -> R {
+fn enter_frame<R>(frame: ActorFrame, f: impl FnOnce() -> R) -> R {
     /// Restores the outer frame, after a panic too.
-    struct Restore(*const Frame);
+    struct Restore(*const ActorFrame);
 
     impl Drop for Restore {
         #[inline]
@@ -91,7 +91,7 @@ fn enter_frame<R>(frame: Frame, f: impl FnOnce() -> R) -> R {
 
 /// Calls `f` with the innermost frame of this thread, if there is one.
 #[inline]
-fn with<R>(f: impl FnOnce(&Header, Frame) -> R) -> Option<R> {
+fn with<R>(f: impl FnOnce(&Header, ActorFrame) -> R) -> Option<R> {
     // An error while the thread itself ends.
     let frame = CURRENT.try_with(Cell::get).ok()?;
     // SAFETY: the pointer is null or that of a local variable of an `enter_frame` on this thread.
@@ -159,9 +159,9 @@ impl Current {
         .await
     }
 
-    fn frame(&self, is_beside: bool) -> Frame {
+    fn frame(&self, is_beside: bool) -> ActorFrame {
         let actor: &dyn ActingActor = &self.header;
-        Frame {
+        ActorFrame {
             actor: NonNull::from(actor),
             header: NonNull::from(&*self.header),
             incarnation: self.incarnation,

@@ -50,7 +50,7 @@ use crate::runtime::sync::{AtomicU64, Ordering};
 /// A phase in the life of an actor; see the [module](self).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Phase {
+pub(crate) enum LifePhase {
     Vacant = 0,
     Starting = 1,
     Running = 2,
@@ -71,11 +71,11 @@ const NUMBER_SHIFT: u32 = 8;
 pub(crate) struct LifeWord(u64);
 
 impl LifeWord {
-    fn is(self, phase: Phase) -> bool {
+    fn is(self, phase: LifePhase) -> bool {
         self.0 & PHASE == phase as u64
     }
 
-    fn with(self, phase: Phase) -> Self {
+    fn with(self, phase: LifePhase) -> Self {
         Self(self.0 & !PHASE | phase as u64)
     }
 
@@ -87,28 +87,28 @@ impl LifeWord {
 
     #[inline]
     pub(crate) fn is_vacant(self) -> bool {
-        self.is(Phase::Vacant)
+        self.is(LifePhase::Vacant)
     }
 
     pub(crate) fn is_dormant(self) -> bool {
-        self.is(Phase::Dormant)
+        self.is(LifePhase::Dormant)
     }
 
     /// True from `Starting` to `Stopping`, and in `Dormant`.
     #[inline]
     pub(crate) fn is_alive(self) -> bool {
-        !self.is(Phase::Vacant) && !self.is(Phase::Exiting)
+        !self.is(LifePhase::Vacant) && !self.is(LifePhase::Exiting)
     }
 
     /// True in `Running` and `Ending`: messages in the mailbox are this incarnation's.
     #[inline]
     pub(crate) fn has_messages(self) -> bool {
-        self.is(Phase::Running) || self.is_ending()
+        self.is(LifePhase::Running) || self.is_ending()
     }
 
     #[inline]
     pub(crate) fn is_ending(self) -> bool {
-        self.is(Phase::Ending)
+        self.is(LifePhase::Ending)
     }
 
     #[inline]
@@ -128,7 +128,7 @@ pub(crate) struct Life(AtomicU64);
 impl Default for Life {
     #[inline]
     fn default() -> Self {
-        Self(AtomicU64::new(Phase::Vacant as u64))
+        Self(AtomicU64::new(LifePhase::Vacant as u64))
     }
 }
 
@@ -150,32 +150,32 @@ impl Life {
         self.change(|life| {
             debug_assert!(life.is_vacant(), "two incarnations overlap: {life:?}");
             let next = (life.incarnation() + 1) << NUMBER_SHIFT;
-            LifeWord(life.0 & OBSERVED | next).with(Phase::Starting)
+            LifeWord(life.0 & OBSERVED | next).with(LifePhase::Starting)
         });
     }
 
     /// `Starting` to `Dormant`, or back.
     pub(crate) fn set_dormant(&self, is_dormant: bool) {
         self.enter(if is_dormant {
-            Phase::Dormant
+            LifePhase::Dormant
         } else {
-            Phase::Starting
+            LifePhase::Starting
         });
     }
 
     /// `Starting` to `Running`: the actor's state is in place.
     #[inline]
     pub(crate) fn run(&self) {
-        self.enter(Phase::Running);
+        self.enter(LifePhase::Running);
     }
 
     /// `Running` to `Ending`: what is sent from now on is for the next incarnation. False in any
     /// other phase.
     #[inline]
     pub(crate) fn mark_end(&self) -> bool {
-        let is_running = self.load().is(Phase::Running);
+        let is_running = self.load().is(LifePhase::Running);
         if is_running {
-            self.enter(Phase::Ending);
+            self.enter(LifePhase::Ending);
         }
         is_running
     }
@@ -184,28 +184,28 @@ impl Life {
     /// its end. Its own code has caught the panic.
     #[inline]
     pub(crate) fn resume(&self) {
-        if self.load().is(Phase::Ending) {
-            self.enter(Phase::Running);
+        if self.load().is(LifePhase::Ending) {
+            self.enter(LifePhase::Running);
         }
     }
 
     /// `Running` or `Ending` to `Stopping`: the actor has no messages any more.
     #[inline]
     pub(crate) fn stop(&self) {
-        self.enter(Phase::Stopping);
+        self.enter(LifePhase::Stopping);
     }
 
     /// To `Exiting`, from any phase but `Vacant`: nothing is left of the actor. Returns the word as
     /// it was: when nobody has observed the actor until now, nobody is to be told of its end.
     #[inline]
     pub(crate) fn exit(&self) -> LifeWord {
-        self.enter(Phase::Exiting)
+        self.enter(LifePhase::Exiting)
     }
 
     /// `Exiting` to `Vacant`: from now on the next incarnation may begin.
     #[inline]
     pub(crate) fn vacate(&self) -> LifeWord {
-        self.enter(Phase::Vacant)
+        self.enter(LifePhase::Vacant)
     }
 
     /// Sets `gone`: no successor is coming for now.
@@ -221,7 +221,7 @@ impl Life {
 
     /// Enters a phase. Returns the word as it was.
     #[inline]
-    fn enter(&self, phase: Phase) -> LifeWord {
+    fn enter(&self, phase: LifePhase) -> LifeWord {
         self.change(|life| life.with(phase))
     }
 

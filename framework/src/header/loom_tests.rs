@@ -8,7 +8,7 @@ use loom::thread;
 
 use super::*;
 
-const TYPE: &Type = &Type {
+const TYPE: &ActorType = &ActorType {
     name: "test",
     methods: &[],
 };

@@ -47,7 +47,7 @@ use crate::header::link::Links;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::ref_name::Named;
 use crate::header::signals::{ControlSignals, Signal};
-use crate::id::{ActorId, Type};
+use crate::id::{ActorId, ActorType};
 use crate::lease::fencing::{FencingTable, FencingToken};
 use crate::lease::{Lease, Running};
 use crate::runtime::sync::{Mutex, lock};
@@ -57,7 +57,7 @@ const NO_METHOD: u32 = u32::MAX;
 
 pub(crate) struct Header {
     pub(crate) id: ActorId,
-    actor_type: &'static Type,
+    actor_type: &'static ActorType,
     /// The actor's name in reports, when it is not its type's name.
     label: Option<Box<Label>>,
     lease: Option<Box<HeldLease>>,
@@ -96,7 +96,7 @@ struct Rare {
     life_changed: Notify,
     /// The calls that the current handler waits for.
     waits: WaitEdges,
-    /// See [`Endpoint::number`](crate::actor::request::transport::Endpoint::number).
+    /// See [`Endpoint::number`](crate::actor::request::node_link::Endpoint::number).
     number: OnceLock<u64>,
     named: OnceLock<Named>,
 }
@@ -123,7 +123,7 @@ pub(crate) enum NotBegun {
 impl Header {
     #[inline]
     pub(crate) fn new(
-        actor_type: &'static Type,
+        actor_type: &'static ActorType,
         label: Option<Label>,
         lease: Option<(Lease, Arc<FencingTable>)>,
     ) -> Self {

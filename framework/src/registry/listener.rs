@@ -44,7 +44,7 @@ pub enum RegistryEvent<A: Actor, K, V> {
 ///
 /// Up to [`LISTENER_MAX`] events wait for it. Further events are dropped, and a
 /// [`RegistryEvent::Missed`] stands in their place.
-pub struct Listener<A: Actor, K, V>(Arc<Queue<A, K, V>>);
+pub struct RegistryListener<A: Actor, K, V>(Arc<Queue<A, K, V>>);
 
 struct Queue<A: Actor, K, V> {
     state: Mutex<QueueState<A, K, V>>,
@@ -58,7 +58,7 @@ struct QueueState<A: Actor, K, V> {
     is_closed: bool,
 }
 
-impl<A: Actor, K, V> Listener<A, K, V> {
+impl<A: Actor, K, V> RegistryListener<A, K, V> {
     /// Waits for the next event. Returns `None` after the last event of a registry that has been
     /// dropped.
     ///
@@ -113,7 +113,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
         Self(RwLock::new(Vec::new()))
     }
 
-    pub(super) fn add(&self) -> Listener<A, K, V> {
+    pub(super) fn add(&self) -> RegistryListener<A, K, V> {
         let queue = Arc::new(Queue {
             state: Mutex::new(QueueState {
                 events: VecDeque::new(),
@@ -124,7 +124,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
         let mut listeners = self.0.write().unwrap_or_else(PoisonError::into_inner);
         listeners.retain(|listener| listener.strong_count() > 0);
         listeners.push(Arc::downgrade(&queue));
-        Listener(queue)
+        RegistryListener(queue)
     }
 
     /// Sends an event to all listeners. `event` is called once for each of them, and never when
@@ -159,7 +159,7 @@ impl<A: Actor, K: fmt::Debug, V: fmt::Debug> fmt::Debug for RegistryEvent<A, K, 
     }
 }
 
-impl<A: Actor, K, V> fmt::Debug for Listener<A, K, V> {
+impl<A: Actor, K, V> fmt::Debug for RegistryListener<A, K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let waiting = self.0.state().events.len();
         write!(f, "Listener({}, {waiting} waiting)", A::NAME)

@@ -24,7 +24,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 pub use self::error::{RegisterError, UpdateError};
-pub use self::listener::{LISTENER_MAX, Listener, RegistryEvent};
+pub use self::listener::{LISTENER_MAX, RegistryEvent, RegistryListener};
 use self::table::Table;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
@@ -252,9 +252,9 @@ where
         self.table.for_each(each);
     }
 
-    /// Returns a listener for all registrations and their ends from now on. See [`Listener`] for
-    /// its bounds.
-    pub fn listen(&self) -> Listener<A, K, V> {
+    /// Returns a listener for all registrations and their ends from now on. See
+    /// [`RegistryListener`] for its bounds.
+    pub fn listen(&self) -> RegistryListener<A, K, V> {
         self.table.listen()
     }
 }
@@ -296,3 +296,7 @@ impl<A: Actor, K, V, U: Keys> fmt::Debug for Registry<A, K, V, U> {
         write!(f, "Registry({})", A::NAME)
     }
 }
+
+/// The former name of [`RegistryListener`].
+#[deprecated(note = "renamed to `RegistryListener`")]
+pub type Listener<A, K, V> = RegistryListener<A, K, V>;

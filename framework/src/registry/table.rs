@@ -15,7 +15,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use super::Entry;
 use super::error::{RegisterError, UpdateError};
-use super::listener::{Listener, Listeners, RegistryEvent};
+use super::listener::{Listeners, RegistryEvent, RegistryListener};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::{ExitHook, IncarnationId};
@@ -199,7 +199,7 @@ where
         }
     }
 
-    pub(super) fn listen(&self) -> Listener<A, K, V> {
+    pub(super) fn listen(&self) -> RegistryListener<A, K, V> {
         self.listeners.add()
     }
 

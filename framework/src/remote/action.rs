@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::code;
-use super::frame::{Frame, FrameError, Outcome, Refused, Reply, Request};
+use super::frame::{Frame, FrameError, Outcome, Refused, Reply, RequestHead};
 use super::session::Handles;
 #[cfg(doc)]
 use super::session::{Heartbeat, Session};
@@ -81,7 +81,7 @@ pub enum Action<H: Handles> {
     /// Deliver the message to its target, and answer when it is refused.
     Deliver {
         /// The head of the request.
-        head: Request,
+        head: RequestHead,
         /// The archive of the arguments.
         archive: Bytes,
     },

@@ -20,14 +20,14 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
 
-use super::frame::{Frame, Outcome, Refused, Request};
+use super::frame::{Frame, Outcome, Refused, RequestHead};
 use super::incoming::Incoming;
 use super::open_session::{DriverHandles, FLUSH_TIMEOUT, OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Heartbeat, Pulse};
 use super::socket::Connection;
 use super::{code, convert};
+use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId};
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::transport::{Answer, Endpoint, RequestHead, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal, probe};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
@@ -308,7 +308,7 @@ impl Reader {
         }
     }
 
-    async fn deliver(&mut self, to: Arc<dyn Endpoint>, head: Request, archive: Bytes) {
+    async fn deliver(&mut self, to: Arc<dyn Endpoint>, head: RequestHead, archive: Bytes) {
         let body = Body::new(archive);
         let Err(refusal) = self.try_deliver(&*to, &head, head.timeout, &body) else {
             if !self.full_targets.is_empty() {
@@ -347,7 +347,7 @@ impl Reader {
     async fn deliver_when_room(
         &self,
         to: &dyn Endpoint,
-        head: &Request,
+        head: &RequestHead,
         body: &Body,
     ) -> Result<(), Refusal> {
         let arrived = tokio::time::Instant::now();
@@ -381,11 +381,11 @@ impl Reader {
     fn try_deliver(
         &self,
         to: &dyn Endpoint,
-        head: &Request,
+        head: &RequestHead,
         left: Option<Duration>,
         body: &Body,
     ) -> Result<(), Refusal> {
-        let Request {
+        let RequestHead {
             target,
             id,
             shape,
@@ -398,7 +398,7 @@ impl Reader {
         let port =
             (request > 0).then(|| RemotePort::new(Arc::clone(&self.answer), RequestId(request)));
         to.deliver(
-            &RequestHead {
+            &MessageHead {
                 target,
                 id,
                 shape,

@@ -23,7 +23,7 @@ use crate::trace::TraceParent;
 
 /// The head of a call or a cast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Request {
+pub struct RequestHead {
     /// The receiving actor: a number from a lookup's answer.
     pub target: u64,
     /// The message: the hash of the actor's wire name and the method's name.
@@ -42,6 +42,10 @@ pub struct Request {
     pub trace: Option<TraceParent>,
 }
 
+/// The former name of [`RequestHead`].
+#[deprecated(note = "renamed to `RequestHead`")]
+pub type Request = RequestHead;
+
 /// The bytes before the archive of a request.
 #[derive(Clone, Copy, Debug)]
 pub struct RequestHeadBytes {
@@ -57,7 +61,7 @@ impl std::ops::Deref for RequestHeadBytes {
     }
 }
 
-impl Request {
+impl RequestHead {
     /// Returns the bytes before the archive.
     pub fn to_bytes(&self) -> RequestHeadBytes {
         // 0 means "no deadline", so a deadline that has nearly passed is sent as one microsecond.
@@ -161,7 +165,7 @@ pub enum Frame {
         outcome: Outcome,
     },
     /// A call or a cast, with the archive of the argument tuple.
-    Request { head: Request, archive: Bytes },
+    Request { head: RequestHead, archive: Bytes },
     /// A call's reply.
     Reply { head: Reply, archive: Bytes },
     /// A call or a cast that was not handled, or ended without a reply.
@@ -246,7 +250,7 @@ impl Frame {
                     }
                     _ => (None, REQUEST_HEAD_BYTES),
                 };
-                let head = Request {
+                let head = RequestHead {
                     target: u64_at(body, 0),
                     id: u64_at(body, 8),
                     shape: u64_at(body, 16),

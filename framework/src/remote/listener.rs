@@ -356,20 +356,22 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, from: SocketAddr) {
     let why = match tokio::time::timeout(limit, open_session(&shared, stream)).await {
         Ok(Ok(())) => return,
         Ok(Err(refused)) => refused,
-        Err(_) => Refused::Silent(limit),
+        Err(_) => AcceptError::Silent(limit),
     };
     match &why {
         // Discovery shows a node its own address too, and only a connection tells that it is.
-        Refused::Hello(HelloError::SameNode { .. }, _) => {
+        AcceptError::Hello(HelloError::SameNode { .. }, _) => {
             tracing::debug!(target: "quorate::remote", %from, %why, "a connection was refused");
         }
-        Refused::Hello(_, node) => shared.refusals.log(from, node.as_deref(), &why.to_string()),
-        Refused::Silent(_) | Refused::Io(_) => shared.refusals.log(from, None, &why.to_string()),
+        AcceptError::Hello(_, node) => shared.refusals.log(from, node.as_deref(), &why.to_string()),
+        AcceptError::Silent(_) | AcceptError::Io(_) => {
+            shared.refusals.log(from, None, &why.to_string());
+        }
     }
 }
 
 /// Reads the hello, answers it, and opens the session on the system's runtime.
-async fn open_session(shared: &Shared, stream: TcpStream) -> Result<(), Refused> {
+async fn open_session(shared: &Shared, stream: TcpStream) -> Result<(), AcceptError> {
     let accepted = Connection::accept(stream, &shared.options.tls).await;
     let mut connection = accepted.map_err(HelloIoError::Io)?;
     let (theirs, ref_form) = match tcp::read_hello(&mut connection).await? {
@@ -403,7 +405,7 @@ async fn open_session(shared: &Shared, stream: TcpStream) -> Result<(), Refused>
             tcp::send_hello(&mut connection, Kind::HelloRefused, refusal)
                 .await
                 .map_err(HelloIoError::Io)?;
-            Err(Refused::Hello(error, node))
+            Err(AcceptError::Hello(error, node))
         }
     }
 }
@@ -467,7 +469,7 @@ impl Shared {
 
 /// A connection was closed before a session began.
 #[derive(Debug)]
-enum Refused {
+enum AcceptError {
     /// The connection took longer than this for its hello.
     Silent(Duration),
     Io(HelloIoError),
@@ -475,13 +477,13 @@ enum Refused {
     Hello(HelloError, Option<String>),
 }
 
-impl From<HelloIoError> for Refused {
+impl From<HelloIoError> for AcceptError {
     fn from(error: HelloIoError) -> Self {
         Self::Io(error)
     }
 }
 
-impl fmt::Display for Refused {
+impl fmt::Display for AcceptError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Silent(limit) => write!(f, "the other end sent no hello within {limit:?}"),

@@ -17,7 +17,7 @@ use super::open_session::SessionLink;
 use super::refs::Resolvers;
 use super::session::Heartbeat;
 use super::socket::Connection;
-use crate::actor::request::transport::{DeadEnd, Endpoint, Link};
+use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
@@ -118,7 +118,7 @@ impl NodeTable {
 
     /// Returns a link to a node: that of an open session, or of one that is opened now. Messages
     /// wait in its buffer until it is open.
-    pub(super) fn link(&self, system: &System, node: NodeId) -> Arc<dyn Link> {
+    pub(super) fn link(&self, system: &System, node: NodeId) -> Arc<dyn NodeLink> {
         let mut sessions = self.sessions();
         if let Some(session) = open_session(&sessions, &node) {
             return session;

@@ -15,12 +15,12 @@ use rkyv::util::AlignedVec;
 use tokio::sync::{Notify, oneshot, watch};
 
 use super::convert;
-use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, Request};
+use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, RequestHead};
 use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::writer::Writer;
-use crate::actor::request::transport::{
-    Answer, Encode, Endpoint, Link, ReplySender, RequestHead, RequestId, SendError,
+use crate::actor::request::node_link::{
+    Answer, Encode, Endpoint, MessageHead, NodeLink, ReplySender, RequestId, SendError,
 };
 use crate::actor::request::{CallError, Failure};
 use crate::header::exit::ExitReason;
@@ -80,7 +80,7 @@ pub(crate) struct OpenSession {
 
 /// The fields that precede an archive.
 enum Head {
-    Request(Request),
+    Request(RequestHead),
     Reply(Reply),
 }
 
@@ -199,7 +199,7 @@ impl OpenSession {
     }
 
     /// Refuses a call or a cast that was not delivered.
-    pub(crate) fn refuse(&self, head: &Request, failure: &Failure) {
+    pub(crate) fn refuse(&self, head: &RequestHead, failure: &Failure) {
         self.send_frame(&Frame::Refusal(convert::refused(
             head.request,
             head.target,
@@ -344,10 +344,10 @@ impl Drop for SessionLink {
     }
 }
 
-impl Link for SessionLink {
+impl NodeLink for SessionLink {
     fn send(
         &self,
-        head: RequestHead,
+        head: MessageHead,
         encode: Encode<'_>,
         reply: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError> {
@@ -364,7 +364,7 @@ impl Link for SessionLink {
         let state = head
             .trace
             .and_then(|parent| Some((parent, trace::current_state()?)));
-        let head = Head::Request(Request {
+        let head = Head::Request(RequestHead {
             target: head.target,
             id: head.id,
             shape: head.shape,

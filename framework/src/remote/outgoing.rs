@@ -13,7 +13,7 @@
 
 use rkyv::util::AlignedVec;
 
-use super::frame::{FRAME_ALIGN, Frame, FrameHeader, HEADER_BYTES, Kind, Reply, Request};
+use super::frame::{FRAME_ALIGN, Frame, FrameHeader, HEADER_BYTES, Kind, Reply, RequestHead};
 
 /// Requests and replies are refused while this many bytes wait for one peer: 16 MiB.
 pub const OUTGOING_BYTES_MAX: usize = 16 << 20;
@@ -68,7 +68,7 @@ impl Outgoing {
     /// [`AppendError`]; nothing was appended.
     pub fn request<E>(
         &mut self,
-        head: &Request,
+        head: &RequestHead,
         encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
     ) -> Result<(), AppendError<E>> {
         self.append(Kind::Request, &head.to_bytes(), OUTGOING_BYTES_MAX, encode)

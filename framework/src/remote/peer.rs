@@ -18,7 +18,7 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::names::Name;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::request::transport::{Link, RemoteActor};
+use crate::actor::request::node_link::{NodeLink, RemoteActor};
 use crate::id::NodeId;
 
 /// [`Peer::lookup`] waits so long for an answer.
@@ -152,7 +152,7 @@ impl Peer {
         match tokio::time::timeout(LOOKUP_TIMEOUT, found).await {
             Err(_) => Err(LookupError::Timeout),
             Ok(Ok(Ok(target))) => {
-                let link = Arc::clone(&self.link) as Arc<dyn Link>;
+                let link = Arc::clone(&self.link) as Arc<dyn NodeLink>;
                 let raw = RawRef::remote(RemoteActor {
                     link,
                     target,

@@ -22,7 +22,7 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
-use crate::actor::request::transport::{DeadEnd, Endpoint, Link, RemoteActor};
+use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
@@ -91,7 +91,7 @@ impl ActorAddress {
             incarnation: self.incarnation,
         };
         let target = self.target;
-        let link: Arc<dyn Link> = if target != 0 && node != *system.node() {
+        let link: Arc<dyn NodeLink> = if target != 0 && node != *system.node() {
             system.nodes().link(system, node)
         } else if let Some(endpoint) = system.nodes().exported(target) {
             let cell = (endpoint as Arc<dyn Any + Send + Sync>).downcast::<ActorCell<A>>();

@@ -15,12 +15,12 @@ const REPEAT_AFTER: Duration = Duration::from_mins(10);
 const KNOWN_MAX: usize = 256;
 
 /// The peer's host, the name in its hello, and the reason. Each attempt comes from another port.
-type Key = (IpAddr, Option<String>, String);
+type RefusalKey = (IpAddr, Option<String>, String);
 
 /// Logs the refusals of one listener.
 #[derive(Default)]
 pub(super) struct RefusalLog {
-    known: Mutex<HashMap<Key, Warned>>,
+    known: Mutex<HashMap<RefusalKey, Warned>>,
     others: LogLimiter,
 }
 
@@ -42,7 +42,7 @@ impl RefusalLog {
     }
 
     /// Counts a refusal. Returns the number that a warning stands for, when one is due.
-    fn count(&self, key: Key, now: Instant) -> Option<u64> {
+    fn count(&self, key: RefusalKey, now: Instant) -> Option<u64> {
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let fresh = Warned { at: now, since: 0 };
         if let Some(warned) = known.get_mut(&key) {

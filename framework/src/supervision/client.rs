@@ -6,7 +6,7 @@ use super::Flags;
 use super::child_info::ChildInfo;
 use super::request::{ChildError, ChildSelector, RequestSender, SupervisorRequest};
 use super::spec::check_child;
-use super::state::Kind;
+use super::state::SupervisorKind;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::child::Child;
@@ -22,7 +22,7 @@ pub(crate) struct SupervisorClient {
     pub(crate) requests: RequestSender,
     pub(super) system: System,
     pub(super) flags: Flags,
-    pub(super) kind: Kind,
+    pub(super) kind: SupervisorKind,
 }
 
 impl SupervisorClient {

@@ -26,7 +26,7 @@ use super::driver::{Driver, Ended};
 use super::given_up::{GIVEN_UP_MAX, GivenUp};
 use super::request::{ChildReply, ChildSelector, StartReply};
 use super::server::{next_signal, wait_until};
-use super::state::{Key, Kind};
+use super::state::{Key, SupervisorKind};
 use super::unclean_exits::{ShutdownReport, UncleanExits};
 use crate::actor::child::{Child, Event, ReportTo, RootSupervisor};
 use crate::actor::system::System;
@@ -34,9 +34,9 @@ use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::signals::Signal;
 use crate::header::{Header, HeaderRef, Parent, current};
-use crate::id::Type;
+use crate::id::ActorType;
 
-const ROOT: &Type = &Type {
+const ROOT: &ActorType = &ActorType {
     name: "quorate::Root",
     methods: &[],
 };
@@ -89,7 +89,7 @@ impl Root {
             parent,
             Arc::clone(&root.unclean_exits),
             Flags::DEFAULT,
-            Kind::Root,
+            SupervisorKind::Root,
             &[],
             None,
             ReportTo::Root(Arc::clone(&root) as _),

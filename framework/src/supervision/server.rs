@@ -16,7 +16,7 @@ use super::Flags;
 use super::driver::{Driver, Ended};
 use super::request::{REQUESTS_MAX, SupervisorRequest};
 use super::spec::Supervisor;
-use super::state::{Kind, Outcome};
+use super::state::{Ending, SupervisorKind};
 use super::unclean_exits::UncleanExits;
 use crate::actor::cell::ActorCell;
 use crate::actor::child::{
@@ -40,7 +40,7 @@ pub(super) struct SupervisorChild<S: Supervisor> {
     pub(super) children: DeclaredChildren,
     pub(super) policy: SharedPolicy,
     pub(super) flags: Flags,
-    pub(super) kind: Kind,
+    pub(super) kind: SupervisorKind,
     /// The queue of requests. One incarnation at a time holds the lock.
     pub(super) requests: Arc<Mutex<mpsc::Receiver<SupervisorRequest>>>,
     pub(super) unclean_exits: Arc<UncleanExits>,
@@ -112,7 +112,7 @@ impl<S: Supervisor> SupervisorChild<S> {
             let server = Server::new(&self, booted);
             tokio::join!(server.run(&mut requests), report_start)
         };
-        if ended.outcome == Outcome::Escalated {
+        if ended.outcome == Ending::Escalated {
             log_limited!(
                 target: "quorate::exit", ERROR, "a supervisor ended: too many restarts",
                 path = header.path(), actor = header.type_name(),
@@ -127,15 +127,15 @@ impl<S: Supervisor> SupervisorChild<S> {
             Happened::StartFailed(reason)
         };
         report.send_without(happened, ended.stuck).await;
-        if ended.outcome == Outcome::Escalated && self.policy.restart != Restart::Permanent {
+        if ended.outcome == Ending::Escalated && self.policy.restart != Restart::Permanent {
             self.cell.system().root().notify_given_up(&header);
         }
     }
 
     /// Returns the exit reason of the supervisor. After a failed boot it names the child.
-    fn exit_reason(&self, outcome: &Outcome) -> ExitReason {
+    fn exit_reason(&self, outcome: &Ending) -> ExitReason {
         match outcome {
-            Outcome::BootFailed { child, reason } => {
+            Ending::BootFailed { child, reason } => {
                 // Declared children come first, so their keys are their indices.
                 let child = self.children.get(child.0 as usize);
                 let id = child.map_or("?", |(id, _)| id);

@@ -12,7 +12,7 @@ use super::client::SupervisorClient;
 use super::request::{REQUESTS_MAX, RequestSender};
 use super::root::Root;
 use super::server::SupervisorChild;
-use super::state::Kind;
+use super::state::SupervisorKind;
 use super::{AutoShutdown, Flags};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
@@ -59,7 +59,7 @@ pub struct SupervisorSpec<S: Supervisor> {
     children: Box<BuildChildren>,
     policy: Policy,
     flags: Flags,
-    kind: Kind,
+    kind: SupervisorKind,
     pauses: bool,
     supervisor: PhantomData<fn() -> S>,
 }
@@ -88,7 +88,7 @@ impl<S: Supervisor> SupervisorSpec<S> {
             children,
             policy,
             flags: S::FLAGS,
-            kind: Kind::Declared,
+            kind: SupervisorKind::Declared,
             pauses: false,
             supervisor: PhantomData,
         }
@@ -142,7 +142,7 @@ impl<S: Dynamic> SupervisorSpec<S> {
     /// Sets the greatest number of children, including those that are being restarted. Further ones
     /// are refused with [`StartError::MaxChildren`].
     pub fn max_children(mut self, children_max: usize) -> Self {
-        self.kind = Kind::Dynamic { children_max };
+        self.kind = SupervisorKind::Dynamic { children_max };
         self
     }
 }
@@ -160,7 +160,7 @@ impl<S: Supervisor> fmt::Debug for SupervisorSpec<S> {
 pub struct Children<'a> {
     system: &'a System,
     flags: Flags,
-    kind: Kind,
+    kind: SupervisorKind,
     added: Vec<(Arc<str>, Arc<dyn Child>)>,
 }
 
@@ -204,11 +204,11 @@ pub(super) fn check_child(
     id: &str,
     policy: &ChildPolicy,
     flags: &Flags,
-    kind: Kind,
+    kind: SupervisorKind,
 ) -> Result<(), StartError> {
     let problem = if !policy.is_significant {
         return Ok(());
-    } else if kind != Kind::Declared {
+    } else if kind != SupervisorKind::Declared {
         SpecProblem::SignificantDynamic
     } else if policy.restart == Restart::Permanent {
         SpecProblem::SignificantPermanent

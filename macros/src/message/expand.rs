@@ -62,7 +62,7 @@ fn wrap_fields(data: &mut Data) -> Vec<Span> {
     for field in fields {
         let part = types::unknown(&field.ty);
         let with: Attribute = if types::local_only_field(&field.ty).is_some() {
-            parse_quote!(#[rkyv(with = ::quorate::__private::Refused)])
+            parse_quote!(#[rkyv(with = ::quorate::__private::RefusedField)])
         } else {
             unknown.extend(part);
             if types::collection(&field.ty).is_some() {

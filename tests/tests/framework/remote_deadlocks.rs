@@ -2,7 +2,7 @@
 
 use quorate::prelude::*;
 use quorate::remote::code::refusal;
-use quorate::remote::frame::Request;
+use quorate::remote::frame::RequestHead;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, shape};
 use tests::PATIENCE;
 
@@ -127,7 +127,7 @@ async fn a_damaged_probe_is_refused_and_the_session_goes_on() {
         (2, Probe::SHAPE, refusal::MALFORMED),
         (3, 0, refusal::SCHEMA_MISMATCH),
     ] {
-        let head = Request {
+        let head = RequestHead {
             target,
             id: shape::message_id("quorate", "wait-for probe"),
             shape,

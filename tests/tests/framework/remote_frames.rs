@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use quorate::remote::code;
 use quorate::remote::frame::{
     BODY_BYTES_MAX, CONTROL_BYTES_MAX, Frame, FrameError, FrameHeader, HEADER_BYTES, Kind,
-    REPLY_HEAD_BYTES, Refused, Reply, Request, TRACE_BYTES, padded_bytes,
+    REPLY_HEAD_BYTES, Refused, Reply, RequestHead, TRACE_BYTES, padded_bytes,
 };
 use quorate::remote::incoming::{Incoming, RECEIVE_BYTES};
 use quorate::remote::outgoing::{ANSWER_BYTES_MAX, AppendError, OUTGOING_BYTES_MAX, Outgoing};
@@ -18,7 +18,7 @@ use tests::frames::{cast_head, crc32, encode, feed, hex, outcome, reply};
 
 /// Returns one frame of each kind.
 fn one_frame_of_each_kind() -> Vec<Frame> {
-    let head = Request {
+    let head = RequestHead {
         target: 1,
         id: 2,
         shape: 3,
@@ -177,7 +177,7 @@ fn forged_frame(kind: u8, flags: u8, length: u32) -> Vec<u8> {
 
 #[test]
 fn a_request_within_a_trace_carries_its_context() {
-    let head = Request {
+    let head = RequestHead {
         trace: Some(TraceParent {
             trace: 0x0af7_6519_16cd_43dd_8448_eb21_1c80_319c,
             span: 0xb7ad_6b71_6920_3331,

@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use bytes::Bytes;
 use quorate::remote::code;
-use quorate::remote::frame::{Frame, Request};
+use quorate::remote::frame::{Frame, RequestHead};
 use quorate::remote::incoming::Incoming;
 use quorate::remote::outgoing::Outgoing;
 use quorate::remote::session::{Action, CloseReason, Handles, Heartbeat, Pulse, Session};
@@ -147,7 +147,7 @@ fn a_lookup_a_call_and_a_monitor_are_answered() {
     );
 
     let request = pair.ends[0].session.call("caller").expect("room");
-    let head = Request {
+    let head = RequestHead {
         request,
         ..cast_head(7)
     };

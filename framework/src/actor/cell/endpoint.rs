@@ -3,8 +3,8 @@
 use super::ActorCell;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
+use crate::actor::request::node_link::{Endpoint, MessageHead};
 use crate::actor::request::reply::{RemotePort, Unhandled};
-use crate::actor::request::transport::{Endpoint, RequestHead};
 use crate::actor::request::{Failure, IncomingMethod, Refusal};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -14,7 +14,7 @@ use crate::runtime::mailbox::MessageNode;
 impl<A: Actor> ActorCell<A> {
     /// Finds the requested method, and checks that there is room for a message, before its body is
     /// decoded.
-    fn admit(&self, head: &RequestHead) -> Result<&'static IncomingMethod<A>, Refusal> {
+    fn admit(&self, head: &MessageHead) -> Result<&'static IncomingMethod<A>, Refusal> {
         let wire = A::WIRE.ok_or(Refusal::UnknownMessage)?;
         let method = wire.method(head.id).ok_or(Refusal::UnknownMessage)?;
         if method.shape != head.shape {
@@ -40,7 +40,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
 
     fn deliver(
         &self,
-        head: &RequestHead,
+        head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
     ) -> Result<(), Refusal> {

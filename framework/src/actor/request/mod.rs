@@ -17,10 +17,10 @@ mod error;
 mod forward;
 mod inline_calls;
 mod method;
+pub(crate) mod node_link;
 pub(crate) mod probe;
 mod queued;
 pub(crate) mod reply;
-pub(crate) mod transport;
 
 use std::time::Duration;
 

@@ -15,7 +15,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::Refusal;
-use crate::actor::request::transport::{Answer, RemoteActor, RequestHead, RequestId};
+use crate::actor::request::node_link::{Answer, MessageHead, RemoteActor, RequestId};
 use crate::header::deadlock::{Callee, Edge, VISITED_MAX, WaitStep, open_edges};
 use crate::header::{Header, HeaderRef};
 use crate::id::{ActorId, random};
@@ -39,7 +39,7 @@ type Vertex = (u64, u64);
 
 /// The state of a search. It is the request, and the reply.
 #[quorate::message]
-struct Probe {
+struct WaitProbe {
     caller: Vertex,
     /// The method of the edge that the probe follows.
     method: String,
@@ -57,7 +57,7 @@ pub(super) async fn search(
     edge: Edge,
     deadline: Instant,
 ) -> Option<Arc<[WaitStep]>> {
-    let mut probe = Probe {
+    let mut probe = WaitProbe {
         caller: vertex(&caller),
         method: String::new(),
         visited: Vec::new(),
@@ -84,10 +84,10 @@ pub(crate) fn answer(
     session: &Arc<dyn Answer>,
 ) -> Result<(), Refusal> {
     static RUNNING: Semaphore = Semaphore::const_new(PROBES_MAX);
-    if shape != Probe::SHAPE {
+    if shape != WaitProbe::SHAPE {
         return Err(Refusal::SchemaMismatch);
     }
-    let probe = Probe::read(body).filter(|probe| id.0 > 0 && probe.steps.is_empty());
+    let probe = WaitProbe::read(body).filter(|probe| id.0 > 0 && probe.steps.is_empty());
     let mut probe = probe.ok_or(Refusal::Malformed)?;
     let permit = RUNNING.try_acquire().map_err(|_| Refusal::Expired)?;
     let deadline = Instant::now() + timeout.unwrap_or_default().min(SEARCH_MAX);
@@ -100,7 +100,7 @@ pub(crate) fn answer(
     Ok(())
 }
 
-impl Probe {
+impl WaitProbe {
     fn read(body: &Body) -> Option<Self> {
         let fits = body.as_bytes().len() <= PROBE_BYTES_MAX;
         fits.then(|| decode_reply(body).ok())?
@@ -156,7 +156,7 @@ impl Probe {
 
     /// Lets the node of an actor go on with the search, and returns its result.
     async fn send(&self, to: &RemoteActor, deadline: Instant) -> Option<Self> {
-        let head = RequestHead {
+        let head = MessageHead {
             target: to.target,
             id: ID,
             shape: Self::SHAPE,

@@ -26,10 +26,10 @@ use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom, Unsent};
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::{Located, RedirectTarget};
 use crate::actor::request::call_timer::CallTimer;
-use crate::actor::request::reply::{Reply, ReplyPort};
-use crate::actor::request::transport::{
-    Link, RemoteActor, RemoteReply, RequestHead, RequestId, SendError,
+use crate::actor::request::node_link::{
+    MessageHead, NodeLink, ReceivedReply, RemoteActor, RequestId, SendError,
 };
+use crate::actor::request::reply::{LocalReply, ReplyPort};
 use crate::header::current;
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::lease::fencing::FencingToken;
@@ -67,15 +67,15 @@ enum State<M: Method> {
     },
     /// Sent to an actor of this process.
     Local {
-        reply: oneshot::Receiver<Reply<M::Reply>>,
+        reply: oneshot::Receiver<LocalReply<M::Reply>>,
         /// Returns the envelope when it was not handled: only for a redirected ref.
         bounced: Option<oneshot::Receiver<Envelope<M>>>,
     },
     /// Sent to an actor on another node.
     Remote {
         method: M,
-        reply: remote_reply::Receiver<Result<RemoteReply, Failure>>,
-        link: Arc<dyn Link>,
+        reply: remote_reply::Receiver<Result<ReceivedReply, Failure>>,
+        link: Arc<dyn NodeLink>,
         id: Option<RequestId>,
     },
     /// Waits for the next location of a redirected ref.
@@ -105,7 +105,7 @@ impl<'a, M: Method> Queued<'a, M> {
     #[inline]
     pub(super) fn awaiting(
         to: &'a RawRef<M::Actor>,
-        reply: oneshot::Receiver<Reply<M::Reply>>,
+        reply: oneshot::Receiver<LocalReply<M::Reply>>,
         deadline: Instant,
     ) -> Self {
         let bounced = None;
@@ -368,7 +368,7 @@ impl<'a, M: Method> Queued<'a, M> {
             return self.refused(Some(method), Failure::Refused(Refusal::UnknownMessage));
         };
         let left = self.deadline.saturating_duration_since(Instant::now());
-        let head = RequestHead {
+        let head = MessageHead {
             target: remote.target,
             id: wire.id,
             shape: wire.shape,
@@ -455,7 +455,9 @@ fn locate<M: Method>(target: &Arc<RedirectTarget<M::Actor>>, after: u64, method:
 
 /// Returns the result of a call from what came through its reply channel.
 #[inline]
-pub(super) fn answer<M: Method>(reply: Option<Reply<M::Reply>>) -> Result<M::Reply, CallError> {
+pub(super) fn answer<M: Method>(
+    reply: Option<LocalReply<M::Reply>>,
+) -> Result<M::Reply, CallError> {
     match reply {
         Some(Ok(reply)) => Ok(reply),
         Some(Err(failure)) => Err(failure.into_error(<M::Actor as Actor>::NAME, M::NAME)),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::request::transport::{Answer, RequestId};
+use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure};
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
@@ -21,7 +21,7 @@ use crate::runtime::oneshot;
 
 /// The answer to a local caller. The failure is boxed, so that the channel for a small reply fits
 /// into one cache line.
-pub(crate) type Reply<T> = Result<T, Box<Failure>>;
+pub(crate) type LocalReply<T> = Result<T, Box<Failure>>;
 
 /// Appends the archive of a reply.
 type EncodeReply<T> = fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>;
@@ -36,14 +36,14 @@ type EncodeReply<T> = fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>;
 ///
 /// To let another actor answer, [forward](crate::Request::forward) a request to it.
 #[must_use = "dropping a port answers `NoReply`"]
-pub struct ReplyPort<T>(To<T>);
+pub struct ReplyPort<T>(PortTarget<T>);
 
 /// The caller that a port answers. It lies in the mailbox with the message, so it is small: data
 /// that few ports have is in memory of its own.
-enum To<T> {
+enum PortTarget<T> {
     /// A cast has no caller.
     None,
-    Local(oneshot::Sender<Reply<T>>),
+    Local(oneshot::Sender<LocalReply<T>>),
     /// A message from another node that is being decoded.
     Unattached(EncodeReply<T>),
     Ext(PoolBox<PortExt<T>>),
@@ -58,7 +58,7 @@ struct PortExt<T> {
 }
 
 enum Caller<T> {
-    Local(oneshot::Sender<Reply<T>>),
+    Local(oneshot::Sender<LocalReply<T>>),
     Remote {
         port: RemotePort,
         encode: EncodeReply<T>,
@@ -70,7 +70,7 @@ impl<T> ReplyPort<T> {
     /// Creates the port of a cast, which drops its reply.
     #[doc(hidden)]
     pub const fn none() -> Self {
-        Self(To::None)
+        Self(PortTarget::None)
     }
 
     /// Creates the port of a request from another node. `encode` appends the archive of the reply.
@@ -79,13 +79,13 @@ impl<T> ReplyPort<T> {
         port: RemotePort,
         encode: fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>,
     ) -> Self {
-        let mut unattached = Self(To::Unattached(encode));
+        let mut unattached = Self(PortTarget::Unattached(encode));
         unattached.attach_to(port, None);
         unattached
     }
 
-    pub(crate) fn local(sender: oneshot::Sender<Reply<T>>) -> Self {
-        Self(To::Local(sender))
+    pub(crate) fn local(sender: oneshot::Sender<LocalReply<T>>) -> Self {
+        Self(PortTarget::Local(sender))
     }
 
     /// Answers the call. The reply is dropped when the caller waits no more. When the lease of the
@@ -101,14 +101,14 @@ impl<T> ReplyPort<T> {
     }
 
     fn answer(mut self, reply: T) {
-        match std::mem::replace(&mut self.0, To::None) {
-            To::None | To::Unattached(_) => {}
-            To::Local(sender) => sender.send(if current::may_act() {
+        match std::mem::replace(&mut self.0, PortTarget::None) {
+            PortTarget::None | PortTarget::Unattached(_) => {}
+            PortTarget::Local(sender) => sender.send(if current::may_act() {
                 Ok(reply)
             } else {
                 Err(Box::new(Failure::Lost(CallError::LeaseExpired)))
             }),
-            To::Ext(ext) => ext.into_inner().send(reply),
+            PortTarget::Ext(ext) => ext.into_inner().send(reply),
         }
     }
 
@@ -116,8 +116,8 @@ impl<T> ReplyPort<T> {
     #[inline]
     pub fn is_call(&self) -> bool {
         match &self.0 {
-            To::None | To::Unattached(_) => false,
-            To::Local(_) | To::Ext(_) => true,
+            PortTarget::None | PortTarget::Unattached(_) => false,
+            PortTarget::Local(_) | PortTarget::Ext(_) => true,
         }
     }
 
@@ -133,20 +133,20 @@ impl<T> ReplyPort<T> {
     /// [check](crate::remote::PeerCheck) of the session has compared it with a certificate.
     pub fn peer(&self) -> Option<&NodeId> {
         match &self.0 {
-            To::Ext(ext) => match &ext.caller {
+            PortTarget::Ext(ext) => match &ext.caller {
                 Caller::Remote { port, .. } => port.0.as_ref().map(|(session, _)| session.node()),
                 Caller::Local(_) => None,
             },
-            To::None | To::Unattached(_) | To::Local(_) => None,
+            PortTarget::None | PortTarget::Unattached(_) | PortTarget::Local(_) => None,
         }
     }
 
     /// Returns the channel to a caller on this node.
-    fn sender(&self) -> Option<&oneshot::Sender<Reply<T>>> {
+    fn sender(&self) -> Option<&oneshot::Sender<LocalReply<T>>> {
         match &self.0 {
-            To::None | To::Unattached(_) => None,
-            To::Local(sender) => Some(sender),
-            To::Ext(ext) => match &ext.caller {
+            PortTarget::None | PortTarget::Unattached(_) => None,
+            PortTarget::Local(sender) => Some(sender),
+            PortTarget::Ext(ext) => match &ext.caller {
                 Caller::Local(sender) => Some(sender),
                 Caller::Remote { .. } => None,
             },
@@ -154,10 +154,10 @@ impl<T> ReplyPort<T> {
     }
 
     fn attach_to(&mut self, port: RemotePort, deadline: Option<Instant>) {
-        if let To::Unattached(encode) = self.0
+        if let PortTarget::Unattached(encode) = self.0
             && port.is_call()
         {
-            self.0 = To::Ext(PoolBox::new(PortExt {
+            self.0 = PortTarget::Ext(PoolBox::new(PortExt {
                 caller: Caller::Remote {
                     port,
                     encode,
@@ -169,10 +169,10 @@ impl<T> ReplyPort<T> {
     }
 
     fn answer_failure(&mut self, failure: Failure) {
-        match std::mem::replace(&mut self.0, To::None) {
-            To::None | To::Unattached(_) => {}
-            To::Local(sender) => sender.send(Err(Box::new(failure))),
-            To::Ext(ext) => ext.into_inner().caller.fail(failure),
+        match std::mem::replace(&mut self.0, PortTarget::None) {
+            PortTarget::None | PortTarget::Unattached(_) => {}
+            PortTarget::Local(sender) => sender.send(Err(Box::new(failure))),
+            PortTarget::Ext(ext) => ext.into_inner().caller.fail(failure),
         }
     }
 }
@@ -285,9 +285,9 @@ impl<T> Port for ReplyPort<T> {
 
     fn deadline(&self) -> Option<Instant> {
         match &self.0 {
-            To::None | To::Unattached(_) => None,
-            To::Local(sender) => Some(sender.deadline()),
-            To::Ext(ext) => match &ext.caller {
+            PortTarget::None | PortTarget::Unattached(_) => None,
+            PortTarget::Local(sender) => Some(sender.deadline()),
+            PortTarget::Ext(ext) => match &ext.caller {
                 Caller::Local(sender) => Some(sender.deadline()),
                 Caller::Remote { deadline, .. } => *deadline,
             },
@@ -300,16 +300,16 @@ impl<T> Port for ReplyPort<T> {
 
     fn bind(&mut self, answerer: &Answerer) {
         let answerer = Some(answerer.0.clone());
-        self.0 = match std::mem::replace(&mut self.0, To::None) {
-            To::Local(sender) => To::Ext(PoolBox::new(PortExt {
+        self.0 = match std::mem::replace(&mut self.0, PortTarget::None) {
+            PortTarget::Local(sender) => PortTarget::Ext(PoolBox::new(PortExt {
                 caller: Caller::Local(sender),
                 answerer,
             })),
-            To::Ext(mut ext) => {
+            PortTarget::Ext(mut ext) => {
                 ext.answerer = answerer;
-                To::Ext(ext)
+                PortTarget::Ext(ext)
             }
-            to @ (To::None | To::Unattached(_)) => to,
+            to @ (PortTarget::None | PortTarget::Unattached(_)) => to,
         };
     }
 

@@ -14,12 +14,12 @@ use crate::supervision::request::{ChildError, ChildReply, StartReply};
 #[derive(Default)]
 #[must_use = "deferred actions must be run"]
 pub(in crate::supervision) struct DeferredActions {
-    actions: SmallVec<Action>,
+    actions: SmallVec<DeferredAction>,
     start_replies: SmallVec<(StartReply, Result<(), StartError>)>,
     child_replies: SmallVec<(ChildReply, Result<(), ChildError>)>,
 }
 
-enum Action {
+enum DeferredAction {
     Close(Arc<dyn Child>),
     Remove(Arc<dyn Child>),
     CloseAndRemove(Arc<dyn Child>),
@@ -31,27 +31,28 @@ enum Action {
 impl DeferredActions {
     /// Closes the child: its refs answer `Gone`.
     pub(super) fn close(&mut self, child: &Arc<dyn Child>) {
-        self.actions.push(Action::Close(Arc::clone(child)));
+        self.actions.push(DeferredAction::Close(Arc::clone(child)));
     }
 
     /// Forgets the spec of a child that has never started.
     pub(super) fn remove(&mut self, child: Arc<dyn Child>) {
-        self.actions.push(Action::Remove(child));
+        self.actions.push(DeferredAction::Remove(child));
     }
 
     pub(super) fn close_and_remove(&mut self, child: Arc<dyn Child>) {
-        self.actions.push(Action::CloseAndRemove(child));
+        self.actions.push(DeferredAction::CloseAndRemove(child));
     }
 
     /// Gives up a child that is stuck in `handler`.
     pub(super) fn give_up(&mut self, child: &Arc<dyn Child>, handler: Arc<str>) {
         self.actions
-            .push(Action::GiveUp(Arc::clone(child), handler));
+            .push(DeferredAction::GiveUp(Arc::clone(child), handler));
     }
 
     /// Tells the program of an actor with too many restarts, once earlier actions freed its name.
     pub(super) fn notify_given_up(&mut self, root: Arc<dyn RootSupervisor>, actor: HeaderRef) {
-        self.actions.push(Action::NotifyGivenUp(root, actor));
+        self.actions
+            .push(DeferredAction::NotifyGivenUp(root, actor));
     }
 
     pub(super) fn reply_to_start(&mut self, reply: StartReply, answer: Result<(), StartError>) {
@@ -70,15 +71,15 @@ impl DeferredActions {
 
     pub(in crate::supervision) fn run(self) {
         self.actions.for_each(|action| match action {
-            Action::Close(child) => child.close(),
-            Action::Remove(child) => child.remove(),
-            Action::CloseAndRemove(child) => {
+            DeferredAction::Close(child) => child.close(),
+            DeferredAction::Remove(child) => child.remove(),
+            DeferredAction::CloseAndRemove(child) => {
                 // In this order: the name is free when `ActorRef::gone` returns.
                 child.remove();
                 child.close();
             }
-            Action::NotifyGivenUp(root, actor) => root.notify_given_up(&actor),
-            Action::GiveUp(child, handler) => {
+            DeferredAction::NotifyGivenUp(root, actor) => root.notify_given_up(&actor),
+            DeferredAction::GiveUp(child, handler) => {
                 child.header().give_up(&ExitReason::Stuck { handler });
             }
         });

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use self::deferred::DeferredActions;
 use self::entry::ChildEntry;
 use super::Flags;
-use super::state::{Command, Key, Kind, Outcome, State};
+use super::state::{Command, Ending, Key, StateMachine, SupervisorKind};
 use super::unclean_exits::UncleanExits;
 use crate::actor::child::{Child, Event, Happened, ReportTo, StuckActor};
 use crate::actor::start_error::StartError;
@@ -33,7 +33,7 @@ use crate::header::signals::Signal;
 use crate::header::{Header, Parent};
 
 pub(crate) struct Driver {
-    state: State<ChildEntry>,
+    state: StateMachine<ChildEntry>,
     ids: HashMap<Arc<str>, Key>,
     /// The way on which children report to this driver.
     report_to: ReportTo,
@@ -45,7 +45,7 @@ pub(crate) struct Driver {
     stuck: Vec<StuckActor>,
     /// Receives a message when all children have started.
     booted: Option<oneshot::Sender<()>>,
-    outcome: Option<Outcome>,
+    outcome: Option<Ending>,
     deferred: DeferredActions,
     unclean_exits: Arc<UncleanExits>,
 }
@@ -53,7 +53,7 @@ pub(crate) struct Driver {
 /// The end of a supervisor's incarnation.
 #[derive(Debug)]
 pub(crate) struct Ended {
-    pub(crate) outcome: Outcome,
+    pub(crate) outcome: Ending,
     /// Actors below the supervisor that are stuck and still run.
     pub(crate) stuck: Vec<StuckActor>,
 }
@@ -65,13 +65,13 @@ impl Driver {
         parent: Arc<Parent>,
         unclean_exits: Arc<UncleanExits>,
         flags: Flags,
-        kind: Kind,
+        kind: SupervisorKind,
         children: impl IntoIterator<Item = &'a (Arc<str>, Arc<dyn Child>)>,
         booted: Option<oneshot::Sender<()>>,
         report_to: ReportTo,
     ) -> Self {
         let mut driver = Self {
-            state: State::new(flags, kind, crate::id::random()),
+            state: StateMachine::new(flags, kind, crate::id::random()),
             ids: HashMap::new(),
             report_to,
             parent,
@@ -99,7 +99,7 @@ impl Driver {
 
     /// Returns how the supervisor ended, once all children have ended. The owner then calls
     /// [`end`](Self::end).
-    pub(super) fn outcome(&self) -> Option<&Outcome> {
+    pub(super) fn outcome(&self) -> Option<&Ending> {
         self.outcome.as_ref()
     }
 
@@ -224,7 +224,7 @@ impl Driver {
     /// Closes what is left, after [`outcome`](Self::outcome) is known. Children that were added at
     /// run time are forgotten with this incarnation, as in OTP.
     pub(super) fn end(mut self) -> Ended {
-        let outcome = self.outcome.take().unwrap_or(Outcome::Shutdown);
+        let outcome = self.outcome.take().unwrap_or(Ending::Shutdown);
         for (_, entry) in self.state.entries() {
             if !entry.is_declared() {
                 // In this order: the name is free when `ActorRef::gone` returns.

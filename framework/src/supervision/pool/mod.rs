@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
-use self::queue::{Checkin, Queue, Ticket};
+use self::queue::{Checkin, Ticket, WorkerQueue};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::RawRef;
@@ -101,7 +101,7 @@ impl<A: Actor> Pool<A> {
                 .collect::<Result<_, _>>()?;
             Ok(Arc::new(PoolShared {
                 workers,
-                queue: Mutex::new(Queue::new(size, waiting_max)),
+                queue: Mutex::new(WorkerQueue::new(size, waiting_max)),
             }))
         })
         .pausing()
@@ -268,7 +268,7 @@ impl<A: Actor> Drop for PooledWorker<A> {
 /// The state that all refs of one pool share.
 struct PoolShared<A: Actor> {
     workers: Arc<[ActorRef<A>]>,
-    queue: Mutex<Queue<oneshot::Sender<usize>>>,
+    queue: Mutex<WorkerQueue<oneshot::Sender<usize>>>,
 }
 
 enum Checkout<A: Actor> {
@@ -328,7 +328,7 @@ impl<A: Actor> PoolShared<A> {
         header.is_some_and(|header| !header.is_gone())
     }
 
-    fn queue(&self) -> MutexGuard<'_, Queue<oneshot::Sender<usize>>> {
+    fn queue(&self) -> MutexGuard<'_, WorkerQueue<oneshot::Sender<usize>>> {
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

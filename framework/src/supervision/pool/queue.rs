@@ -24,7 +24,7 @@ pub(super) enum Checkin<W> {
 
 /// The workers of a pool by number, and the callers that wait for one.
 #[derive(Debug)]
-pub(super) struct Queue<W> {
+pub(super) struct WorkerQueue<W> {
     size: usize,
     idle: VecDeque<usize>,
     waiting: VecDeque<(Ticket, W)>,
@@ -32,7 +32,7 @@ pub(super) struct Queue<W> {
     next_ticket: u64,
 }
 
-impl<W> Queue<W> {
+impl<W> WorkerQueue<W> {
     pub(super) fn new(size: usize, waiting_max: usize) -> Self {
         Self {
             size,
@@ -113,7 +113,7 @@ mod tests {
 
     #[test]
     fn workers_and_callers_are_served_in_order() {
-        let mut queue = Queue::new(2, 2);
+        let mut queue = WorkerQueue::new(2, 2);
         assert_eq!(
             [(); 3].map(|()| queue.take_idle(ALIVE)),
             [Some(0), Some(1), None]
@@ -131,7 +131,7 @@ mod tests {
 
     #[test]
     fn a_caller_that_leaves_makes_room_and_gets_no_worker() {
-        let mut queue = Queue::new(1, 1);
+        let mut queue = WorkerQueue::new(1, 1);
         queue.take_idle(ALIVE);
         let ticket = queue.wait('a').unwrap();
         assert!(queue.leave(ticket));
@@ -142,7 +142,7 @@ mod tests {
 
     #[test]
     fn dead_workers_are_not_lent() {
-        let mut queue = Queue::new(2, 9);
+        let mut queue = WorkerQueue::new(2, 9);
         let first_is_dead = |worker| worker != 0;
         assert_eq!(queue.take_idle(first_is_dead), Some(1));
         assert_eq!(queue.take_idle(first_is_dead), None);

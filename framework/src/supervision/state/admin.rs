@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildRecord, ChildState, Key, Kind, Phase, State};
+use super::{Cause, ChildRecord, ChildState, Key, Phase, StateMachine, SupervisorKind};
 use crate::header::policy::SharedPolicy;
 
 /// The dynamic supervisor has reached `max_children`. Nothing was started.
@@ -16,7 +16,7 @@ pub(crate) enum ChildBusy {
     Restarting,
 }
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Returns whether a boot or a group restart is in progress. Requests wait until it is over, as
     /// OTP's supervisor reads no message in the meantime.
     pub(crate) fn is_busy(&self) -> bool {
@@ -32,7 +32,7 @@ impl<E> State<E> {
         policy: impl Into<SharedPolicy>,
         entry: E,
     ) -> Result<Key, TooManyChildren> {
-        if let Kind::Dynamic { children_max } = self.kind
+        if let SupervisorKind::Dynamic { children_max } = self.kind
             && self.children.len() >= children_max
         {
             return Err(TooManyChildren);

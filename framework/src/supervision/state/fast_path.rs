@@ -4,10 +4,10 @@
 //! itself.
 
 use super::restart::should_restart;
-use super::{ChildRecord, ChildState, Key, Kind, Phase, State};
+use super::{ChildRecord, ChildState, Key, Phase, StateMachine, SupervisorKind};
 use crate::header::exit::ExitReason;
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Forgets a child that has ended and does not come back, as by
     /// [`Command::Remove`](super::Command::Remove).
     ///
@@ -27,7 +27,7 @@ impl<E> State<E> {
                 && !child.policy().is_significant
                 && !should_restart(child.policy().restart, reason)
         };
-        self.kind == Kind::Root
+        self.kind == SupervisorKind::Root
             && self.phase == Phase::Running
             && self.children.remove_if(key, is_removable)
     }
@@ -54,19 +54,19 @@ mod tests {
         }
     }
 
-    fn state(kind: Kind, now: Instant) -> State {
-        let mut state = State::new(Flags::DEFAULT, kind, 1);
+    fn state(kind: SupervisorKind, now: Instant) -> StateMachine {
+        let mut state = StateMachine::new(Flags::DEFAULT, kind, 1);
         state.handle_boot(now);
         commands(&mut state);
         state
     }
 
-    fn commands(state: &mut State) -> Vec<Command> {
+    fn commands(state: &mut StateMachine) -> Vec<Command> {
         std::iter::from_fn(|| state.poll_command()).collect()
     }
 
     /// Shows the state without the spare capacity of its command queue.
-    fn shown(mut state: State) -> String {
+    fn shown(mut state: StateMachine) -> String {
         state.commands.shrink_to_fit();
         format!("{state:?}")
     }
@@ -85,8 +85,10 @@ mod tests {
             ] {
                 for (has_started, is_terminated) in [(false, false), (true, false), (true, true)] {
                     let case = format!("{restart:?} {reason:?} {has_started} {is_terminated}");
-                    let (mut by_events, mut by_path) =
-                        (state(Kind::Root, now), state(Kind::Root, now));
+                    let (mut by_events, mut by_path) = (
+                        state(SupervisorKind::Root, now),
+                        state(SupervisorKind::Root, now),
+                    );
                     let key = by_events.add(policy(restart), ()).unwrap();
                     assert_eq!(by_path.add(policy(restart), ()).unwrap(), key);
                     for state in [&mut by_events, &mut by_path] {
@@ -120,7 +122,10 @@ mod tests {
     #[test]
     fn only_a_running_root_has_a_fast_path() {
         let now = Instant::now();
-        for kind in [Kind::Declared, Kind::Dynamic { children_max: 9 }] {
+        for kind in [
+            SupervisorKind::Declared,
+            SupervisorKind::Dynamic { children_max: 9 },
+        ] {
             let mut state = state(kind, now);
             let key = state.add(policy(Restart::Temporary), ()).unwrap();
             state.handle_started(now, key);
@@ -128,7 +133,7 @@ mod tests {
             assert!(!state.remove_exited(key, &ExitReason::Normal, |()| true));
             assert_eq!(commands(&mut state), NOTHING);
         }
-        let mut root = state(Kind::Root, now);
+        let mut root = state(SupervisorKind::Root, now);
         let key = root.add(policy(Restart::Temporary), ()).unwrap();
         root.handle_started(now, key);
         commands(&mut root);

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildState, Command, Key, Phase, State};
+use super::{Cause, ChildState, Command, Key, Phase, StateMachine};
 use crate::header::policy::Restart;
 use crate::supervision::Strategy;
 
@@ -42,7 +42,7 @@ impl GroupRestart {
     }
 }
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Returns the first child that restarts together with `key`.
     fn group_first(&self, key: Key) -> Key {
         match self.flags.strategy {

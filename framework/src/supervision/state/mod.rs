@@ -11,9 +11,9 @@
 //!              any of them -> Stopping -> Ended
 //! ```
 //!
-//! Call a `handle_*` method with each event, then [`State::poll_command`] until it is empty, then
-//! sleep until [`State::next_deadline`] at most. Keys grow in start order, and children stop in the
-//! reverse order, one by one. The children of a dynamic supervisor stop all at once.
+//! Call a `handle_*` method with each event, then [`StateMachine::poll_command`] until it is empty,
+//! then sleep until [`StateMachine::next_deadline`] at most. Keys grow in start order, and children
+//! stop in the reverse order, one by one. The children of a dynamic supervisor stop all at once.
 //!
 //! - [`model`]: the types that the driver shares with this module
 //! - [`record`], [`table`]: one child, and all of them in start order
@@ -43,9 +43,9 @@ use tokio::time::Instant;
 
 pub(crate) use self::admin::ChildBusy;
 use self::group::GroupRestart;
-pub(crate) use self::model::{Cause, ChildState, Command, Kind, Outcome};
+pub(crate) use self::model::{Cause, ChildState, Command, Ending, SupervisorKind};
 use self::record::ChildRecord;
-use self::table::Table;
+use self::table::ChildTable;
 use super::Flags;
 use super::intensity::RestartWindow;
 use crate::header::exit::ExitReason;
@@ -63,7 +63,7 @@ enum Phase {
     },
     Running,
     RestartingGroup(GroupRestart),
-    Stopping(Outcome),
+    Stopping(Ending),
     Ended,
 }
 
@@ -71,12 +71,12 @@ enum Phase {
 ///
 /// It keeps an `E` with each child: the entry that the driver needs to carry out commands.
 #[derive(Clone, Debug)]
-pub(crate) struct State<E = ()> {
+pub(crate) struct StateMachine<E = ()> {
     flags: Flags,
-    kind: Kind,
+    kind: SupervisorKind,
     phase: Phase,
     window: RestartWindow,
-    children: Table<ChildRecord<E>>,
+    children: ChildTable<ChildRecord<E>>,
     deadlines: BTreeSet<(Instant, Key)>,
     commands: VecDeque<Command<E>>,
     /// Children whose exit or restart waits until the boot or the group restart is over, in order.
@@ -86,15 +86,15 @@ pub(crate) struct State<E = ()> {
     seed: u64,
 }
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Creates the state of a supervisor that has not booted. `seed` draws the jitter of back-offs.
-    pub(crate) fn new(flags: Flags, kind: Kind, seed: u64) -> Self {
+    pub(crate) fn new(flags: Flags, kind: SupervisorKind, seed: u64) -> Self {
         Self {
             flags,
             kind,
             phase: Phase::Booting { at: None },
             window: RestartWindow::new(flags.intensity, flags.period),
-            children: Table::new(),
+            children: ChildTable::new(),
             deadlines: BTreeSet::new(),
             commands: VecDeque::new(),
             postponed: VecDeque::new(),
@@ -135,7 +135,7 @@ impl<E> State<E> {
 
     /// Drops all children, after the end.
     pub(crate) fn clear(&mut self) {
-        self.children = Table::new();
+        self.children = ChildTable::new();
     }
 
     /// Starts the children in order.
@@ -179,7 +179,7 @@ impl<E> State<E> {
             Some(ChildState::Starting(cause)) if !self.is_ending() => match cause {
                 Cause::Boot => {
                     self.close_child(key);
-                    self.stop_all(now, Outcome::BootFailed { child: key, reason });
+                    self.stop_all(now, Ending::BootFailed { child: key, reason });
                 }
                 Cause::Added => self.discard(key),
                 Cause::Requested => self.close_child(key),
@@ -344,7 +344,7 @@ impl<E> State<E> {
         let Some(child) = self.children.get(key) else {
             return;
         };
-        if self.kind != Kind::Declared || child.policy().restart == Restart::Temporary {
+        if self.kind != SupervisorKind::Declared || child.policy().restart == Restart::Temporary {
             return self.discard(key);
         }
         self.set_idle(key);

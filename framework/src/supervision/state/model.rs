@@ -7,7 +7,7 @@ use crate::id::Key;
 
 /// The kind of a supervisor: where its children come from, and what too many restarts end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum SupervisorKind {
     /// Declared children with one restart window: the supervisor ends, and its own supervisor
     /// decides.
     Declared,
@@ -89,12 +89,12 @@ pub(crate) enum Command<E = ()> {
     /// All children have started.
     Booted,
     /// All children have ended: end the supervisor.
-    End(Outcome),
+    End(Ending),
 }
 
 /// The way in which a supervisor ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub(crate) enum Ending {
     /// It was asked to shut down.
     Shutdown,
     Killed,
@@ -109,7 +109,7 @@ pub(crate) enum Outcome {
     AutoShutdown,
 }
 
-impl Outcome {
+impl Ending {
     /// Returns the exit reason of the supervisor. As in OTP, a supervisor that gave up shuts down:
     /// its own supervisor decides whether that needs a restart.
     pub(crate) fn exit_reason(&self) -> ExitReason {

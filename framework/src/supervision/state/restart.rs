@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildState, Command, Key, Kind, Outcome, State};
+use super::{Cause, ChildState, Command, Ending, Key, StateMachine, SupervisorKind};
 use crate::header::exit::ExitReason;
 use crate::header::policy::Restart;
 use crate::supervision::intensity::RestartWindow;
@@ -17,7 +17,7 @@ use crate::supervision::{AutoShutdown, Flags, Strategy};
 /// The restart intensity was exceeded. The child, or the whole supervisor, has been given up.
 pub(super) struct TooManyRestarts;
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Decides what follows from a child's exit that the supervisor did not ask for.
     pub(super) fn decide_restart(&mut self, now: Instant, key: Key, reason: &ExitReason) {
         let Some(policy) = self.children.get(key).map(|child| *child.policy()) else {
@@ -35,7 +35,7 @@ impl<E> State<E> {
         }
         self.close_child(key);
         if policy.is_significant && self.should_auto_shutdown() {
-            self.stop_all(now, Outcome::AutoShutdown);
+            self.stop_all(now, Ending::AutoShutdown);
         }
     }
 
@@ -73,7 +73,7 @@ impl<E> State<E> {
     ) -> Result<Option<Duration>, TooManyRestarts> {
         let random = self.next_random();
         let child = self.children.get_mut(key).ok_or(TooManyRestarts)?;
-        let count = if self.kind == Kind::Root {
+        let count = if self.kind == SupervisorKind::Root {
             let Flags {
                 intensity, period, ..
             } = self.flags;
@@ -88,9 +88,9 @@ impl<E> State<E> {
             let backoff = child.policy().backoff;
             return Ok(backoff.map(|backoff| backoff.delay(count, random)));
         }
-        if self.kind != Kind::Root {
+        if self.kind != SupervisorKind::Root {
             self.close_child(key);
-            self.stop_all(now, Outcome::Escalated);
+            self.stop_all(now, Ending::Escalated);
         } else if child.policy().pauses {
             child.ext().window = None;
             let pause = self.flags.period;
@@ -113,7 +113,7 @@ impl<E> State<E> {
     /// Returns whether an exit restarts other children too. Dynamic children do not depend on each
     /// other, whatever the flags say.
     pub(super) fn restarts_groups(&self) -> bool {
-        self.kind == Kind::Declared && self.flags.strategy != Strategy::OneForOne
+        self.kind == SupervisorKind::Declared && self.flags.strategy != Strategy::OneForOne
     }
 
     /// Returns whether the supervisor ends after the end of a significant child.

@@ -2,22 +2,22 @@
 
 use tokio::time::Instant;
 
-use super::{ChildState, Command, Key, Kind, Outcome, Phase, STUCK_AFTER, State};
+use super::{ChildState, Command, Ending, Key, Phase, STUCK_AFTER, StateMachine, SupervisorKind};
 use crate::header::policy::Shutdown;
 
-impl<E> State<E> {
+impl<E> StateMachine<E> {
     /// Stops all children in reverse order, each with its own timeout, then ends. The children of a
     /// dynamic supervisor stop all at once.
     pub(crate) fn handle_shutdown(&mut self, now: Instant) {
-        self.stop_all(now, Outcome::Shutdown);
+        self.stop_all(now, Ending::Shutdown);
     }
 
     /// Kills all children at once, then ends.
     pub(crate) fn handle_kill(&mut self, now: Instant) {
-        if matches!(self.phase, Phase::Ended | Phase::Stopping(Outcome::Killed)) {
+        if matches!(self.phase, Phase::Ended | Phase::Stopping(Ending::Killed)) {
             return;
         }
-        self.phase = Phase::Stopping(Outcome::Killed);
+        self.phase = Phase::Stopping(Ending::Killed);
         self.for_each_reversed(|state, key, child| match child {
             ChildState::Running | ChildState::Starting(_) | ChildState::Stopping => {
                 state.kill(now, key);
@@ -29,12 +29,12 @@ impl<E> State<E> {
     }
 
     /// Stops all children for the given reason, unless the supervisor is stopping already.
-    pub(super) fn stop_all(&mut self, now: Instant, outcome: Outcome) {
+    pub(super) fn stop_all(&mut self, now: Instant, outcome: Ending) {
         if self.is_ending() {
             return;
         }
         self.phase = Phase::Stopping(outcome);
-        let all_at_once = matches!(self.kind, Kind::Dynamic { .. });
+        let all_at_once = matches!(self.kind, SupervisorKind::Dynamic { .. });
         self.for_each_reversed(|state, key, child| match child {
             ChildState::Running | ChildState::Starting(_) if all_at_once => {
                 state.stop_child(now, key);

@@ -12,14 +12,14 @@ use super::Key;
 const COMPACT_MIN: usize = 32;
 
 #[derive(Clone, Debug)]
-pub(crate) struct Table<T> {
+pub(crate) struct ChildTable<T> {
     /// Sorted by key. `None` is a hole.
     entries: Vec<(Key, Option<T>)>,
     /// The number of entries that are not holes.
     len: usize,
 }
 
-impl<T> Table<T> {
+impl<T> ChildTable<T> {
     pub(crate) const fn new() -> Self {
         Self {
             entries: Vec::new(),
@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn behaves_like_an_ordered_map() {
-        let (mut table, mut map) = (Table::new(), BTreeMap::new());
+        let (mut table, mut map) = (ChildTable::new(), BTreeMap::new());
         let mut seed = 7_u64;
         for key in 0..2_000 {
             table.push(Key(key), || key);
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn frees_the_memory_of_removed_entries() {
-        let mut table = Table::new();
+        let mut table = ChildTable::new();
         table.push(Key(0), || ());
         for key in 1..10_000 {
             table.push(Key(key), || ());

@@ -28,7 +28,7 @@ use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::{Header, HeaderRef, current};
-use crate::id::Type;
+use crate::id::ActorType;
 
 /// A supervisor of tasks (Elixir: `Task.Supervisor`).
 ///
@@ -133,7 +133,7 @@ impl TaskSupervisorHandle {
     }
 }
 
-const TASK: &Type = &Type {
+const TASK: &ActorType = &ActorType {
     name: "quorate::Task",
     methods: &[],
 };

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use quorate::prelude::*;
-use quorate::registry::{Duplicate, Listener, RegisterError, RegistryEvent, UpdateError};
+use quorate::registry::{Duplicate, RegisterError, RegistryEvent, RegistryListener, UpdateError};
 use quorate::testing::{Log, TestLease};
 
 /// Key whose clones a test can count.
@@ -178,7 +178,7 @@ pub async fn crash(registrant: &ActorRef<Registrant>) {
 }
 
 /// Takes all events that the listener has received.
-pub fn events(listener: &mut Listener<Registrant, Key, u32>) -> Vec<String> {
+pub fn events(listener: &mut RegistryListener<Registrant, Key, u32>) -> Vec<String> {
     std::iter::from_fn(|| listener.try_recv())
         .map(|event| match event {
             RegistryEvent::Registered { key, value, .. } => format!("+{key} {value}"),

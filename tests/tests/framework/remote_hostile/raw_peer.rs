@@ -5,7 +5,7 @@ use std::slice;
 
 use bytes::Bytes;
 use quorate::remote::code;
-use quorate::remote::frame::{Frame, Kind, Request};
+use quorate::remote::frame::{Frame, Kind, RequestHead};
 use quorate::remote::handshake::Hello;
 use quorate::remote::incoming::Incoming;
 use quorate::testing::wait_for;
@@ -108,7 +108,7 @@ impl RawPeer {
     }
 
     /// Sends a request and returns the code of its refusal.
-    pub(crate) async fn refusal(&mut self, head: Request, archive: &'static [u8]) -> u32 {
+    pub(crate) async fn refusal(&mut self, head: RequestHead, archive: &'static [u8]) -> u32 {
         self.send(&Frame::Request {
             head,
             archive: Bytes::from_static(archive),

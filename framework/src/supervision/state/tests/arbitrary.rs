@@ -9,7 +9,7 @@ use proptest::strategy::Strategy as Generator;
 use super::harness::WORKER;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
-use crate::supervision::state::Kind;
+use crate::supervision::state::SupervisorKind;
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 /// An event. Numbers choose among the children that the event can happen to.
@@ -36,14 +36,14 @@ pub(super) enum Step {
 #[derive(Clone, Debug)]
 pub(super) struct Case {
     pub(super) flags: Flags,
-    pub(super) kind: Kind,
+    pub(super) kind: SupervisorKind,
     pub(super) children: Vec<ChildPolicy>,
     pub(super) steps: Vec<Step>,
     /// Children that ignore their stop and survive a kill.
     pub(super) unstoppable: BTreeSet<u64>,
 }
 
-pub(super) fn policies(kind: Kind) -> impl Generator<Value = ChildPolicy> + Clone {
+pub(super) fn policies(kind: SupervisorKind) -> impl Generator<Value = ChildPolicy> + Clone {
     let restart = prop_oneof![
         3 => Just(Restart::Permanent),
         2 => Just(Restart::Transient),
@@ -51,7 +51,9 @@ pub(super) fn policies(kind: Kind) -> impl Generator<Value = ChildPolicy> + Clon
     ];
     (restart, any::<bool>()).prop_map(move |(restart, significant)| ChildPolicy {
         restart,
-        is_significant: significant && restart != Restart::Permanent && kind == Kind::Declared,
+        is_significant: significant
+            && restart != Restart::Permanent
+            && kind == SupervisorKind::Declared,
         pauses: false,
         ..WORKER
     })
@@ -66,11 +68,11 @@ pub(super) fn reasons() -> impl Generator<Value = ExitReason> {
     ]
 }
 
-pub(super) fn kinds() -> impl Generator<Value = Kind> {
+pub(super) fn kinds() -> impl Generator<Value = SupervisorKind> {
     prop_oneof![
-        4 => Just(Kind::Declared),
-        1 => Just(Kind::Dynamic { children_max: 100 }),
-        1 => Just(Kind::Root)
+        4 => Just(SupervisorKind::Declared),
+        1 => Just(SupervisorKind::Dynamic { children_max: 100 }),
+        1 => Just(SupervisorKind::Root)
     ]
 }
 
@@ -129,7 +131,11 @@ pub(super) fn cases() -> impl Generator<Value = Case> {
             2 => Just(Some(Step::Shutdown)),
             1 => Just(Some(Step::Kill))
         ];
-        let first = if kind == Kind::Declared { 6 } else { 1 };
+        let first = if kind == SupervisorKind::Declared {
+            6
+        } else {
+            1
+        };
         let unstoppable = prop::collection::btree_set(0..6_u64, 0..3);
         let steps = prop::collection::vec(step, 0..60);
         (

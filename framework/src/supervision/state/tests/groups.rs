@@ -7,7 +7,9 @@ use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
 use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
 use crate::supervision::state::admin::{ChildBusy, TooManyChildren};
-use crate::supervision::state::{Cause, ChildState, Command, Key, Kind, Outcome, STUCK_AFTER};
+use crate::supervision::state::{
+    Cause, ChildState, Command, Ending, Key, STUCK_AFTER, SupervisorKind,
+};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 use Command::{Booted, Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};
@@ -16,7 +18,7 @@ const SHUTDOWN: ExitReason = ExitReason::Shutdown;
 const D: Key = Key(3);
 
 fn dynamic(children_max: usize) -> Harness {
-    Harness::running(Kind::Dynamic { children_max }, &[])
+    Harness::running(SupervisorKind::Dynamic { children_max }, &[])
 }
 
 /// Boots a supervisor with two significant children and one that is not.
@@ -29,7 +31,12 @@ fn significant(auto_shutdown: AutoShutdown, restart: Restart) -> Harness {
         is_significant: true,
         ..with(restart)
     };
-    Harness::with(flags, Kind::Declared, &[significant, significant, WORKER]).boot()
+    Harness::with(
+        flags,
+        SupervisorKind::Declared,
+        &[significant, significant, WORKER],
+    )
+    .boot()
 }
 
 #[test]
@@ -106,7 +113,7 @@ fn one_for_all_escalation_counts_failed_restarts() {
     }
     assert_eq!(
         supervisor.start_failed(0.4, A),
-        [Close(A), End(Outcome::Escalated)]
+        [Close(A), End(Ending::Escalated)]
     );
 }
 
@@ -174,7 +181,7 @@ fn a_supervisor_can_be_stopped_while_a_group_stops_and_while_it_starts() {
     assert_eq!(supervisor.shutdown(0.1), []);
     assert_eq!(
         supervisor.exited(0.2, B, &SHUTDOWN),
-        [Close(B), End(Outcome::Shutdown)]
+        [Close(B), End(Ending::Shutdown)]
     );
 
     let mut supervisor = Harness::declared(Strategy::OneForAll, &[WORKER; 2]);
@@ -183,7 +190,7 @@ fn a_supervisor_can_be_stopped_while_a_group_stops_and_while_it_starts() {
     assert_eq!(supervisor.shutdown(0.1), [Stop(A)]);
     assert_eq!(
         supervisor.exited(0.2, A, &SHUTDOWN),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
@@ -251,7 +258,7 @@ fn r24_any_significant_ends_after_any_temporary_exit_and_a_normal_transient_exit
         }
         assert_eq!(supervisor.exited(0.1, C, &SHUTDOWN), [Close(C), Stop(B)]);
         let last = supervisor.exited(0.1, B, &SHUTDOWN);
-        assert_eq!(last.last(), Some(&End(Outcome::AutoShutdown)));
+        assert_eq!(last.last(), Some(&End(Ending::AutoShutdown)));
         true
     };
     assert!(ends(Restart::Temporary, &crash()));
@@ -296,7 +303,8 @@ fn r25_significant_bystander_stopped_with_its_group_does_not_trigger_auto_shutdo
         is_significant: true,
         ..with(Restart::Temporary)
     };
-    let mut supervisor = Harness::with(flags, Kind::Declared, &[WORKER, bystander]).boot();
+    let mut supervisor =
+        Harness::with(flags, SupervisorKind::Declared, &[WORKER, bystander]).boot();
     assert_eq!(supervisor.exited(0.1, A, &crash()), [Stop(B)]);
     assert_eq!(
         supervisor.exited(0.1, B, &SHUTDOWN),
@@ -328,7 +336,7 @@ fn r18_a_dynamic_supervisor_stops_all_at_once_each_with_its_own_timeout() {
     );
     assert_eq!(supervisor.deadline(2.0), [Kill(B)]);
     let ended = supervisor.exited(2.1, B, &ExitReason::Killed);
-    assert_eq!(ended, [Remove(B, ()), End(Outcome::Shutdown)]);
+    assert_eq!(ended, [Remove(B, ()), End(Ending::Shutdown)]);
 }
 
 #[test]
@@ -368,9 +376,9 @@ fn r28_a_dynamic_child_that_ignores_its_restart_is_removed_and_one_that_fails_is
 #[test]
 fn r10_an_added_child_that_does_not_start_is_discarded() {
     for kind in [
-        Kind::Declared,
-        Kind::Dynamic { children_max: 9 },
-        Kind::Root,
+        SupervisorKind::Declared,
+        SupervisorKind::Dynamic { children_max: 9 },
+        SupervisorKind::Root,
     ] {
         let mut supervisor = Harness::running(kind, &[]);
         assert_eq!(supervisor.state.add(WORKER, ()), Ok(A));
@@ -382,14 +390,14 @@ fn r10_an_added_child_that_does_not_start_is_discarded() {
 #[test]
 fn r9_an_added_child_that_ignores_is_kept_unless_temporary_or_dynamic() {
     let table = [
-        (Kind::Declared, WORKER, vec![Close(A)]),
+        (SupervisorKind::Declared, WORKER, vec![Close(A)]),
         (
-            Kind::Declared,
+            SupervisorKind::Declared,
             with(Restart::Temporary),
             vec![Remove(A, ())],
         ),
         (
-            Kind::Dynamic { children_max: 9 },
+            SupervisorKind::Dynamic { children_max: 9 },
             WORKER,
             vec![Remove(A, ())],
         ),
@@ -405,7 +413,7 @@ fn r9_an_added_child_that_ignores_is_kept_unless_temporary_or_dynamic() {
 
 #[test]
 fn r21_restart_and_delete_need_an_idle_child() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     assert_eq!(supervisor.state.start_again(A), Err(ChildBusy::Running));
     assert_eq!(supervisor.state.delete(A), Err(ChildBusy::Running));
     supervisor.exited(0.1, A, &crash());
@@ -435,7 +443,7 @@ fn r21_restart_and_delete_need_an_idle_child() {
 
 #[test]
 fn r12_a_transient_child_that_ended_normally_can_be_started_again() {
-    let mut supervisor = Harness::running(Kind::Declared, &[with(Restart::Transient)]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[with(Restart::Transient)]);
     assert_eq!(supervisor.exited(0.1, A, &ExitReason::Normal), [Close(A)]);
     assert_eq!(supervisor.state.start_again(A), Ok(()));
     assert_eq!(supervisor.commands(), [Start(A)]);
@@ -473,7 +481,7 @@ fn jitter_shortens_a_back_off_by_at_most_its_percentage() {
 
 #[test]
 fn a_supervisor_without_children_boots_at_once() {
-    let mut supervisor = Harness::new(Kind::Declared, &[]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[]);
     supervisor.state.handle_boot(supervisor.start);
     assert_eq!(supervisor.commands(), [Booted]);
 }

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Restart, Shutdown};
-use crate::supervision::state::{ChildState, Command, Key, Kind, State};
+use crate::supervision::state::{ChildState, Command, Key, StateMachine, SupervisorKind};
 use crate::supervision::{Flags, Strategy};
 
 pub(super) const A: Key = Key(0);
@@ -23,17 +23,17 @@ pub(super) const WORKER: ChildPolicy = ChildPolicy {
 
 /// A supervisor's state machine and the instant at which the test began.
 pub(super) struct Harness {
-    pub(super) state: State,
+    pub(super) state: StateMachine,
     pub(super) start: Instant,
 }
 
 impl Harness {
-    pub(super) fn new(kind: Kind, children: &[ChildPolicy]) -> Self {
+    pub(super) fn new(kind: SupervisorKind, children: &[ChildPolicy]) -> Self {
         Self::with(Flags::DEFAULT, kind, children)
     }
 
-    pub(super) fn with(flags: Flags, kind: Kind, children: &[ChildPolicy]) -> Self {
-        let mut state = State::new(flags, kind, 1);
+    pub(super) fn with(flags: Flags, kind: SupervisorKind, children: &[ChildPolicy]) -> Self {
+        let mut state = StateMachine::new(flags, kind, 1);
         for policy in children {
             state.add(*policy, ()).expect("there is room");
         }
@@ -44,7 +44,7 @@ impl Harness {
     }
 
     /// Creates and boots a supervisor, with all children running.
-    pub(super) fn running(kind: Kind, children: &[ChildPolicy]) -> Self {
+    pub(super) fn running(kind: SupervisorKind, children: &[ChildPolicy]) -> Self {
         Self::new(kind, children).boot()
     }
 
@@ -53,7 +53,7 @@ impl Harness {
             strategy,
             ..Flags::DEFAULT
         };
-        Self::with(flags, Kind::Declared, children).boot()
+        Self::with(flags, SupervisorKind::Declared, children).boot()
     }
 
     pub(super) fn boot(mut self) -> Self {

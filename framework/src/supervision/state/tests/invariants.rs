@@ -20,7 +20,9 @@ use super::arbitrary::{Case, Step, cases};
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Restart, Shutdown};
 use crate::supervision::Strategy;
-use crate::supervision::state::{Cause, ChildState, Command, Key, Kind, Outcome, Phase, State};
+use crate::supervision::state::{
+    Cause, ChildState, Command, Ending, Key, Phase, StateMachine, SupervisorKind,
+};
 
 /// The state of a child's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +34,7 @@ enum Process {
 /// The state machine with its simulated children, and what the invariants need to know.
 struct Simulation {
     case: Case,
-    state: State,
+    state: StateMachine,
     now: Instant,
     policies: BTreeMap<Key, ChildPolicy>,
     processes: BTreeMap<Key, Process>,
@@ -53,12 +55,12 @@ struct Simulation {
     killed: bool,
     /// The supervisor was stopping before the current step.
     was_stopping: bool,
-    ended: Option<Outcome>,
+    ended: Option<Ending>,
 }
 
 impl Simulation {
     fn new(case: Case) -> Self {
-        let mut state = State::new(case.flags, case.kind, 7);
+        let mut state = StateMachine::new(case.flags, case.kind, 7);
         let mut policies = BTreeMap::new();
         for policy in &case.children {
             policies.insert(state.add(*policy, ()).expect("there is room"), *policy);
@@ -92,7 +94,8 @@ impl Simulation {
     }
 
     fn is_one_for_one(&self) -> bool {
-        self.case.kind != Kind::Declared || self.case.flags.strategy == Strategy::OneForOne
+        self.case.kind != SupervisorKind::Declared
+            || self.case.flags.strategy == Strategy::OneForOne
     }
 
     fn check(&mut self) {
@@ -158,7 +161,7 @@ impl Simulation {
                     if self.is_one_for_one() {
                         let exceeded = self.exceeded.contains(&None);
                         assert!(
-                            outcome != Outcome::Escalated || exceeded,
+                            outcome != Ending::Escalated || exceeded,
                             "it escalated too early"
                         );
                     }
@@ -225,7 +228,7 @@ impl Simulation {
         assert!(self.processes.contains_key(&key), "{key:?} does not run");
         let is_first = self.stopping.insert(key);
         if is_first
-            && self.case.kind == Kind::Declared
+            && self.case.kind == SupervisorKind::Declared
             && !self.killed
             && !self.terminated.contains(&key)
         {
@@ -237,7 +240,7 @@ impl Simulation {
 
     /// Counts an exit that leads to a restart, or a failed restart (R13, R15).
     fn count_restart(&mut self, key: Key) {
-        let own = (self.case.kind == Kind::Root).then_some(key);
+        let own = (self.case.kind == SupervisorKind::Root).then_some(key);
         let (now, flags) = (self.now, self.case.flags);
         let counted = self.counted.entry(own).or_default();
         counted.push(now);

@@ -8,7 +8,7 @@ use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
 use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
 use crate::supervision::intensity::RestartWindow;
-use crate::supervision::state::{Cause, ChildState, Command, Kind, Outcome, STUCK_AFTER};
+use crate::supervision::state::{Cause, ChildState, Command, Ending, STUCK_AFTER, SupervisorKind};
 
 use Command::{Booted, Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};
 
@@ -17,7 +17,7 @@ type Expire<'a> = &'a dyn Fn(&mut Harness) -> Vec<Command>;
 
 #[test]
 fn r6_children_start_one_by_one_in_order() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 3]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 3]);
     supervisor.state.handle_boot(supervisor.start);
     assert_eq!(supervisor.commands(), [Start(A)]);
     assert_eq!(supervisor.state_of(B), ChildState::Idle);
@@ -29,7 +29,7 @@ fn r6_children_start_one_by_one_in_order() {
 
 #[test]
 fn r7_a_failed_boot_stops_the_started_children_in_reverse() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 3]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 3]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.started(A);
     supervisor.started(B);
@@ -38,7 +38,7 @@ fn r7_a_failed_boot_stops_the_started_children_in_reverse() {
         supervisor.exited(1.0, B, &ExitReason::Shutdown),
         [Close(B), Stop(A)]
     );
-    let failed = Outcome::BootFailed {
+    let failed = Ending::BootFailed {
         child: C,
         reason: crash(),
     };
@@ -50,13 +50,13 @@ fn r7_a_failed_boot_stops_the_started_children_in_reverse() {
 
 #[test]
 fn r7_an_exit_during_the_start_is_a_failed_start() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.commands();
     let (child, reason) = (A, crash());
-    let failed = End(Outcome::BootFailed { child, reason });
+    let failed = End(Ending::BootFailed { child, reason });
     assert_eq!(supervisor.exited(0.1, A, &crash()), [Close(A), failed]);
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER]);
     assert_eq!(supervisor.exited(0.1, A, &crash()), [Start(A)]);
     assert_eq!(supervisor.exited(0.2, A, &crash()), [Retry(A)]);
 }
@@ -94,10 +94,10 @@ fn a_child_whose_lease_expired_is_neither_restarted_nor_counted() {
         ("while it runs", WORKER, &|_| (), at_exit),
     ];
     for (when, policy, before, expire_lease) in table {
-        for kind in [Kind::Declared, Kind::Root] {
+        for kind in [SupervisorKind::Declared, SupervisorKind::Root] {
             let mut supervisor = Harness::running(kind, &[policy, WORKER]);
             before(&mut supervisor);
-            let closed = if kind == Kind::Root {
+            let closed = if kind == SupervisorKind::Root {
                 Remove(A, ())
             } else {
                 Close(A)
@@ -113,7 +113,10 @@ fn a_child_whose_lease_expired_is_neither_restarted_nor_counted() {
 
 #[test]
 fn an_expired_lease_changes_nothing_for_running_and_idle_children() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER, with(Restart::Temporary)]);
+    let mut supervisor = Harness::running(
+        SupervisorKind::Declared,
+        &[WORKER, with(Restart::Temporary)],
+    );
     supervisor.exited(0.1, B, &crash());
     for key in [A, B, C] {
         assert_eq!(supervisor.lease_expired(key), []);
@@ -123,7 +126,7 @@ fn an_expired_lease_changes_nothing_for_running_and_idle_children() {
 
 #[test]
 fn a_child_whose_lease_expired_at_boot_is_skipped() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.commands();
     let failed = supervisor.start_failed_of(0.1, A, ExitReason::LeaseExpired);
@@ -133,7 +136,7 @@ fn a_child_whose_lease_expired_at_boot_is_skipped() {
 
 #[test]
 fn r9_a_child_that_ignores_at_boot_is_kept_and_the_next_starts() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.commands();
     supervisor.state.handle_ignored(supervisor.start, A);
@@ -143,7 +146,7 @@ fn r9_a_child_that_ignores_at_boot_is_kept_and_the_next_starts() {
 
 #[test]
 fn r6_an_exit_during_the_boot_is_handled_after_it() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 3]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 3]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.commands();
     supervisor.started(A);
@@ -182,7 +185,7 @@ fn r11_restart_types() {
         (Restart::Permanent, ExitReason::LeaseExpired, false),
     ];
     for (restart, reason, restarted) in table {
-        let mut supervisor = Harness::running(Kind::Declared, &[with(restart), WORKER]);
+        let mut supervisor = Harness::running(SupervisorKind::Declared, &[with(restart), WORKER]);
         let (commands, state) = match restart {
             _ if restarted => (vec![Start(A)], Some(ChildState::Starting(Cause::Restart))),
             // R12: the spec of a temporary child is not kept.
@@ -227,7 +230,7 @@ fn r13_an_intensity_of_zero_allows_no_restart() {
 
 #[test]
 fn r13_r14_the_fourth_restart_in_five_seconds_stops_all_in_reverse_and_escalates() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 3]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 3]);
     for t in [0.1, 0.2, 0.3] {
         assert_eq!(supervisor.exited(t, B, &crash()), [Start(B)]);
         assert_eq!(supervisor.started(B), []);
@@ -239,13 +242,13 @@ fn r13_r14_the_fourth_restart_in_five_seconds_stops_all_in_reverse_and_escalates
     );
     assert_eq!(
         supervisor.exited(0.4, A, &ExitReason::Shutdown),
-        [Close(A), End(Outcome::Escalated)]
+        [Close(A), End(Ending::Escalated)]
     );
 }
 
 #[test]
 fn multiple_restarts_spaced_beyond_the_window_survive() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER]);
     for t in 0..20 {
         assert_eq!(
             supervisor.exited(f64::from(t) * 2.0, A, &crash()),
@@ -257,7 +260,7 @@ fn multiple_restarts_spaced_beyond_the_window_survive() {
 
 #[test]
 fn r15_a_failed_restart_counts_and_is_tried_again() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER]);
     assert_eq!(supervisor.exited(0.0, A, &crash()), [Start(A)]);
     for t in [0.1, 0.2] {
         assert_eq!(supervisor.start_failed(t, A), [Retry(A)]);
@@ -267,13 +270,13 @@ fn r15_a_failed_restart_counts_and_is_tried_again() {
     }
     assert_eq!(
         supervisor.start_failed(0.3, A),
-        [Close(A), End(Outcome::Escalated)]
+        [Close(A), End(Ending::Escalated)]
     );
 }
 
 #[test]
 fn r15_a_supervisor_can_be_stopped_in_the_middle_of_a_restart_loop() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.exited(0.0, B, &crash());
     assert_eq!(supervisor.start_failed(0.0, B), [Retry(B)]);
     assert_eq!(supervisor.shutdown(0.1), [Close(B), Stop(A)]);
@@ -282,7 +285,7 @@ fn r15_a_supervisor_can_be_stopped_in_the_middle_of_a_restart_loop() {
     assert_eq!(supervisor.commands(), []);
     assert_eq!(
         supervisor.exited(0.2, A, &ExitReason::Shutdown),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
@@ -290,7 +293,7 @@ fn r15_a_supervisor_can_be_stopped_in_the_middle_of_a_restart_loop() {
 fn a_back_off_doubles_within_the_window_up_to_its_maximum() {
     let backoff = Backoff::new(Duration::from_millis(100), Duration::from_millis(300));
     let mut supervisor = Harness::running(
-        Kind::Declared,
+        SupervisorKind::Declared,
         &[ChildPolicy {
             backoff: Some(backoff),
             ..WORKER
@@ -323,7 +326,7 @@ fn r18_r19_children_stop_in_reverse_and_are_killed_after_their_own_timeout() {
         shutdown: Shutdown::Infinity,
         ..WORKER
     };
-    let mut supervisor = Harness::running(Kind::Declared, &[patient, brutal, slow]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[patient, brutal, slow]);
     assert_eq!(supervisor.shutdown(0.0), [Stop(C)]);
     assert_eq!(supervisor.state.next_deadline(), Some(supervisor.at(2.0)));
     assert_eq!(supervisor.deadline(1.9), []);
@@ -339,13 +342,13 @@ fn r18_r19_children_stop_in_reverse_and_are_killed_after_their_own_timeout() {
     assert_eq!(supervisor.state.next_deadline(), None);
     assert_eq!(
         supervisor.exited(99.0, A, &ExitReason::Shutdown),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
 #[test]
 fn a_child_that_survives_a_kill_is_reported_stuck_and_skipped() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.shutdown(0.0);
     assert_eq!(supervisor.deadline(5.0), [Kill(B)]);
     let stuck = 5.0 + STUCK_AFTER.as_secs_f64();
@@ -357,49 +360,49 @@ fn a_child_that_survives_a_kill_is_reported_stuck_and_skipped() {
     assert!(!supervisor.state.terminate(supervisor.at(stuck), B));
     assert_eq!(
         supervisor.exited(6.0, A, &ExitReason::Shutdown),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
 #[test]
 fn a_kill_of_the_supervisor_kills_all_children_at_once() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.state.handle_kill(supervisor.start);
     assert_eq!(supervisor.commands(), [Kill(B), Kill(A)]);
     assert_eq!(supervisor.exited(0.1, A, &ExitReason::Killed), [Close(A)]);
     assert_eq!(
         supervisor.exited(0.1, B, &ExitReason::Killed),
-        [Close(B), End(Outcome::Killed)]
+        [Close(B), End(Ending::Killed)]
     );
 }
 
 #[test]
 fn sup_stop_race_a_child_that_ends_while_a_sibling_is_stopped_is_not_restarted() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     assert_eq!(supervisor.shutdown(0.0), [Stop(B)]);
     assert_eq!(supervisor.exited(0.1, A, &crash()), [Close(A)]);
     assert_eq!(
         supervisor.exited(0.2, B, &ExitReason::Shutdown),
-        [Close(B), End(Outcome::Shutdown)]
+        [Close(B), End(Ending::Shutdown)]
     );
 }
 
 #[test]
 fn a_shutdown_waits_for_a_child_that_is_starting() {
-    let mut supervisor = Harness::new(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::new(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.state.handle_boot(supervisor.start);
     supervisor.commands();
     assert_eq!(supervisor.shutdown(0.0), [Stop(A)]);
     assert_eq!(supervisor.started(A), []);
     assert_eq!(
         supervisor.exited(0.1, A, &ExitReason::Shutdown),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
 #[test]
 fn under_a_root_too_many_restarts_end_only_that_child() {
-    let mut supervisor = Harness::new(Kind::Root, &[]);
+    let mut supervisor = Harness::new(SupervisorKind::Root, &[]);
     supervisor.state.handle_boot(supervisor.start);
     assert_eq!(supervisor.commands(), [Booted]);
     assert_eq!(
@@ -428,6 +431,6 @@ fn under_a_root_too_many_restarts_end_only_that_child() {
 
 #[test]
 fn r12_a_root_forgets_the_spec_of_a_child_that_is_not_restarted() {
-    let mut supervisor = Harness::running(Kind::Root, &[with(Restart::Temporary)]);
+    let mut supervisor = Harness::running(SupervisorKind::Root, &[with(Restart::Temporary)]);
     assert_eq!(supervisor.exited(1.0, A, &crash()), [Remove(A, ())]);
 }

@@ -17,7 +17,7 @@ use super::arbitrary::{all_flags, kinds, policies, reasons};
 use super::harness::WORKER;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Restart};
-use crate::supervision::state::{ChildState, Command, Key, Kind, Outcome, State};
+use crate::supervision::state::{ChildState, Command, Ending, Key, StateMachine, SupervisorKind};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 /// The answer of a start.
@@ -65,7 +65,7 @@ enum Pid {
 /// The state of OTP's supervisor. Its methods have the names of the functions in `supervisor.erl`.
 struct Otp {
     flags: Flags,
-    kind: Kind,
+    kind: SupervisorKind,
     children: Vec<(Key, ChildPolicy, Pid)>,
     restarts: BTreeMap<Option<Key>, Vec<Instant>>,
     next: u64,
@@ -153,13 +153,13 @@ impl Otp {
             key = failed;
         }
         self.del_child(key);
-        if self.kind != Kind::Root {
+        if self.kind != SupervisorKind::Root {
             self.terminate(EndCause::Escalated);
         }
     }
 
     fn add_restart(&mut self, key: Key) -> bool {
-        let own = (self.kind == Kind::Root).then_some(key);
+        let own = (self.kind == SupervisorKind::Root).then_some(key);
         let (now, period) = (self.now, self.flags.period);
         let restarts = self.restarts.entry(own).or_default();
         restarts.push(now);
@@ -168,7 +168,7 @@ impl Otp {
     }
 
     fn restart_by_strategy(&mut self, key: Key) -> Result<(), Key> {
-        let strategy = if self.kind == Kind::Declared {
+        let strategy = if self.kind == SupervisorKind::Declared {
             self.flags.strategy
         } else {
             Strategy::OneForOne
@@ -211,7 +211,8 @@ impl Otp {
     }
 
     fn del_child(&mut self, key: Key) {
-        let is_kept = self.kind == Kind::Declared && self.policy(key).restart != Restart::Temporary;
+        let is_kept =
+            self.kind == SupervisorKind::Declared && self.policy(key).restart != Restart::Temporary;
         if is_kept {
             self.set(key, Pid::Undefined);
         } else {
@@ -256,7 +257,7 @@ impl Otp {
 
 /// The state machine with a driver whose children answer at once.
 struct Driven {
-    state: State,
+    state: StateMachine,
     script: Script,
     effects: Vec<Effect>,
     ended: Option<EndCause>,
@@ -294,11 +295,11 @@ impl Driven {
                 Command::Retry(key) => retries.push(key),
                 Command::End(outcome) => {
                     self.ended = Some(match outcome {
-                        Outcome::Shutdown => EndCause::Shutdown,
-                        Outcome::BootFailed { child, .. } => EndCause::BootFailed(child),
-                        Outcome::Escalated => EndCause::Escalated,
-                        Outcome::AutoShutdown => EndCause::AutoShutdown,
-                        Outcome::Killed => panic!("the test kills no supervisor"),
+                        Ending::Shutdown => EndCause::Shutdown,
+                        Ending::BootFailed { child, .. } => EndCause::BootFailed(child),
+                        Ending::Escalated => EndCause::Escalated,
+                        Ending::AutoShutdown => EndCause::AutoShutdown,
+                        Ending::Killed => panic!("the test kills no supervisor"),
                     });
                 }
                 Command::Close(_) | Command::Remove(..) | Command::GiveUp(..) | Command::Booted => {
@@ -342,7 +343,7 @@ enum Step {
 #[derive(Clone, Debug)]
 struct Case {
     flags: Flags,
-    kind: Kind,
+    kind: SupervisorKind,
     children: Vec<ChildPolicy>,
     answers: Vec<Answer>,
     steps: Vec<Step>,
@@ -364,13 +365,14 @@ fn cases() -> impl Generator<Value = Case> {
                 1 => policies(kind).prop_map(Step::StartChild),
                 2 => (1..4000_u64).prop_map(Step::Wait),
             ];
-            let first = if kind == Kind::Declared { 6 } else { 1 };
+            let is_declared = kind == SupervisorKind::Declared;
+            let first = if is_declared { 6 } else { 1 };
             (
                 prop::collection::vec(policies(kind), 0..first),
                 prop::collection::vec(step, 0..25),
             )
                 .prop_map(move |(children, mut steps)| {
-                    if kind != Kind::Declared {
+                    if kind != SupervisorKind::Declared {
                         let more = vec![Step::StartChild(WORKER); 3];
                         steps.splice(0..0, more);
                     }
@@ -389,7 +391,7 @@ fn cases() -> impl Generator<Value = Case> {
 
 fn compare(case: &Case) {
     let script = Script(case.answers.clone().into_iter());
-    let mut state = State::new(case.flags, case.kind, 1);
+    let mut state = StateMachine::new(case.flags, case.kind, 1);
     let mut children = Vec::new();
     for policy in &case.children {
         let key = state.add(*policy, ()).expect("there is room");

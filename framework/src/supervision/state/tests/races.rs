@@ -7,7 +7,7 @@ use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
 use crate::header::policy::{Backoff, ChildPolicy, Restart};
 use crate::supervision::intensity::RestartWindow;
-use crate::supervision::state::{ChildState, Command, Kind, Outcome, STUCK_AFTER};
+use crate::supervision::state::{ChildState, Command, Ending, STUCK_AFTER, SupervisorKind};
 use crate::supervision::{AutoShutdown, Flags, Strategy};
 
 use Command::{Close, End, Kill, Remove, ReportStuck, Retry, Start, Stop};
@@ -24,10 +24,10 @@ fn backing_off() -> ChildPolicy {
 
 #[test]
 fn sup_stop_race_a_shutdown_cancels_a_waiting_restart() {
-    let dynamic = Kind::Dynamic { children_max: 9 };
+    let dynamic = SupervisorKind::Dynamic { children_max: 9 };
     for (kind, policy) in [
-        (Kind::Declared, WORKER),
-        (Kind::Declared, backing_off()),
+        (SupervisorKind::Declared, WORKER),
+        (SupervisorKind::Declared, backing_off()),
         (dynamic, WORKER),
         (dynamic, backing_off()),
     ] {
@@ -50,25 +50,25 @@ fn sup_stop_race_a_shutdown_cancels_a_waiting_restart() {
         assert_eq!(supervisor.commands(), [], "{kind:?}");
         assert_eq!(supervisor.deadline(2.0), [], "{kind:?}");
         let last = supervisor.exited(2.1, B, &SHUTDOWN);
-        assert_eq!(last.last(), Some(&End(Outcome::Shutdown)), "{kind:?}");
+        assert_eq!(last.last(), Some(&End(Ending::Shutdown)), "{kind:?}");
     }
 }
 
 #[test]
 fn sup_stop_race_a_restart_that_fails_during_a_shutdown_is_not_tried_again() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     assert_eq!(supervisor.exited(0.1, A, &crash()), [Start(A)]);
     assert_eq!(supervisor.shutdown(0.2), [Stop(B)]);
     assert_eq!(supervisor.start_failed(0.3, A), [Close(A)]);
     assert_eq!(
         supervisor.exited(0.4, B, &SHUTDOWN),
-        [Close(B), End(Outcome::Shutdown)]
+        [Close(B), End(Ending::Shutdown)]
     );
 }
 
 #[test]
 fn restart_child_starts_nothing_during_a_shutdown() {
-    let mut supervisor = Harness::running(Kind::Declared, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
     supervisor.shutdown(0.1);
     assert_eq!(supervisor.exited(0.2, B, &SHUTDOWN), [Close(B), Stop(A)]);
     // The caller gets its answer when the supervisor has ended.
@@ -76,7 +76,7 @@ fn restart_child_starts_nothing_during_a_shutdown() {
     assert_eq!(supervisor.commands(), []);
     assert_eq!(
         supervisor.exited(0.3, A, &SHUTDOWN),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
@@ -91,7 +91,7 @@ fn a_shutdown_cancels_the_start_of_a_stuck_member() {
     assert_eq!(supervisor.exited(6.1, B, &ExitReason::Killed), [Close(B)]);
     assert_eq!(
         supervisor.exited(6.2, A, &SHUTDOWN),
-        [Close(A), End(Outcome::Shutdown)]
+        [Close(A), End(Ending::Shutdown)]
     );
 }
 
@@ -272,18 +272,18 @@ fn r24_all_significant_counts_a_child_that_is_being_restarted_as_active() {
         restart: Restart::Transient,
         ..backing_off()
     };
-    let mut supervisor = Harness::with(flags, Kind::Declared, &[significant; 2]).boot();
+    let mut supervisor = Harness::with(flags, SupervisorKind::Declared, &[significant; 2]).boot();
     assert_eq!(supervisor.exited(0.1, A, &crash()), []);
     assert_eq!(supervisor.exited(0.2, B, &ExitReason::Normal), [Close(B)]);
     assert_eq!(supervisor.deadline(2.0), [Start(A)]);
     supervisor.started(A);
     let last = supervisor.exited(3.0, A, &ExitReason::Normal);
-    assert_eq!(last, [Close(A), End(Outcome::AutoShutdown)]);
+    assert_eq!(last, [Close(A), End(Ending::AutoShutdown)]);
 }
 
 #[test]
 fn r10_a_new_child_whose_lease_expired_at_its_start_is_discarded() {
-    let mut supervisor = Harness::running(Kind::Declared, &[]);
+    let mut supervisor = Harness::running(SupervisorKind::Declared, &[]);
     assert_eq!(supervisor.state.add(WORKER, ()), Ok(A));
     supervisor.commands();
     let lease_expired = supervisor.start_failed_of(0.1, A, ExitReason::LeaseExpired);
@@ -304,7 +304,7 @@ fn an_endless_back_off_has_no_deadline() {
         backoff: Some(Backoff::new(Duration::MAX / 2, Duration::MAX / 2)),
         ..WORKER
     };
-    let mut supervisor = Harness::with(Flags::DEFAULT, Kind::Declared, &[forever]).boot();
+    let mut supervisor = Harness::with(Flags::DEFAULT, SupervisorKind::Declared, &[forever]).boot();
     assert_eq!(supervisor.exited(0.1, A, &crash()), []);
     assert_eq!(supervisor.state.next_deadline(), None);
     assert_eq!(supervisor.state_of(A), ChildState::Waiting);
@@ -312,7 +312,7 @@ fn an_endless_back_off_has_no_deadline() {
 
 #[test]
 fn terminate_uses_the_childs_own_shutdown_policy() {
-    let mut supervisor = Harness::running(Kind::Root, &[WORKER; 2]);
+    let mut supervisor = Harness::running(SupervisorKind::Root, &[WORKER; 2]);
     assert!(supervisor.state.terminate(supervisor.start, A));
     assert_eq!(supervisor.commands(), [Stop(A)]);
     assert_eq!(supervisor.exited(0.5, A, &SHUTDOWN), [Remove(A, ())]);
@@ -321,7 +321,7 @@ fn terminate_uses_the_childs_own_shutdown_policy() {
 
 #[test]
 fn events_of_removed_children_change_nothing() {
-    let mut supervisor = Harness::running(Kind::Root, &[with(Restart::Temporary)]);
+    let mut supervisor = Harness::running(SupervisorKind::Root, &[with(Restart::Temporary)]);
     supervisor.exited(1.0, A, &crash());
     assert_eq!(supervisor.exited(1.0, A, &crash()), []);
     assert_eq!(supervisor.started(A), []);

@@ -1,8 +1,8 @@
 //! The interface between actors and sessions.
 //!
-//! A session implements [`Link`], which refs send through, and [`Answer`], which reply ports answer
-//! through. An actor cell implements [`Endpoint`], to which a session delivers. Neither side knows
-//! more of the other.
+//! A session implements [`NodeLink`], which refs send through, and [`Answer`], which reply ports
+//! answer through. An actor cell implements [`Endpoint`], to which a session delivers. Neither side
+//! knows more of the other.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use crate::trace::TraceParent;
 
 /// The fields of a request that are sent before its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct RequestHead {
+pub(crate) struct MessageHead {
     /// The receiving actor, as its node numbers it.
     pub(crate) target: u64,
     /// The hash of the actor's wire name and the method's name.
@@ -57,23 +57,23 @@ pub(crate) enum SendError {
 }
 
 /// The reply to a call, and the system that receives it.
-pub(crate) type RemoteReply = (Body, System);
+pub(crate) type ReceivedReply = (Body, System);
 
 /// Takes the answer to a call.
-pub(crate) type ReplySender = oneshot::Sender<Result<RemoteReply, Failure>>;
+pub(crate) type ReplySender = oneshot::Sender<Result<ReceivedReply, Failure>>;
 
 /// Writes an archive. Called again when the archive is too long for the first buffer, or is needed
 /// in another [form](crate::message::form::Form).
 pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>;
 
 /// A session to one incarnation of another node, as refs use it.
-pub(crate) trait Link: Send + Sync + 'static {
+pub(crate) trait NodeLink: Send + Sync + 'static {
     /// Appends a request to the outgoing batch, in the order of these calls, without waiting.
     /// `reply` makes it a call: it takes the answer, or the end of the session, and an id is
     /// returned.
     fn send(
         &self,
-        head: RequestHead,
+        head: MessageHead,
         encode: Encode<'_>,
         reply: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError>;
@@ -128,7 +128,7 @@ pub(crate) trait Endpoint: Any + Send + Sync {
     /// refusal.
     fn deliver(
         &self,
-        head: &RequestHead,
+        head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
     ) -> Result<(), Refusal>;
@@ -143,7 +143,7 @@ pub(crate) trait Endpoint: Any + Send + Sync {
 
 /// The address of an actor on another node.
 pub(crate) struct RemoteActor {
-    pub(crate) link: Arc<dyn Link>,
+    pub(crate) link: Arc<dyn NodeLink>,
     pub(crate) target: u64,
     /// The name that came with the address. It is sent and saved with the ref.
     pub(crate) named: Option<Named>,
@@ -157,10 +157,10 @@ pub(crate) struct DeadEnd {
     pub(crate) reason: ExitReason,
 }
 
-impl Link for DeadEnd {
+impl NodeLink for DeadEnd {
     fn send(
         &self,
-        _: RequestHead,
+        _: MessageHead,
         _: Encode<'_>,
         _: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError> {
