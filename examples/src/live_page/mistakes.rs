@@ -6,7 +6,7 @@ use std::io::Write as _;
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_regions::cli::{self, Outcome};
+use quorate_regions::cli::{self, Exit};
 
 use super::browser::Browser;
 use super::checks::{Checked, broken, tried};
@@ -98,7 +98,7 @@ pub(super) async fn make_and_find(
         .take_while(|line| line.starts_with("- "))
         .for_each(|line| testbed.timeline.more(line));
     match signs.iter().find(|sign| !output.contains(sign.as_str())) {
-        None if outcome == Outcome::Problem => Ok(()),
+        None if outcome == Exit::Problem => Ok(()),
         missing => Err(broken(format!(
             "`quorate status` ends with {outcome:?}, and does not say: {missing:?}"
         ))),

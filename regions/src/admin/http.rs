@@ -9,7 +9,7 @@ use quorate::{ActorRef, CallError};
 use serde::Deserialize;
 
 use super::inspector::{self, Inspector};
-use super::node::{self, ASK_TIMEOUT, AdminNode, Answer, DRAIN_TIMEOUT, no_answer};
+use super::node::{self, ASK_TIMEOUT, AdminNode, AdminReply, DRAIN_TIMEOUT, no_answer};
 
 /// The live page: its path, its type and its text.
 const PAGE: [(&str, &str, &str); 3] = [
@@ -58,7 +58,7 @@ pub(super) fn routes(may_write: bool) -> (Router<AdminNode>, Router<AdminNode>) 
     (open, guarded)
 }
 
-fn respond(kind: &'static str, answer: Answer) -> Response {
+fn respond(kind: &'static str, answer: AdminReply) -> Response {
     match answer {
         Ok(text) => ([(header::CONTENT_TYPE, kind)], text).into_response(),
         Err((code, why)) => {
@@ -111,8 +111,8 @@ impl About {
     async fn ask(
         self,
         asked: &AdminNode,
-        question: impl AsyncFnOnce(&ActorRef<Inspector>) -> Result<Answer, CallError>,
-    ) -> Option<Answer> {
+        question: impl AsyncFnOnce(&ActorRef<Inspector>) -> Result<AdminReply, CallError>,
+    ) -> Option<AdminReply> {
         match asked.inspector_of(&self.node?).await {
             Ok(None) => None,
             Ok(Some(other)) => {

@@ -2,7 +2,7 @@
 
 use quorate::prelude::*;
 
-use super::node::{AdminNode, Answer, json, metrics};
+use super::node::{AdminNode, AdminReply, json, metrics};
 
 /// The name under which each node registers its inspector, in the system of the application.
 pub(crate) static INSPECTOR: Name<Inspector> = Name::new("quorate.inspector");
@@ -21,38 +21,38 @@ impl Inspector {
     }
 
     /// Returns the node's view of the cluster, as JSON.
-    pub(crate) fn status(&mut self, reply: ReplyPort<Answer>) {
+    pub(crate) fn status(&mut self, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.status().await });
     }
 
     /// Returns the last moves of a singleton, or of all, as JSON.
-    pub(crate) fn moves(&mut self, name: Option<String>, reply: ReplyPort<Answer>) {
+    pub(crate) fn moves(&mut self, name: Option<String>, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.moves(name).await });
     }
 
     /// Returns what the loss of a region or a node would change, as JSON.
-    pub(crate) fn plan(&mut self, without: String, reply: ReplyPort<Answer>) {
+    pub(crate) fn plan(&mut self, without: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.plan(without).await });
     }
 
     /// Returns the node's supervision tree, as JSON.
-    pub(crate) fn tree(&mut self, reply: ReplyPort<Answer>) {
+    pub(crate) fn tree(&mut self, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.tree().await });
     }
 
     /// Returns the node's metrics in the text format of Prometheus.
-    pub(crate) fn metrics(&mut self, reply: ReplyPort<Answer>) {
+    pub(crate) fn metrics(&mut self, reply: ReplyPort<AdminReply>) {
         reply.send(metrics());
     }
 
     /// Drains the node, unless that would end a singleton. Replies when it is empty.
-    pub(crate) fn drain(&mut self, reply: ReplyPort<Answer>) {
+    pub(crate) fn drain(&mut self, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.drain(false).await });
     }
 
     /// Hands a singleton to a region, and returns its new node. An empty `region` stands for its
     /// first home region.
-    pub(crate) fn hand_off(&mut self, name: String, region: String, reply: ReplyPort<Answer>) {
+    pub(crate) fn hand_off(&mut self, name: String, region: String, reply: ReplyPort<AdminReply>) {
         self.answer(
             reply,
             |node| async move { node.hand_off(name, region).await },
@@ -60,31 +60,31 @@ impl Inspector {
     }
 
     /// As `drain`, and ends the singletons that no other node can run.
-    pub(crate) fn force_drain(&mut self, reply: ReplyPort<Answer>) {
+    pub(crate) fn force_drain(&mut self, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.drain(true).await });
     }
 
     /// As `plan`, for the names of this node only.
-    pub(crate) fn own_plan(&mut self, without: String, reply: ReplyPort<Answer>) {
+    pub(crate) fn own_plan(&mut self, without: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move {
             json(&node.own_plan(&without).await?.0)
         });
     }
 
     /// Tells all live nodes that the cluster can do without a name.
-    pub(crate) fn retire(&mut self, name: String, reply: ReplyPort<Answer>) {
+    pub(crate) fn retire(&mut self, name: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.retire(name).await });
     }
 
     /// As `retire`, on this node only.
-    pub(crate) fn retire_own(&mut self, name: String, reply: ReplyPort<Answer>) {
+    pub(crate) fn retire_own(&mut self, name: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.retire_own(name).await });
     }
 
     /// Answers from a task, so that no question waits for another one.
-    fn answer<F>(&self, reply: ReplyPort<Answer>, answer: impl FnOnce(AdminNode) -> F)
+    fn answer<F>(&self, reply: ReplyPort<AdminReply>, answer: impl FnOnce(AdminNode) -> F)
     where
-        F: Future<Output = Answer> + Send + 'static,
+        F: Future<Output = AdminReply> + Send + 'static,
     {
         let answer = answer(self.node.clone());
         tokio::spawn(async move { reply.send(answer.await) });
@@ -96,7 +96,7 @@ pub(crate) async fn drain(
     node: &ActorRef<Inspector>,
     force: bool,
     timeout: Duration,
-) -> Result<Answer, CallError> {
+) -> Result<AdminReply, CallError> {
     if force {
         match node.force_drain().timeout(timeout).await {
             // A node of an earlier release never refuses.

@@ -28,6 +28,6 @@ pub(crate) use self::inspector::{INSPECTOR, Inspector, drain};
 pub(crate) use self::names::more_helpful;
 pub(crate) use self::node::{AdminNode, NodeParts};
 #[cfg(feature = "cli")]
-pub(crate) use self::node::{Answer, NOT_FOUND, no_answer};
+pub(crate) use self::node::{AdminReply, NOT_FOUND, no_answer};
 pub(crate) use self::recorder::install as record_metrics;
 pub(crate) use self::server::serve;

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use crate::config::nearest;
 use crate::id::short;
 
-use super::node::{Answer, NOT_FOUND};
+use super::node::{AdminReply, NOT_FOUND};
 
 /// Returns the full name, such as `global/billing`, for a name with or without its scope.
-pub(super) fn find(known: &BTreeSet<String>, name: &str) -> Answer {
+pub(super) fn find(known: &BTreeSet<String>, name: &str) -> AdminReply {
     if let Some(found) = known.iter().find(|it| *it == name || short(it) == name) {
         return Ok(found.clone());
     }

@@ -18,7 +18,7 @@ use super::json::{JsonMove, JsonStatus};
 use super::{names, recorder, tree};
 
 /// A text, or the HTTP status code and the reason why there is none.
-pub(crate) type Answer = Result<String, (u16, String)>;
+pub(crate) type AdminReply = Result<String, (u16, String)>;
 
 /// Time limit for the answer of another node.
 pub(super) const ASK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -78,7 +78,7 @@ impl AdminNode {
         self.parts.get().ok_or_else(not_ready)
     }
 
-    pub(super) fn ready(&self) -> Answer {
+    pub(super) fn ready(&self) -> AdminReply {
         let node = self.parts.get();
         if node.is_some_and(|node| !node.manager.is_closed() && *node.is_member.borrow()) {
             return Ok("ready\n".to_owned());
@@ -117,12 +117,12 @@ impl AdminNode {
         Ok(status)
     }
 
-    pub(super) async fn status(&self) -> Answer {
+    pub(super) async fn status(&self) -> AdminReply {
         let status = self.shared_status().await?;
         json(&JsonStatus::from(&*status))
     }
 
-    pub(super) async fn may_stop(&self) -> Answer {
+    pub(super) async fn may_stop(&self) -> AdminReply {
         let last_homes = self.ask(Event::LastHomes).await?;
         let mut status = self.ask(Event::Status).await?;
         // The status bears a late answer, but a stop must not rely on an old list of voters.
@@ -137,7 +137,7 @@ impl AdminNode {
         Err((NOT_READY, losses.join("\n")))
     }
 
-    pub(super) async fn moves(&self, name: Option<String>) -> Answer {
+    pub(super) async fn moves(&self, name: Option<String>) -> AdminReply {
         if let Some(name) = &name {
             names::find(&self.ask(Event::Names).await?, name)?;
         }
@@ -146,13 +146,13 @@ impl AdminNode {
         json(&moves)
     }
 
-    pub(super) async fn tree(&self) -> Answer {
+    pub(super) async fn tree(&self) -> AdminReply {
         let node = self.parts()?;
         json(&tree::json(node.app.tree().await))
     }
 
     /// Drains this node. Only `force` ends the names that no other node can run.
-    pub(super) async fn drain(&self, force: bool) -> Answer {
+    pub(super) async fn drain(&self, force: bool) -> AdminReply {
         let ending = self.ask(Event::LastHomes).await?;
         if !force && !ending.is_empty() {
             let mut lines: Vec<_> = ending.iter().map(|name| last_home(name)).collect();
@@ -198,7 +198,7 @@ impl AdminNode {
     }
 
     /// Hands a singleton over. An empty `region` stands for its first home region.
-    pub(super) async fn hand_off(&self, name: String, region: String) -> Answer {
+    pub(super) async fn hand_off(&self, name: String, region: String) -> AdminReply {
         let status = self.shared_status().await?;
         let is_named =
             |resource: &&ResourceId| resource.to_string() == name || resource.name.as_str() == name;
@@ -258,12 +258,12 @@ impl AdminNode {
 }
 
 /// Returns the metrics of this process.
-pub(super) fn metrics() -> Answer {
+pub(super) fn metrics() -> AdminReply {
     let why = "the program has installed a metrics recorder of its own, which has all numbers";
     recorder::render().ok_or_else(|| (NO_RECORDER, why.to_owned()))
 }
 
-pub(super) fn json(value: &impl Serialize) -> Answer {
+pub(super) fn json(value: &impl Serialize) -> AdminReply {
     let text = serde_json::to_string(value);
     text.map_err(|error| (NO_ANSWER, error.to_string()))
 }

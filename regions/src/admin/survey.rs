@@ -8,7 +8,7 @@ use crate::report::{Loss, MemberStatus, Status, parse_loss};
 use crate::singleton::Event;
 
 use super::json::{JsonPlan, JsonStatus};
-use super::node::{AdminNode, Answer, NO_ANSWER, NOT_FOUND, json, no_answer};
+use super::node::{AdminNode, AdminReply, NO_ANSWER, NOT_FOUND, json, no_answer};
 use super::{names, plan};
 
 /// Time limit for the part of one node, which may ask others in turn.
@@ -16,7 +16,7 @@ const PART_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
 impl AdminNode {
     /// Says what a loss would change, for the names of all nodes in the region of the loss.
-    pub(super) async fn plan(&self, without: String) -> Answer {
+    pub(super) async fn plan(&self, without: String) -> AdminReply {
         let (mut whole, status, loss) = self.own_plan(&without).await?;
         let members = status.members.iter();
         let asked = members.filter(|it| it.region == *loss.region()).map(name);
@@ -69,7 +69,7 @@ impl AdminNode {
     }
 
     /// Tells all live nodes that the cluster can do without a name.
-    pub(super) async fn retire(&self, retired: String) -> Answer {
+    pub(super) async fn retire(&self, retired: String) -> AdminReply {
         let status = self.ask(Event::Status).await?;
         let told = status.members.iter().map(name);
         let told = told.map(async |node| (self.retire_at(&node, retired.clone()).await, node));
@@ -92,13 +92,13 @@ impl AdminNode {
     }
 
     /// Retires a name on this node. Returns the name with its scope.
-    pub(super) async fn retire_own(&self, name: String) -> Answer {
+    pub(super) async fn retire_own(&self, name: String) -> AdminReply {
         let name = names::find(&self.ask(Event::Names).await?, &name)?;
         self.ask(|done| Event::Retire(name.clone(), done)).await?;
         Ok(name)
     }
 
-    async fn retire_at(&self, node: &str, name: String) -> Answer {
+    async fn retire_at(&self, node: &str, name: String) -> AdminReply {
         let Some(other) = self.inspector_of(node).await? else {
             return self.retire_own(name).await;
         };

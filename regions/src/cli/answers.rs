@@ -3,21 +3,20 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
+use super::Exit;
+use super::print::Printer;
 use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
 use crate::id::SHARD_SUFFIX;
 
-use super::Outcome;
-use super::print::Printer;
-
-pub(super) fn outcome_of(status: &JsonStatus) -> Outcome {
+pub(super) fn outcome_of(status: &JsonStatus) -> Exit {
     if status.problems.is_empty() {
-        Outcome::Well
+        Exit::Well
     } else {
-        Outcome::Problem
+        Exit::Problem
     }
 }
 
-pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Outcome {
+pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     let wanted = status.singletons.iter().filter(|it| !it.home.is_empty());
     let away = wanted.filter(|it| it.holder.as_ref().is_none_or(|holder| !holder.running));
     let away = away.count();
@@ -91,9 +90,9 @@ fn singletons(status: &JsonStatus) -> Vec<[String; 3]> {
     rows
 }
 
-pub(super) fn tree(printer: &mut Printer<'_>, tree: &JsonTree) -> Outcome {
+pub(super) fn tree(printer: &mut Printer<'_>, tree: &JsonTree) -> Exit {
     branch(printer, &tree.children, tree.more, "");
-    Outcome::Well
+    Exit::Well
 }
 
 fn branch(printer: &mut Printer<'_>, actors: &[JsonActor], more: usize, indent: &str) {
@@ -116,7 +115,7 @@ fn branch(printer: &mut Printer<'_>, actors: &[JsonActor], more: usize, indent: 
     }
 }
 
-pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Outcome {
+pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Exit {
     let (mut rows, mut shards) = (Vec::new(), BTreeMap::<_, (Places, Places)>::new());
     for moved in &plan.moves {
         let to = moved.to.as_deref().unwrap_or("stops");
@@ -146,13 +145,13 @@ pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Outcome {
         printer.bad(format_args!("- {problem}"));
     }
     if plan.problems.is_empty() {
-        Outcome::Well
+        Exit::Well
     } else {
-        Outcome::Problem
+        Exit::Problem
     }
 }
 
-pub(super) fn history(printer: &mut Printer<'_>, moves: &[JsonMove]) -> Outcome {
+pub(super) fn history(printer: &mut Printer<'_>, moves: &[JsonMove]) -> Exit {
     if moves.is_empty() {
         printer.line("The asked node has seen no move since its start.");
     }
@@ -165,7 +164,7 @@ pub(super) fn history(printer: &mut Printer<'_>, moves: &[JsonMove]) -> Outcome 
     });
     let rows: Vec<_> = rows.collect();
     printer.table(["TIME", "SINGLETON", "FROM", "TO", "WHY"], &rows);
-    Outcome::Well
+    Exit::Well
 }
 
 /// The number of shards of one name at each node.

@@ -22,11 +22,11 @@ pub(super) struct Arguments {
     )]
     pub(super) config: PathBuf,
     #[command(subcommand)]
-    pub(super) command: Command,
+    pub(super) command: CliCommand,
 }
 
 #[derive(Subcommand)]
-pub(super) enum Command {
+pub(super) enum CliCommand {
     /// List every mistake in a configuration file, or say what its cluster survives
     Check {
         /// The file

@@ -1,10 +1,10 @@
 //! `quorate check`: what a valid file means.
 
-use super::Outcome;
+use super::Exit;
 use super::print::Printer;
 use crate::config::{Config, SurvivalGoal};
 
-pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Outcome {
+pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     let name = &config.cluster.name;
     printer.good(format_args!("The file of cluster {name} has no mistake."));
     let rows: Vec<_> = config
@@ -36,5 +36,5 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Outcome {
         "After a loss, a singleton is away for at most {} s.",
         config.fail_over_max().as_secs_f64()
     ));
-    Outcome::Well
+    Exit::Well
 }

@@ -6,14 +6,13 @@ use std::time::{Duration, Instant};
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
-use crate::admin::{Answer, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
-use crate::singleton::MOVE_TIMEOUT;
-use crate::{Client, ClientError, Config};
-
-use super::Outcome;
+use super::Exit;
 use super::answers::{history, outcome_of, plan, status, tree};
 use super::arguments::Question;
 use super::print::Printer;
+use crate::admin::{AdminReply, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
+use crate::singleton::MOVE_TIMEOUT;
+use crate::{Client, ClientError, Config};
 
 /// The time between two answers with `--watch`.
 const WATCH_EVERY: Duration = Duration::from_secs(1);
@@ -22,15 +21,15 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(4);
 /// Time limit for an answer that other nodes take part in.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Outcome {
+pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Exit {
     let own_region = config.node.region.to_string();
     let client = match Client::connect(config).await {
         Ok(client) => client,
         Err(error) => {
             printer.bad(&error);
             return match error {
-                ClientError::NoNode(_) => Outcome::NoCluster,
-                ClientError::Certificates(_) => Outcome::Problem,
+                ClientError::NoNode(_) => Exit::NoCluster,
+                ClientError::Certificates(_) => Exit::Problem,
             };
         }
     };
@@ -50,7 +49,7 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
         Ok(inspector) => inspector,
         Err(reason) => {
             printer.bad(reason);
-            return Outcome::Problem;
+            return Exit::Problem;
         }
     };
     match question {
@@ -63,7 +62,7 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
                         outcome_of(&found)
                     }
                     Some(found) => status(printer, &found),
-                    None => Outcome::Problem,
+                    None => Exit::Problem,
                 }
             })
         }
@@ -105,11 +104,11 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
 
 /// Asks `first`, and then the other nodes until one knows the name and the question. Nodes may have
 /// different programs and releases.
-async fn ask_about_name<F: Future<Output = Result<Answer, CallError>>>(
+async fn ask_about_name<F: Future<Output = Result<AdminReply, CallError>>>(
     client: &Client,
     first: ActorRef<Inspector>,
     question: impl Fn(ActorRef<Inspector>) -> F,
-) -> Result<Answer, CallError> {
+) -> Result<AdminReply, CallError> {
     let (mut refusal, mut next) = (None, Some(first));
     let mut members = client.members().await.into_iter();
     loop {
@@ -171,26 +170,26 @@ async fn any_inspector(client: &Client, region: &str) -> Result<ActorRef<Inspect
 
 fn show(
     printer: &mut Printer<'_>,
-    answer: Result<Answer, CallError>,
-    print: impl FnOnce(&mut Printer<'_>, String) -> Outcome,
-) -> Outcome {
+    answer: Result<AdminReply, CallError>,
+    print: impl FnOnce(&mut Printer<'_>, String) -> Exit,
+) -> Exit {
     match answer.unwrap_or_else(|error| Err(no_answer(&error))) {
         Ok(text) => print(printer, text),
         Err((_, reason)) => {
             printer.bad(reason);
-            Outcome::Problem
+            Exit::Problem
         }
     }
 }
 
 fn show_json<T: DeserializeOwned>(
     printer: &mut Printer<'_>,
-    answer: Result<Answer, CallError>,
-    print: impl FnOnce(&mut Printer<'_>, &T) -> Outcome,
-) -> Outcome {
+    answer: Result<AdminReply, CallError>,
+    print: impl FnOnce(&mut Printer<'_>, &T) -> Exit,
+) -> Exit {
     show(printer, answer, |printer, text| {
         let value = read(printer, &text);
-        value.map_or(Outcome::Problem, |value| print(printer, &value))
+        value.map_or(Exit::Problem, |value| print(printer, &value))
     })
 }
 
@@ -206,14 +205,14 @@ fn read<T: DeserializeOwned>(printer: &mut Printer<'_>, text: &str) -> Option<T>
         .ok()
 }
 
-fn done(printer: &mut Printer<'_>, text: String) -> Outcome {
+fn done(printer: &mut Printer<'_>, text: String) -> Exit {
     printer.good(text);
-    Outcome::Well
+    Exit::Well
 }
 
-async fn watch(client: &Client, region: &str, printer: &mut Printer<'_>) -> Outcome {
+async fn watch(client: &Client, region: &str, printer: &mut Printer<'_>) -> Exit {
     let mut ended = pin!(tokio::signal::ctrl_c());
-    let mut last = Outcome::Well;
+    let mut last = Exit::Well;
     loop {
         // Looked for each time, as the last node may be lost.
         let asked = async {
@@ -228,7 +227,7 @@ async fn watch(client: &Client, region: &str, printer: &mut Printer<'_>) -> Outc
                     Ok(answer) => show_json(printer, Ok(answer), status),
                     Err(reason) => {
                         printer.bad(reason);
-                        Outcome::Problem
+                        Exit::Problem
                     }
                 };
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::Outcome;
+use super::Exit;
 use super::print::Printer;
 use crate::Config;
 use crate::node::Explorer;
@@ -10,12 +10,12 @@ use crate::node::Explorer;
 /// Time limit for the first answer about a region.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 
-pub(super) async fn discover(config: &Config, printer: &mut Printer<'_>) -> Outcome {
+pub(super) async fn discover(config: &Config, printer: &mut Printer<'_>) -> Exit {
     let explorer = match Explorer::new(config).await {
         Ok(explorer) => explorer,
         Err(error) => {
             printer.bad(error);
-            return Outcome::Problem;
+            return Exit::Problem;
         }
     };
     let (mut rows, mut problems) = (Vec::new(), Vec::new());
@@ -47,8 +47,8 @@ pub(super) async fn discover(config: &Config, printer: &mut Printer<'_>) -> Outc
         printer.bad(problem);
     }
     if problems.is_empty() {
-        Outcome::Well
+        Exit::Well
     } else {
-        Outcome::Problem
+        Exit::Problem
     }
 }

@@ -22,7 +22,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser as _};
 
-use self::arguments::{Arguments, Command};
+use self::arguments::{Arguments, CliCommand};
 use self::print::Printer;
 #[cfg(doc)]
 use crate::Client;
@@ -30,7 +30,7 @@ use crate::Config;
 
 /// How the command ended, as its exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum Exit {
     /// It did what was asked, and all is well.
     Well = 0,
     /// There is a problem, or a request was refused. The output says more.
@@ -40,6 +40,10 @@ pub enum Outcome {
     /// No node of the cluster answers.
     NoCluster = 3,
 }
+
+/// The former name of [`Exit`].
+#[deprecated(note = "renamed to `Exit`")]
+pub type Outcome = Exit;
 
 /// Runs the command with the arguments and the output of this process.
 pub fn main() -> ExitCode {
@@ -55,9 +59,9 @@ pub fn main() -> ExitCode {
         }
     };
     let is_terminal = io::stdout().is_terminal();
-    let outcome = runtime.block_on(run(std::env::args_os(), &mut io::stdout(), is_terminal));
+    let exit = runtime.block_on(run(std::env::args_os(), &mut io::stdout(), is_terminal));
     runtime.shutdown_background();
-    ExitCode::from(outcome as u8)
+    ExitCode::from(exit as u8)
 }
 
 /// Runs the command. Prints tables and colours if the output `is_terminal`.
@@ -65,46 +69,46 @@ pub async fn run(
     arguments: impl IntoIterator<Item = OsString>,
     output: &mut (dyn io::Write + Send),
     is_terminal: bool,
-) -> Outcome {
+) -> Exit {
     let mut printer = Printer::new(output, is_terminal);
     let arguments = match Arguments::try_parse_from(arguments) {
         Ok(arguments) => arguments,
         Err(error) => {
-            let outcome = if error.use_stderr() {
-                Outcome::Usage
+            let exit = if error.use_stderr() {
+                Exit::Usage
             } else {
-                Outcome::Well
+                Exit::Well
             };
             printer.line(error.render());
-            return outcome;
+            return exit;
         }
     };
     match arguments.command {
-        Command::Completions { shell } => {
+        CliCommand::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Arguments::command(), "quorate", &mut script);
             printer.text(&String::from_utf8_lossy(&script));
-            Outcome::Well
+            Exit::Well
         }
-        Command::Check { file } => match load(&file, &mut printer) {
+        CliCommand::Check { file } => match load(&file, &mut printer) {
             Ok(config) => check::check(&config, &mut printer),
-            Err(outcome) => outcome,
+            Err(exit) => exit,
         },
-        Command::Discover { file } => match load(&file, &mut printer) {
+        CliCommand::Discover { file } => match load(&file, &mut printer) {
             Ok(config) => discover::discover(&config, &mut printer).await,
-            Err(outcome) => outcome,
+            Err(exit) => exit,
         },
-        Command::Cluster(question) => match load(&arguments.config, &mut printer) {
+        CliCommand::Cluster(question) => match load(&arguments.config, &mut printer) {
             Ok(config) => cluster::ask(config, question, &mut printer).await,
-            Err(outcome) => outcome,
+            Err(exit) => exit,
         },
     }
 }
 
 /// Reads a configuration, or prints all of its problems.
-fn load(file: &std::path::Path, printer: &mut Printer<'_>) -> Result<Config, Outcome> {
+fn load(file: &std::path::Path, printer: &mut Printer<'_>) -> Result<Config, Exit> {
     Config::load(file).map_err(|error| {
         printer.bad(error);
-        Outcome::Problem
+        Exit::Problem
     })
 }

@@ -77,7 +77,7 @@ pub(super) enum Lookup {
 
 /// A change to log.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Event {
+pub(super) enum DiscoveryEvent {
     /// An answer names a contact that was not listed.
     Listed(HostPort),
     /// No recent answer names the contact.
@@ -148,7 +148,7 @@ impl Cache {
     }
 
     /// Handles the result of a lookup that ended at `now`.
-    pub(super) fn handle_lookup(&mut self, now: Instant, lookup: Lookup) -> Vec<Event> {
+    pub(super) fn handle_lookup(&mut self, now: Instant, lookup: Lookup) -> Vec<DiscoveryEvent> {
         let mut events = Vec::new();
         self.asked = Some(now);
         let (wait, error) = match lookup {
@@ -189,7 +189,7 @@ impl Cache {
         &mut self,
         now: Instant,
         targets: BTreeMap<HostPort, BTreeSet<SocketAddr>>,
-        events: &mut Vec<Event>,
+        events: &mut Vec<DiscoveryEvent>,
     ) {
         for (target, addrs) in targets.into_iter().take(CONTACTS_MAX) {
             let unknown = || Entry {
@@ -203,25 +203,25 @@ impl Cache {
             }
             entry.named = now;
             if !std::mem::replace(&mut entry.listed, true) {
-                events.push(Event::Listed(target));
+                events.push(DiscoveryEvent::Listed(target));
             }
         }
         self.forget(now, events);
     }
 
     /// Ends the mark as listed of contacts that no answer has named for `window`.
-    fn unlist(&mut self, now: Instant, window: Duration, events: &mut Vec<Event>) {
+    fn unlist(&mut self, now: Instant, window: Duration, events: &mut Vec<DiscoveryEvent>) {
         for (target, entry) in &mut self.entries {
             if entry.listed && now.saturating_duration_since(entry.named) >= window {
                 entry.listed = false;
-                events.push(Event::Unlisted(target.clone()));
+                events.push(DiscoveryEvent::Unlisted(target.clone()));
             }
         }
     }
 
     /// Removes contacts that no answer has named for long. If there are too many, also removes
     /// those that were named longest ago.
-    fn forget(&mut self, now: Instant, events: &mut Vec<Event>) {
+    fn forget(&mut self, now: Instant, events: &mut Vec<DiscoveryEvent>) {
         let mut by_age: Vec<(Instant, HostPort)> = self
             .entries
             .iter()
@@ -232,21 +232,21 @@ impl Cache {
         for (index, (named, target)) in by_age.into_iter().enumerate() {
             if index < excess || now.saturating_duration_since(named) >= FORGET_AFTER {
                 self.entries.remove(&target);
-                events.push(Event::Forgotten(target));
+                events.push(DiscoveryEvent::Forgotten(target));
             }
         }
     }
 
-    fn note(&mut self, error: Option<DiscoveryError>, events: &mut Vec<Event>) {
+    fn note(&mut self, error: Option<DiscoveryError>, events: &mut Vec<DiscoveryEvent>) {
         match (&self.last_error, error) {
             (Some(last), Some(error)) if **last == error => {}
             (_, Some(error)) => {
                 let error = Arc::new(error);
-                events.push(Event::Problem(Arc::clone(&error)));
+                events.push(DiscoveryEvent::Problem(Arc::clone(&error)));
                 self.last_error = Some(error);
             }
             (Some(_), None) => {
-                events.push(Event::Recovered);
+                events.push(DiscoveryEvent::Recovered);
                 self.last_error = None;
             }
             (None, None) => {}

@@ -218,9 +218,9 @@ fn a_contact_is_forgotten_only_by_an_answer_that_names_others() {
     assert_eq!(
         cache.handle_lookup(late, found("b=2", SECOND)),
         [
-            Event::Listed(target("b")),
-            Event::Forgotten(target("a")),
-            Event::Recovered
+            DiscoveryEvent::Listed(target("b")),
+            DiscoveryEvent::Forgotten(target("a")),
+            DiscoveryEvent::Recovered
         ]
     );
     assert_eq!(shown(&cache), "b=2");
@@ -273,16 +273,16 @@ fn trouble_is_told_once_and_so_is_its_end() {
     cache.handle_lookup(now, found("a=1", SECOND));
     assert!(matches!(
         cache.handle_lookup(now, failed())[..],
-        [Event::Problem(_)]
+        [DiscoveryEvent::Problem(_)]
     ));
     assert_eq!(cache.handle_lookup(now, failed()), []);
     assert!(matches!(
         cache.handle_lookup(now, empty(SECOND))[..],
-        [Event::Problem(_)]
+        [DiscoveryEvent::Problem(_)]
     ));
     assert_eq!(
         cache.handle_lookup(now, found("a=1", SECOND)),
-        [Event::Recovered]
+        [DiscoveryEvent::Recovered]
     );
     let events = cache.handle_lookup(now, found("a=1 b= c=", SECOND));
     let error = DiscoveryError::Unresolved {
@@ -292,9 +292,9 @@ fn trouble_is_told_once_and_so_is_its_end() {
     assert_eq!(
         events,
         [
-            Event::Listed(target("b")),
-            Event::Listed(target("c")),
-            Event::Problem(Arc::new(error))
+            DiscoveryEvent::Listed(target("b")),
+            DiscoveryEvent::Listed(target("c")),
+            DiscoveryEvent::Problem(Arc::new(error))
         ]
     );
 }

@@ -40,7 +40,7 @@ pub use self::cache::{
     CONTACTS_MAX, EMPTY_REFRESH_MAX, FORGET_AFTER, REFRESH_MAX, REFRESH_MIN, RETRY_MAX, RETRY_MIN,
     UNLIST_AFTER_MIN, UNLIST_REFRESHES,
 };
-use self::cache::{Cache, Event, Lookup};
+use self::cache::{Cache, DiscoveryEvent, Lookup};
 pub use self::contact::{Contact, Contacts};
 pub use self::error::DiscoveryError;
 
@@ -100,7 +100,7 @@ impl Drop for Discovery {
 }
 
 enum Source {
-    Dns(dns::Source),
+    Dns(dns::DnsQuery),
     Fixed(Vec<HostPort>),
 }
 
@@ -108,7 +108,7 @@ impl Source {
     fn new(config: &DiscoveryConfig) -> Self {
         match config {
             DiscoveryConfig::DnsSrv { name, resolvers } => {
-                Self::Dns(dns::Source::new(dns::Records::Srv, name, resolvers))
+                Self::Dns(dns::DnsQuery::new(dns::Records::Srv, name, resolvers))
             }
             DiscoveryConfig::DnsA {
                 name,
@@ -116,7 +116,7 @@ impl Source {
                 resolvers,
             } => {
                 let records = dns::Records::Addresses { port: *port };
-                Self::Dns(dns::Source::new(records, name, resolvers))
+                Self::Dns(dns::DnsQuery::new(records, name, resolvers))
             }
             DiscoveryConfig::Fixed { nodes } => Self::Fixed(nodes.clone()),
         }
@@ -184,16 +184,18 @@ impl Publisher {
     }
 }
 
-fn log(region: &RegionName, event: &Event) {
+fn log(region: &RegionName, event: &DiscoveryEvent) {
     match event {
-        Event::Listed(target) => tracing::info!(%region, %target, "discovery found a contact"),
-        Event::Unlisted(target) => {
+        DiscoveryEvent::Listed(target) => {
+            tracing::info!(%region, %target, "discovery found a contact");
+        }
+        DiscoveryEvent::Unlisted(target) => {
             tracing::info!(%region, %target, "discovery no longer lists a contact; it is still tried");
         }
-        Event::Forgotten(target) => {
+        DiscoveryEvent::Forgotten(target) => {
             tracing::info!(%region, %target, "discovery removed a contact that has been unlisted for long");
         }
-        Event::Problem(error) => tracing::warn!(%region, "discovery: {error}"),
-        Event::Recovered => tracing::info!(%region, "discovery has recovered"),
+        DiscoveryEvent::Problem(error) => tracing::warn!(%region, "discovery: {error}"),
+        DiscoveryEvent::Recovered => tracing::info!(%region, "discovery has recovered"),
     }
 }

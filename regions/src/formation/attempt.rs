@@ -15,14 +15,14 @@ const PAUSE_DOUBLINGS_MAX: u32 = 4;
 
 /// An attempt in progress. It is kept in memory only, so it ends with its process.
 #[derive(Debug)]
-pub(super) struct Attempt {
+pub(super) struct FormationAttempt {
     /// The voters, each with its contact address.
     pub(super) voters: BTreeMap<Identity, String>,
     pub(super) promise: Promise,
     pub(super) ends: Time,
 }
 
-impl Attempt {
+impl FormationAttempt {
     /// Returns the voters other than the candidate.
     pub(super) fn others(&self) -> impl Iterator<Item = (&Identity, &String)> {
         self.voters
@@ -87,7 +87,7 @@ impl Formation {
             candidate: self.identity.clone(),
         };
         self.set_promise(Some(promise.clone()));
-        let attempt = Attempt {
+        let attempt = FormationAttempt {
             voters,
             promise,
             ends: now.after(self.settings.attempt_timeout),

@@ -5,14 +5,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::id::{GroupId, NodeName};
-use crate::lease::Time;
+use crate::lease::{Seq, Time};
 
-use super::message::{FormationProblem, NoAnswer, NodeStatus, Seq};
+use super::message::{FormationProblem, NoAnswer, NodeStatus};
 use super::state::Identity;
 
 /// The contacts of a region. The answer of a contact that discovery no longer shows is forgotten.
 #[derive(Debug, Default)]
-pub(super) struct Contacts {
+pub(super) struct ContactTable {
     responses: BTreeMap<String, Response>,
     stable_since: Option<Time>,
     /// Whether the IPv4 and the IPv6 addresses are two lists of the same nodes.
@@ -33,7 +33,7 @@ impl Response {
     }
 }
 
-impl Contacts {
+impl ContactTable {
     /// Sets the contacts that discovery shows now. Returns whether they changed.
     pub(super) fn set(&mut self, now: Time, contacts: BTreeSet<String>) -> bool {
         let new = !self.responses.keys().eq(&contacts) || self.stable_since.is_none();

@@ -8,6 +8,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{GroupId, NodeName};
+use crate::lease::Seq;
 
 use super::state::{FormationState, FormedGroup, Identity, Promise};
 
@@ -52,12 +53,6 @@ impl FormationSettings {
         }
     }
 }
-
-/// Number of a request, counted by its sender. The driver reports it with the answer.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub struct Seq(pub u64);
 
 /// Number that the driver gives to another node's request, so that the answer can be matched to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

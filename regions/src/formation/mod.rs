@@ -42,10 +42,10 @@ mod replacement;
 mod state;
 mod waiting;
 
+pub use crate::lease::Seq;
 pub use cluster::{ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings, RegionView};
 pub use message::{
     Command, FormationProblem, FormationRequest, FormationSettings, NoAnswer, NodeStatus, ReplyTo,
-    Seq,
 };
 pub use region::Formation;
 pub use state::{DiskId, FormationState, FormedGroup, Identity, InitialVoter, Promise};

@@ -4,13 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::id::GroupId;
 use crate::id::RaftId;
-use crate::lease::Time;
+use crate::lease::{Seq, Time};
 
-use super::attempt::Attempt;
-use super::contacts::Contacts;
+use super::attempt::FormationAttempt;
+use super::contacts::ContactTable;
 use super::message::{
     Command, FormationProblem, FormationRequest, FormationSettings, NoAnswer, NodeStatus, ReplyTo,
-    Seq,
 };
 use super::state::{FormationState, FormedGroup, Identity, Promise};
 
@@ -32,9 +31,9 @@ pub struct Formation {
     /// Random number of this process. Each attempt adds 1 to it for its group id.
     pub(super) seed: u128,
     pub(super) attempts: u32,
-    pub(super) attempt: Option<Attempt>,
+    pub(super) attempt: Option<FormationAttempt>,
     pub(super) pause_until: Time,
-    pub(super) contacts: Contacts,
+    pub(super) contacts: ContactTable,
     pub(super) next_seq: Seq,
     /// First request after the current promise was made or withdrawn. Answers to earlier ones say
     /// nothing about that promise.
@@ -63,7 +62,7 @@ impl Formation {
             attempts: 0,
             attempt: None,
             pause_until: now,
-            contacts: Contacts::default(),
+            contacts: ContactTable::default(),
             next_seq: Seq(0),
             promised_at: Seq(0),
             next_poll: now,
@@ -104,7 +103,8 @@ impl Formation {
     pub fn handle_contacts(&mut self, now: Time, contacts: BTreeSet<String>) {
         if self.contacts.set(now, contacts) {
             self.next_poll = now;
-            let lost = |it: &Attempt| it.voters.values().any(|at| !self.contacts.contains(at));
+            let lost =
+                |it: &FormationAttempt| it.voters.values().any(|at| !self.contacts.contains(at));
             let automatic = self.settings.initial_voters.is_none();
             if self
                 .attempt

@@ -20,8 +20,8 @@ use super::saved::{SaveLabel, SavedState, State};
 /// Maximum number of resources in one probe.
 pub const PROBED_MAX: usize = 1_024;
 
-/// Sequence number of a request. Each [`Candidate`](super::Candidate) and each
-/// [`Holder`](super::Holder) counts its own.
+/// Sequence number of a request, by which its answer is recognised. Each sender counts its own,
+/// such as a [`Candidate`](super::Candidate) or a [`Holder`](super::Holder).
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]

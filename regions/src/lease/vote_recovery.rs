@@ -27,14 +27,14 @@ pub struct VoteRecovery {
     process: ProcessId,
     /// The beginning of the recovery, and the current version, to which `step` belongs.
     subject: Option<(OpIndex, ConfigVersion)>,
-    step: Step,
+    step: VoteStep,
     /// The votes of the other regions that have answered in this step.
     votes: BTreeMap<RegionName, ConfigVote>,
     next_step: Time,
 }
 
 #[derive(Debug)]
-enum Step {
+enum VoteStep {
     Reading,
     Preparing(ConfigBallot),
     Accepting(ConfigBallot, RegionSet),
@@ -60,7 +60,7 @@ impl VoteRecovery {
         Self {
             process,
             subject: None,
-            step: Step::Reading,
+            step: VoteStep::Reading,
             votes: BTreeMap::new(),
             next_step: Time::default(),
         }
@@ -69,7 +69,7 @@ impl VoteRecovery {
     /// Whether the region has regained its vote. Until then, the driver must not propose
     /// [`EndRecovery`](super::OpKind::EndRecovery).
     pub fn is_complete(&self, acceptor: &Acceptor) -> bool {
-        self.subject == subject(acceptor) && matches!(self.step, Step::Complete)
+        self.subject == subject(acceptor) && matches!(self.step, VoteStep::Complete)
     }
 
     /// Returns the next proposals. Call it with each
@@ -87,9 +87,9 @@ impl VoteRecovery {
             self.subject = subject(acceptor);
             let is_alone = current.regions.len() == 1;
             self.enter(if is_alone {
-                Step::Complete
+                VoteStep::Complete
             } else {
-                Step::Reading
+                VoteStep::Reading
             });
         }
         if let Some(next) = self.next(acceptor.config_vote(), enough(current, elapsed)) {
@@ -101,10 +101,10 @@ impl VoteRecovery {
         self.next_step = now.after(INTERVAL);
         let (ballot, config) = match &self.step {
             // No proposer uses round 0, so this promise hinders none.
-            Step::Reading => (self.ballot(0), None),
-            Step::Preparing(ballot) => (*ballot, None),
-            Step::Accepting(ballot, config) => (*ballot, Some(config)),
-            Step::Complete => return Vec::new(),
+            VoteStep::Reading => (self.ballot(0), None),
+            VoteStep::Preparing(ballot) => (*ballot, None),
+            VoteStep::Accepting(ballot, config) => (*ballot, Some(config)),
+            VoteStep::Complete => return Vec::new(),
         };
         let is_due = |region: &&RegionName| {
             if acceptor.region() == Some(*region) {
@@ -129,11 +129,11 @@ impl VoteRecovery {
     /// Handles the answer of another region to a proposal that was sent under `version`.
     pub fn handle_vote(&mut self, region: RegionName, version: ConfigVersion, vote: ConfigVote) {
         let counts = match self.step {
-            Step::Reading => true,
+            VoteStep::Reading => true,
             // A higher promise excludes lower ballots as well. Otherwise regions that recover
             // together would outbid each other.
-            Step::Preparing(ballot) => vote.promised >= Some(ballot),
-            Step::Accepting(..) | Step::Complete => false,
+            VoteStep::Preparing(ballot) => vote.promised >= Some(ballot),
+            VoteStep::Accepting(..) | VoteStep::Complete => false,
         };
         if counts && self.subject.is_some_and(|(_, current)| current == version) {
             self.votes.insert(region, vote);
@@ -141,34 +141,36 @@ impl VoteRecovery {
     }
 
     /// Returns the next step, if the present one is over. `enough` other regions must answer.
-    fn next(&self, own: &ConfigVote, enough: usize) -> Option<Step> {
+    fn next(&self, own: &ConfigVote, enough: usize) -> Option<VoteStep> {
         let votes = self.votes.values().chain([own]);
         let are_enough = self.votes.len() >= enough;
         match &self.step {
-            Step::Reading if are_enough => {
+            VoteStep::Reading if are_enough => {
                 let highest = votes.filter_map(|vote| vote.promised).max();
                 let round = highest.map_or(0, |ballot| ballot.round);
                 // A forgotten promise may be above all that the other regions have heard of.
                 let round = round.saturating_add(LOST_BALLOTS_MAX);
-                Some(Step::Preparing(self.ballot(round)))
+                Some(VoteStep::Preparing(self.ballot(round)))
             }
-            Step::Preparing(ballot) if are_enough && own.promised >= Some(*ballot) => {
+            VoteStep::Preparing(ballot) if are_enough && own.promised >= Some(*ballot) => {
                 let accepted = votes.filter_map(|vote| vote.accepted.as_ref());
                 Some(match accepted.max_by_key(|(at, _)| *at) {
-                    None => Step::Complete,
-                    Some((at, config)) if at < ballot => Step::Accepting(*ballot, config.clone()),
-                    Some(_) => Step::Reading,
+                    None => VoteStep::Complete,
+                    Some((at, config)) if at < ballot => {
+                        VoteStep::Accepting(*ballot, config.clone())
+                    }
+                    Some(_) => VoteStep::Reading,
                 })
             }
-            Step::Accepting(ballot, _) => match &own.accepted {
-                Some((at, _)) if at >= ballot => Some(Step::Complete),
-                _ => (own.promised > Some(*ballot)).then_some(Step::Reading),
+            VoteStep::Accepting(ballot, _) => match &own.accepted {
+                Some((at, _)) if at >= ballot => Some(VoteStep::Complete),
+                _ => (own.promised > Some(*ballot)).then_some(VoteStep::Reading),
             },
             _ => None,
         }
     }
 
-    fn enter(&mut self, step: Step) {
+    fn enter(&mut self, step: VoteStep) {
         (self.step, self.next_step) = (step, Time::default());
         self.votes.clear();
     }

@@ -9,7 +9,7 @@ use quorate::remote::{ConnectOptions, Heartbeat};
 use crate::id::ClusterName;
 use crate::rpc::{AddressBook, Sessions};
 
-use super::identity::Identity;
+use super::identity::Credentials;
 
 /// The heartbeat of the sessions that a node opens. A node has several with each other node, and
 /// with the usual heartbeat their pings would be a quarter of an idle node's work.
@@ -25,7 +25,7 @@ pub(super) const ACCEPTED: Heartbeat = Heartbeat {
 
 /// The settings that all sessions of this node have in common.
 pub(super) struct Connections {
-    pub(super) identity: Identity,
+    pub(super) credentials: Credentials,
     pub(super) addresses: AddressBook,
     pub(super) cluster: ClusterName,
     pub(super) timeout: Duration,
@@ -35,7 +35,7 @@ impl Connections {
     /// Returns an empty set of sessions from `system` to the systems `label` of other nodes.
     pub(super) fn sessions(&self, system: System, label: &str) -> Arc<Sessions> {
         let options = ConnectOptions::new(self.cluster.as_str(), label).timeout(self.timeout);
-        let options = self.identity.connect(options.heartbeat(OPENED));
+        let options = self.credentials.connect(options.heartbeat(OPENED));
         Arc::new(Sessions::new(system, options, self.addresses.clone()))
     }
 }

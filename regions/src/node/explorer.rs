@@ -9,7 +9,7 @@ use quorate::remote::ConnectOptions;
 #[cfg(feature = "cli")]
 use tokio::sync::watch;
 
-use super::identity::{CertificatesError, Identity};
+use super::identity::{CertificatesError, Credentials};
 use super::runtime::APP;
 use crate::config::Config;
 use crate::discovery::Discovery;
@@ -25,7 +25,7 @@ pub(crate) struct Explorer {
     pub(super) discoveries: BTreeMap<RegionName, Discovery>,
     pub(super) sessions: Arc<Sessions>,
     /// Watches the files of the certificates.
-    _identity: Identity,
+    _credentials: Credentials,
 }
 
 impl Explorer {
@@ -33,7 +33,7 @@ impl Explorer {
     ///
     /// The certificates that `[tls]` names cannot be used.
     pub(crate) async fn new(config: &Config) -> Result<Self, CertificatesError> {
-        let identity = Identity::load(config.clone()).await?;
+        let credentials = Credentials::load(config.clone()).await?;
         let discoveries: BTreeMap<_, _> = config
             .regions
             .iter()
@@ -42,12 +42,12 @@ impl Explorer {
         let options = ConnectOptions::new(config.cluster.name.as_str(), APP).timeout(NODE_TIMEOUT);
         let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
         let system = System::new("client");
-        let sessions = Sessions::new(system.clone(), identity.connect(options), addresses);
+        let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
         Ok(Self {
             system,
             discoveries,
             sessions: Arc::new(sessions),
-            _identity: identity,
+            _credentials: credentials,
         })
     }
 

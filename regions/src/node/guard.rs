@@ -30,7 +30,7 @@ use crate::rpc::{
 };
 use crate::store::private_file;
 
-use super::identity::Identity;
+use super::identity::Credentials;
 use super::runtime::{STORE, clients, config_of, release_dead};
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
@@ -298,7 +298,7 @@ impl Will {
 
     async fn release(&self) -> Result<(), Box<dyn std::error::Error>> {
         let config = self.config().ok_or("the will is damaged")?;
-        let identity = Identity::load(config.clone()).await?;
+        let credentials = Credentials::load(config.clone()).await?;
         let name = MemberName {
             region: self.region.clone(),
             node: self.node.clone(),
@@ -316,7 +316,7 @@ impl Will {
             .collect();
         let options = ConnectOptions::new(self.cluster.as_str(), STORE).timeout(self.term);
         let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
-        let sessions = Sessions::new(system.clone(), identity.connect(options), addresses);
+        let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
         // This process has no replica. Requests to its own address are refused by this actor.
         let (formation, _) = mpsc::channel(1);
         let own = OwnNode {

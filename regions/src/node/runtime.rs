@@ -37,7 +37,7 @@ use super::data_dir;
 use super::error::JoinError;
 use super::group::{self, Group, GroupEvent, GroupParts, GroupSettings};
 use super::guard::keep_will;
-use super::identity::Identity;
+use super::identity::Credentials;
 use super::options::JoinOptions;
 
 /// Labels by which the node's one listener tells its three systems apart.
@@ -112,10 +112,12 @@ impl NodeRuntime {
         let lease = system(lease_thread.handle(), LEASE);
         let app = system(&tokio::runtime::Handle::current(), APP);
 
-        let loading = store_thread.handle().spawn(Identity::load(config.clone()));
-        let identity = loading.await.map_err(|_| JoinError::Stopped)?;
-        let identity = identity.map_err(JoinError::Certificates)?;
-        let options = identity.listen(ListenOptions::cluster(config.cluster.name.as_str()));
+        let loading = store_thread
+            .handle()
+            .spawn(Credentials::load(config.clone()));
+        let credentials = loading.await.map_err(|_| JoinError::Stopped)?;
+        let credentials = credentials.map_err(JoinError::Certificates)?;
+        let options = credentials.listen(ListenOptions::cluster(config.cluster.name.as_str()));
         let bind = Listener::bind_with(config.node.listen, options.heartbeat(ACCEPTED));
         let listener = store_thread.handle().spawn(bind).await;
         let listener = listener
@@ -159,7 +161,7 @@ impl NodeRuntime {
         };
         let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
         let connections = Connections {
-            identity,
+            credentials,
             addresses,
             cluster: config.cluster.name.clone(),
             timeout: config.timings.call_timeout,
@@ -311,7 +313,7 @@ impl NodeRuntime {
             sender: sender.clone(),
             joined: joined_sender,
             view: view_sender,
-            tls: self.connections.identity.tls(),
+            tls: self.connections.credentials.tls(),
             rejection: self.rejection.clone(),
         });
         self.lease_thread.handle().spawn(manager.run());

@@ -67,7 +67,7 @@ pub(crate) fn run_as_child(variable: &str, value: &str) -> io::Result<ChildEnd> 
     set_child_subreaper(Some(getpid()))?;
     // A child inherits that a signal is ignored only while its parent has no handler for it.
     let (ignored, others) = PASSED_ON.into_iter().partition(|it| is_ignored(*it));
-    let mut signals = Signals::new()?;
+    let mut signals = ForwardedSignals::new()?;
     signals.receive(others)?;
     let mut arguments = std::env::args_os();
     let mut command = Command::new(std::env::current_exe()?);
@@ -100,12 +100,12 @@ fn exit_status(status: WaitStatus) -> i32 {
 }
 
 /// The signals that the child gets too.
-struct Signals {
+struct ForwardedSignals {
     runtime: Runtime,
     received: Vec<(tokio::signal::unix::Signal, Signal)>,
 }
 
-impl Signals {
+impl ForwardedSignals {
     fn new() -> io::Result<Self> {
         Ok(Self {
             runtime: Builder::new_current_thread().enable_all().build()?,

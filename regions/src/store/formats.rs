@@ -11,10 +11,10 @@ use crate::id::RaftId;
 
 /// The versions of one replica and of those that it sends messages to.
 pub(super) struct Formats {
-    state: Mutex<State>,
+    state: Mutex<KnownVersions>,
 }
 
-struct State {
+struct KnownVersions {
     /// The version that this replica writes.
     written: FormatVersion,
     /// The newest version that each other replica knows.
@@ -25,7 +25,7 @@ impl Formats {
     /// Starts with the newest version that the replica has on disk.
     pub(super) fn new(on_disk: FormatVersion) -> Self {
         Self {
-            state: Mutex::new(State {
+            state: Mutex::new(KnownVersions {
                 written: on_disk,
                 known: BTreeMap::new(),
             }),
@@ -73,7 +73,7 @@ impl Formats {
         None
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, KnownVersions> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

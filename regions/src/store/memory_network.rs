@@ -16,11 +16,11 @@ use crate::id::{RaftId, RaftNode};
 /// A network of replicas in one process. Clones share the same network.
 #[derive(Clone, Default)]
 pub struct MemoryNetwork {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<NetworkState>>,
 }
 
 #[derive(Default)]
-struct State {
+struct NetworkState {
     stores: BTreeMap<NodeName, RegionStore>,
     cut: BTreeSet<(NodeName, NodeName)>,
     delay: Duration,
@@ -92,7 +92,7 @@ impl MemoryNetwork {
         self.state().stores.get(name).cloned()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, NetworkState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

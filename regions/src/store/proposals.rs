@@ -44,7 +44,7 @@ const IN_FLIGHT_MAX: usize = 2;
 /// The most renewals that wait for others. They always fit into one entry.
 const RENEWALS_MAX: usize = 64;
 
-type Answer = Result<Vec<Outcome>, ProposeError>;
+type ProposeResult = Result<Vec<Outcome>, ProposeError>;
 
 /// The operations of one caller.
 struct Proposal {
@@ -55,7 +55,7 @@ struct Proposal {
     /// Set by the first of two: the caller when it gives up, or the task when it submits the
     /// proposal.
     claimed: Arc<AtomicBool>,
-    answer: oneshot::Sender<Answer>,
+    answer: oneshot::Sender<ProposeResult>,
 }
 
 impl Proposal {
@@ -78,7 +78,7 @@ impl ProposalQueue {
         Self { queue }
     }
 
-    pub(super) async fn propose(&self, ops: Vec<Op>, timeout: Duration) -> Answer {
+    pub(super) async fn propose(&self, ops: Vec<Op>, timeout: Duration) -> ProposeResult {
         if ops.is_empty() {
             return Ok(Vec::new());
         }

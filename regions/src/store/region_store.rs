@@ -44,10 +44,10 @@ pub type RegionClock = Arc<dyn Fn() -> Time + Send + Sync>;
 /// A running replica of the region's group. Clones share the same replica.
 #[derive(Clone)]
 pub struct RegionStore {
-    pub(super) inner: Arc<Inner>,
+    pub(super) inner: Arc<StoreInner>,
 }
 
-pub(super) struct Inner {
+pub(super) struct StoreInner {
     group: GroupId,
     pub(super) id: RaftId,
     pub(super) raft: Raft,
@@ -141,7 +141,7 @@ impl RegionStore {
             Arc::clone(&rpc_server),
             timing,
         )));
-        let inner = Inner {
+        let inner = StoreInner {
             group,
             id,
             rpc_server,
@@ -216,7 +216,7 @@ impl RegionStore {
     /// [`OpenError`], also if the disk fails.
     pub async fn discard(&self) -> Result<DataDir, OpenError> {
         drop(quietly(self.inner.raft.shutdown()).await);
-        let Inner {
+        let StoreInner {
             writer,
             path,
             owner,

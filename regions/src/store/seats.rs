@@ -14,7 +14,7 @@ use crate::lease::VoterRow;
 
 use super::error::GroupError;
 use super::raft::{Types, quietly};
-use super::region_store::{Inner, RegionStore, stop_cause};
+use super::region_store::{RegionStore, StoreInner, stop_cause};
 use super::status::Role;
 use super::voters::{self, VoterChange};
 
@@ -78,7 +78,7 @@ impl RegionStore {
         node: RaftNode,
         voters_max: usize,
     ) -> Result<Admission, GroupError> {
-        let Inner { raft, status, .. } = &*self.inner;
+        let StoreInner { raft, status, .. } = &*self.inner;
         if !status.borrow().is_leader() {
             return Err(GroupError::NotLeader(None));
         }

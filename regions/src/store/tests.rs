@@ -241,7 +241,7 @@ async fn a_log_with_a_hole_is_refused() {
     let (_, _, writer) = dir.into_parts();
     let blank = |index| {
         let leader = openraft::impls::leader_id_adv::LeaderId::new_committed(1, RaftId(1));
-        let entry: super::raft::Entry =
+        let entry: super::raft::LogEntry =
             openraft::entry::RaftEntry::new_blank(openraft::LogId::new(leader, index));
         writer
             .entry(index, &entry)

@@ -28,10 +28,10 @@ pub struct TestNode {
     name: String,
     file: PathBuf,
     network: Arc<Network>,
-    state: Mutex<State>,
+    state: Mutex<NodeState>,
 }
 
-struct State {
+struct NodeState {
     program: Program,
     running: Option<(Arc<Cluster>, AppRuntime)>,
 }
@@ -48,7 +48,7 @@ impl TestNode {
             name,
             file,
             network,
-            state: Mutex::new(State { program, running }),
+            state: Mutex::new(NodeState { program, running }),
         }
     }
 
@@ -222,7 +222,7 @@ impl TestNode {
         Some((cluster, runtime))
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, NodeState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

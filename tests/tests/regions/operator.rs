@@ -9,7 +9,7 @@ use std::io::Write;
 use std::path::Path;
 
 use quorate::prelude::*;
-use quorate_regions::cli::{self, Outcome};
+use quorate_regions::cli::{self, Exit};
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{Cluster, ClusterBuilder};
 use serde_json::Value;
@@ -20,7 +20,7 @@ static COUNTER: Name<Counter> = Name::new("counter");
 static COUNTERS: Name<Counter> = Name::new("counters");
 
 /// Runs the command, with the file of a node. Returns its exit code and its output.
-async fn quorate(file: &Path, arguments: &[&str]) -> (Outcome, String) {
+async fn quorate(file: &Path, arguments: &[&str]) -> (Exit, String) {
     let mut output = Vec::new();
     let outcome = quorate_at(file, arguments, &mut output, false).await;
     (outcome, String::from_utf8(output).expect("text"))
@@ -31,19 +31,19 @@ async fn quorate_at(
     arguments: &[&str],
     output: &mut (dyn Write + Send),
     is_terminal: bool,
-) -> Outcome {
+) -> Exit {
     let config = ["quorate", "--config"].map(OsString::from);
     let rest = arguments.iter().map(OsString::from);
     let arguments = config.into_iter().chain([file.into()]).chain(rest);
     cli::run(arguments, output, is_terminal).await
 }
 
-async fn ask(node: &TestNode, command: &str) -> (Outcome, String) {
+async fn ask(node: &TestNode, command: &str) -> (Exit, String) {
     quorate(node.config_file(), &command.split(' ').collect::<Vec<_>>()).await
 }
 
 /// Repeats a command until its output has these words.
-async fn until_it_says(node: &TestNode, command: &str, words: &'static str) -> Outcome {
+async fn until_it_says(node: &TestNode, command: &str, words: &'static str) -> Exit {
     until(words, async || {
         tokio::time::sleep(Duration::from_millis(200)).await;
         let (outcome, text) = ask(node, command).await;
@@ -92,7 +92,7 @@ async fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
     let well = "All is well. The cluster survives the loss of any one region.";
     assert_eq!(
         until_it_says(cluster.node("west", 0), "status", well).await,
-        Outcome::Well
+        Exit::Well
     );
     // Wait until each shard is at its best node.
     let settled = until("all singletons at their places", async || {
@@ -109,14 +109,14 @@ async fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
     let index = index.expect("a region of the cluster");
 
     let (outcome, tree) = quorate(&file, &["tree", &holder]).await;
-    assert_eq!(outcome, Outcome::Well, "{tree}");
+    assert_eq!(outcome, Exit::Well, "{tree}");
     assert!(tree.contains("counter [tests::Counter] running"), "{tree}");
 
     // The prediction, and then the loss. The file must be that of a node that stays.
     let other = REGIONS[(index + 1) % 3];
     let file = cluster.node(other, 0).config_file().to_owned();
     let (outcome, planned) = quorate(&file, &["plan", "--without", region]).await;
-    assert_eq!(outcome, Outcome::Well, "{planned}");
+    assert_eq!(outcome, Exit::Well, "{planned}");
     cluster.kill(region).await;
     let moved = until("all lost singletons at other nodes", async || {
         let now = holders(&file).await?;
@@ -150,7 +150,7 @@ async fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
     .await;
     assert!(history.contains(&format!("\t{holder}\t")), "{history}");
     let (outcome, output) = quorate(&file, &["status"]).await;
-    assert_eq!(outcome, Outcome::Problem, "{output}");
+    assert_eq!(outcome, Exit::Problem, "{output}");
     assert!(
         output.contains(&format!("the region {region} has not answered for")),
         "{output}"
@@ -158,7 +158,7 @@ async fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
 
     // With another loss, no majority would remain.
     let (outcome, output) = quorate(&file, &["plan", "--without", other]).await;
-    assert_eq!(outcome, Outcome::Problem, "{output}");
+    assert_eq!(outcome, Exit::Problem, "{output}");
     assert!(
         output.contains("all global singletons would stop"),
         "{output}"
@@ -179,12 +179,12 @@ async fn the_command_hands_singletons_over_and_drains_nodes() {
     until("the singleton runs", counter).await;
     let moved = until("a hand-off", async || {
         let (outcome, output) = quorate(&file, &["hand-off", "counter", "west"]).await;
-        (outcome == Outcome::Well).then_some(output)
+        (outcome == Exit::Well).then_some(output)
     })
     .await;
     assert_eq!(moved, "west/n0\n");
     let (outcome, output) = quorate(&file, &["drain", "west/n0"]).await;
-    assert_eq!((outcome, &*output), (Outcome::Well, "drained\n"));
+    assert_eq!((outcome, &*output), (Exit::Well, "drained\n"));
     let at = until("the singleton runs elsewhere", async || {
         counter().await.filter(|at| at != "west/n0")
     })
@@ -206,15 +206,11 @@ async fn the_command_hands_singletons_over_and_drains_nodes() {
     );
 
     for (arguments, outcome, reason) in [
-        (&["tree", "west/n7"][..], Outcome::Problem, "west/n7"),
-        (&["tree", "n7"], Outcome::Problem, "write REGION/NODE"),
-        (&["hand-off", "sums", "west"], Outcome::Problem, "\"sums\""),
-        (
-            &["plan", "--without", "north"],
-            Outcome::Problem,
-            "\"north\"",
-        ),
-        (&["statu"], Outcome::Usage, "status"),
+        (&["tree", "west/n7"][..], Exit::Problem, "west/n7"),
+        (&["tree", "n7"], Exit::Problem, "write REGION/NODE"),
+        (&["hand-off", "sums", "west"], Exit::Problem, "\"sums\""),
+        (&["plan", "--without", "north"], Exit::Problem, "\"north\""),
+        (&["statu"], Exit::Usage, "status"),
     ] {
         let (found, output) = quorate(&file, arguments).await;
         assert_eq!(found, outcome, "{arguments:?}: {output}");
@@ -234,7 +230,7 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
     };
     let good = site.file(0);
     let (outcome, output) = check(&good, "check").await;
-    assert_eq!(outcome, Outcome::Well, "{output}");
+    assert_eq!(outcome, Exit::Well, "{output}");
     for line in [
         "Survives the loss of any one region.",
         "After a loss, a singleton is away for at most 2.5 s.",
@@ -242,7 +238,7 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
         assert!(output.lines().any(|it| it == line), "{output}");
     }
     let (outcome, output) = check(&good.replace("voters = 1", "voters = 2"), "check").await;
-    assert_eq!(outcome, Outcome::Problem);
+    assert_eq!(outcome, Exit::Problem);
     assert_eq!(
         output.lines().count(),
         3,
@@ -251,7 +247,7 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
 
     std::fs::write(&file, &good).expect("a file");
     let (outcome, output) = quorate(&file, &["status"]).await;
-    assert_eq!(outcome, Outcome::NoCluster, "{output}");
+    assert_eq!(outcome, Exit::NoCluster, "{output}");
 
     let cluster = Cluster::builder(site.config(0)).join();
     let joining = tokio::spawn(cluster);
@@ -262,7 +258,7 @@ async fn a_file_is_checked_and_its_nodes_are_tried() {
             .then_some((outcome, output))
     })
     .await;
-    assert_eq!(outcome, Outcome::Problem, "two nodes do not run: {output}");
+    assert_eq!(outcome, Exit::Problem, "two nodes do not run: {output}");
     assert_eq!(output.matches("does not answer").count(), 2, "{output}");
     joining.abort();
 }

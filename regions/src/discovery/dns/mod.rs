@@ -55,7 +55,7 @@ struct Found {
 }
 
 /// The name to look up, and the resolvers to ask.
-pub(super) struct Source {
+pub(super) struct DnsQuery {
     records: Records,
     name: Arc<str>,
     resolvers: Vec<SocketAddr>,
@@ -63,7 +63,7 @@ pub(super) struct Source {
     clients: Vec<TokioResolver>,
 }
 
-impl Source {
+impl DnsQuery {
     pub(super) fn new(records: Records, name: &str, resolvers: &[SocketAddr]) -> Self {
         let clients = resolvers
             .iter()

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use trust_dns_resolver::TokioResolver;
-use trust_dns_resolver::lookup::Lookup as Answer;
+use trust_dns_resolver::lookup::Lookup as DnsAnswer;
 use trust_dns_resolver::net::NetError;
 use trust_dns_resolver::proto::rr::{Name, RData, RecordType};
 
@@ -67,7 +67,7 @@ pub(super) async fn lookup(client: &TokioResolver, name: &Name) -> Result<Found,
 ///
 /// The resolver does not do this itself: behind a CNAME, it mistakes the target of an SRV record
 /// for the next name to look up, and fails. So this function asks for the CNAME after a failure.
-async fn follow(client: &TokioResolver, name: &Name) -> Result<(Answer, Duration), NetError> {
+async fn follow(client: &TokioResolver, name: &Name) -> Result<(DnsAnswer, Duration), NetError> {
     let (mut name, mut ttl) = (name.clone(), REFRESH_MAX);
     let mut followed = 0;
     loop {
@@ -80,12 +80,15 @@ async fn follow(client: &TokioResolver, name: &Name) -> Result<(Answer, Duration
             return Err(failure);
         }
         let aliases = client.lookup(name.clone(), RecordType::CNAME).await;
-        let alias = aliases.iter().flat_map(Answer::answers).find_map(|record| {
-            let RData::CNAME(target) = &record.data else {
-                return None;
-            };
-            (record.name == name).then(|| (target.0.clone(), record.ttl))
-        });
+        let alias = aliases
+            .iter()
+            .flat_map(DnsAnswer::answers)
+            .find_map(|record| {
+                let RData::CNAME(target) = &record.data else {
+                    return None;
+                };
+                (record.name == name).then(|| (target.0.clone(), record.ttl))
+            });
         let Some((target, alias_ttl)) = alias else {
             return Err(failure);
         };
@@ -96,7 +99,7 @@ async fn follow(client: &TokioResolver, name: &Name) -> Result<(Answer, Duration
 
 /// Returns the targets in the answer, and lowers `ttl` to the shortest of their records. The root
 /// as target means that there is no such service (RFC 2782).
-fn targets(answer: &Answer, ttl: &mut Duration) -> BTreeSet<(Name, u16)> {
+fn targets(answer: &DnsAnswer, ttl: &mut Duration) -> BTreeSet<(Name, u16)> {
     let mut targets = BTreeSet::new();
     for record in answer.answers() {
         if let RData::SRV(srv) = &record.data {
@@ -110,7 +113,7 @@ fn targets(answer: &Answer, ttl: &mut Duration) -> BTreeSet<(Name, u16)> {
 }
 
 /// Returns the addresses in the answer by name, each with its shortest TTL.
-fn addresses(answer: &Answer) -> BTreeMap<Name, Addresses> {
+fn addresses(answer: &DnsAnswer) -> BTreeMap<Name, Addresses> {
     let mut found: BTreeMap<Name, Addresses> = BTreeMap::new();
     for record in answer.additionals().iter().chain(answer.answers()) {
         if let Some(ip) = record.data.ip_addr() {

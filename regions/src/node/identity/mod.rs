@@ -21,13 +21,13 @@ use files::WatchedFiles;
 use peers::Peers;
 pub use secret::generate_secret;
 
-/// This node's identity. Dropping it ends the watch of the files.
-pub(super) struct Identity {
+/// This node's certificates and its check of peers. Dropping them ends the watch of the files.
+pub(super) struct Credentials {
     tls: Option<(Tls, WatchedFiles)>,
     check: PeerCheck,
 }
 
-impl Identity {
+impl Credentials {
     /// Reads the certificates that `[tls]` names. Their files are watched on the present runtime.
     pub(super) async fn load(config: Config) -> Result<Self, CertificatesError> {
         let name = MemberName {

@@ -23,10 +23,12 @@ impl Files {
         std::fs::set_permissions(&path, PermissionsExt::from_mode(0o600)).expect("our file");
     }
 
-    /// Returns the identity of this node of the region `east`.
-    async fn identity(&self, cluster: &str, node: &str) -> Identity {
+    /// Returns the credentials of this node of the region `east`.
+    async fn credentials(&self, cluster: &str, node: &str) -> Credentials {
         let config = config(cluster, node, &self.0.path().join(node));
-        Identity::load(config).await.expect("the secrets are valid")
+        Credentials::load(config)
+            .await
+            .expect("the secrets are valid")
     }
 }
 
@@ -40,8 +42,8 @@ fn config(cluster: &str, node: &str, secret_file: &Path) -> Config {
     Config::parse(&text, "test.toml").expect("a valid configuration")
 }
 
-async fn listen(identity: &Identity) -> (System, Listener) {
-    let options = identity.listen(ListenOptions::cluster("shop"));
+async fn listen(credentials: &Credentials) -> (System, Listener) {
+    let options = credentials.listen(ListenOptions::cluster("shop"));
     let listener = Listener::bind_with(([127, 0, 0, 1], 0).into(), options).await;
     let (system, listener) = (System::new(APP), listener.expect("a free port"));
     listener.serve(APP, &system).expect("the label is free");
@@ -51,7 +53,7 @@ async fn listen(identity: &Identity) -> (System, Listener) {
 /// Connects as a node that says that it has this name.
 async fn connect(
     listener: &Listener,
-    identity: &Identity,
+    credentials: &Credentials,
     name: &str,
 ) -> Result<Peer, ConnectError> {
     let node = NodeId {
@@ -59,7 +61,7 @@ async fn connect(
         incarnation: 1,
     };
     let system = System::builder("client").node(node).start();
-    let options = identity.connect(ConnectOptions::new("shop", APP));
+    let options = credentials.connect(ConnectOptions::new("shop", APP));
     system.connect(listener.local_addr(), options).await
 }
 
@@ -75,12 +77,12 @@ async fn a_secret_proves_the_name_of_a_node_and_its_cluster() {
     ] {
         files.write(node, &secrets);
     }
-    let a = files.identity("shop", "a").await;
+    let a = files.credentials("shop", "a").await;
     let (_system, listener) = listen(&a).await;
     let (_stranger_system, strange_listener) =
-        listen(&files.identity("shop", "stranger").await).await;
+        listen(&files.credentials("shop", "stranger").await).await;
 
-    let b = files.identity("shop", "b").await;
+    let b = files.credentials("shop", "b").await;
     let failure = |connected: Result<Peer, ConnectError>| {
         connected.expect_err("this node is refused").to_string()
     };
@@ -90,18 +92,18 @@ async fn a_secret_proves_the_name_of_a_node_and_its_cluster() {
         pretender.contains("its certificate is for b.east.shop.quorate.internal"),
         "{pretender}"
     );
-    let cafe = files.identity("cafe", "b").await;
+    let cafe = files.credentials("cafe", "b").await;
     let cafe = failure(connect(&listener, &cafe, "east/b").await);
     assert!(
         cafe.contains("its certificate is for b.east.cafe.quorate.internal"),
         "{cafe}"
     );
-    let stranger = files.identity("shop", "stranger").await;
+    let stranger = files.credentials("shop", "stranger").await;
     let stranger = failure(connect(&listener, &stranger, "east/stranger").await);
     assert!(stranger.contains("authority"), "{stranger}");
 
     // Its first secret signs, and all are accepted.
-    let rotated = files.identity("shop", "rotated").await;
+    let rotated = files.credentials("shop", "rotated").await;
     connect(&strange_listener, &rotated, "east/rotated")
         .await
         .expect("the first secret is the same");
@@ -113,8 +115,8 @@ async fn a_new_secret_is_used_without_a_restart() {
     let (old, new) = (generate_secret(), generate_secret());
     files.write("a", &[&old]);
     files.write("b", &[&new, &old]);
-    let a = files.identity("shop", "a").await;
-    let b = files.identity("shop", "b").await;
+    let a = files.credentials("shop", "a").await;
+    let b = files.credentials("shop", "b").await;
     let (_system, listener) = listen(&a).await;
     connect(&listener, &b, "east/b")
         .await

@@ -14,7 +14,7 @@ use crate::format::{self, DecodeError, FormatVersion};
 use crate::formation::{DiskId, FormationState};
 
 use super::super::error::OpenError;
-use super::super::raft::{Entry, LogId, SnapshotMeta, Vote};
+use super::super::raft::{LogEntry, LogId, SnapshotMeta, Vote};
 use super::DataDirOwner;
 
 /// The table of single values.
@@ -65,7 +65,7 @@ pub(in super::super) struct StoredRaftState {
     pub(in super::super) vote: Option<Vote>,
     pub(in super::super) committed: Option<LogId>,
     pub(in super::super) purged: Option<LogId>,
-    pub(in super::super) entries: BTreeMap<u64, Entry>,
+    pub(in super::super) entries: BTreeMap<u64, LogEntry>,
     pub(in super::super) snapshot: Option<(SnapshotMeta, Bytes)>,
     /// The number of commits to the file.
     pub(super) commits: u64,

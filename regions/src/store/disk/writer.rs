@@ -51,10 +51,10 @@ impl Write {
 }
 
 /// Called with the result when the writes are on disk or have failed.
-type Done = Box<dyn FnOnce(io::Result<()>) + Send>;
+type OnWritten = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 enum Job {
-    Write(Vec<Write>, Done),
+    Write(Vec<Write>, OnWritten),
     Close(oneshot::Sender<()>),
 }
 

@@ -11,7 +11,7 @@ use serde_reflection::{ContainerFormat, Named, Samples, Tracer, TracerConfig};
 
 use super::super::disk::DataDirOwner;
 use super::rpc_server::{RpcRefusal, RpcRequest, SnapshotChunk};
-use super::{Batch, Entry, LogId, SnapshotMeta, Types, Vote};
+use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
 use crate::id::{RaftId, RaftNode, Scope, SingletonScope};
 use crate::lease::{Acceptor, Answer, OpKind, Outcome, Refusal, Reply, Request, RequestKind};
@@ -41,7 +41,7 @@ fn encoded_types_are_those_of_the_golden_file() {
     trace::<AppendEntriesResponse<Types>>(&mut tracer, &samples);
 
     trace::<(DataDirOwner, DiskId, FormationState)>(&mut tracer, &samples);
-    trace::<(Vote, LogId, SnapshotMeta, Entry, Acceptor)>(&mut tracer, &samples);
+    trace::<(Vote, LogId, SnapshotMeta, LogEntry, Acceptor)>(&mut tracer, &samples);
     trace::<RpcRequest<AppendEntriesRequest<Types>>>(&mut tracer, &samples);
     trace::<(VoteRequest<Types>, VoteResponse<Types>)>(&mut tracer, &samples);
     trace::<(SnapshotChunk, SnapshotResponse<Types>)>(&mut tracer, &samples);

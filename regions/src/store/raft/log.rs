@@ -20,7 +20,7 @@ use crate::format::{self, FormatVersion};
 
 use super::super::disk::{Key, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
-use super::{Entry, LogId, Types, Vote};
+use super::{LogEntry, LogId, Types, Vote};
 
 /// The most bytes of entries in one message between replicas, unless a single entry is larger.
 const APPEND_BYTES_MAX: usize = RPC_BYTES_MAX / 2;
@@ -47,7 +47,7 @@ fn size_of_all(entries: &BTreeMap<u64, LoggedEntry>) -> usize {
 
 /// An entry with the size of its encoding.
 struct LoggedEntry {
-    entry: Entry,
+    entry: LogEntry,
     bytes: usize,
 }
 
@@ -56,11 +56,11 @@ impl Log {
         vote: Option<Vote>,
         committed: Option<LogId>,
         purged: Option<LogId>,
-        entries: BTreeMap<u64, Entry>,
+        entries: BTreeMap<u64, LogEntry>,
         writer: Writer,
     ) -> Self {
-        let bytes = |entry: &Entry| format::encode(FormatVersion::newest(), entry);
-        let logged = |(index, entry): (u64, Entry)| {
+        let bytes = |entry: &LogEntry| format::encode(FormatVersion::newest(), entry);
+        let logged = |(index, entry): (u64, LogEntry)| {
             let bytes = bytes(&entry).map_or(0, |bytes| bytes.len());
             (index, LoggedEntry { entry, bytes })
         };
@@ -109,7 +109,7 @@ impl Log {
 }
 
 impl RaftLogReader<Types> for Log {
-    async fn try_get_log_entries<R>(&mut self, range: R) -> Result<Vec<Entry>, io::Error>
+    async fn try_get_log_entries<R>(&mut self, range: R) -> Result<Vec<LogEntry>, io::Error>
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
@@ -127,7 +127,7 @@ impl RaftLogReader<Types> for Log {
         &mut self,
         start: u64,
         end: u64,
-    ) -> Result<Vec<Entry>, io::Error> {
+    ) -> Result<Vec<LogEntry>, io::Error> {
         let cache = self.cache();
         let mut bytes = 0;
         let fits = |(_, logged): &(&u64, &LoggedEntry)| {
@@ -180,7 +180,7 @@ impl RaftLogStorage<Types> for Log {
 
     async fn append<I>(&mut self, entries: I, callback: IOFlushed<Types>) -> Result<(), io::Error>
     where
-        I: IntoIterator<Item = Entry> + OptionalSend,
+        I: IntoIterator<Item = LogEntry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let mut writes = Vec::new();

@@ -38,10 +38,10 @@ openraft::declare_raft_types!(
 pub(super) use self::quiet::quietly;
 pub(crate) use self::state::Freed;
 
-pub(super) type Entry = openraft::type_config::alias::EntryOf<Types>;
+pub(super) type LogEntry = openraft::type_config::alias::EntryOf<Types>;
 pub(super) type LogId = LogIdOf<Types>;
 pub(super) type Vote = VoteOf<Types>;
-pub(super) type Membership = StoredMembershipOf<Types>;
+pub(super) type StoredMembership = StoredMembershipOf<Types>;
 pub(super) type SnapshotMeta = SnapshotMetaOf<Types>;
 pub(super) type Raft = openraft::Raft<Types, state::StateMachine>;
 

@@ -24,7 +24,7 @@ use super::super::disk::{Key, Writer};
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::super::region_store::RegionClock;
-use super::{LogId, Membership, Outcomes, SnapshotMeta, Types};
+use super::{LogId, Outcomes, SnapshotMeta, StoredMembership, Types};
 
 /// The applied state of one replica. Clones share the same state.
 #[derive(Clone)]
@@ -52,7 +52,7 @@ pub(crate) struct Freed {
 struct Applied {
     region_state: RegionState,
     last: Option<LogId>,
-    membership: Membership,
+    membership: StoredMembership,
     snapshot: Option<(SnapshotMeta, Bytes)>,
 }
 
@@ -69,7 +69,7 @@ impl StateMachine {
             Some((_, bytes)) => RegionState::restore(bytes, clock())?,
         };
         let (last, membership) = match &snapshot {
-            None => (None, Membership::default()),
+            None => (None, StoredMembership::default()),
             Some((meta, _)) => (meta.last_log_id, meta.last_membership.clone()),
         };
         let (index, _) = watch::channel(last.map_or(0, |last| last.index));
@@ -168,7 +168,7 @@ impl RaftStateMachine<Types> for StateMachine {
     type SnapshotData = Bytes;
     type SnapshotBuilder = SnapshotWriter;
 
-    async fn applied_state(&mut self) -> Result<(Option<LogId>, Membership), io::Error> {
+    async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let applied = self.applied();
         Ok((applied.last, applied.membership.clone()))
     }
@@ -195,7 +195,7 @@ impl RaftStateMachine<Types> for StateMachine {
                         self.note_freed(&batch.0, &outcomes.0);
                     }
                     EntryPayload::Membership(membership) => {
-                        applied.membership = Membership::new(Some(entry.log_id), membership);
+                        applied.membership = StoredMembership::new(Some(entry.log_id), membership);
                     }
                 }
             }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use quorate::prelude::*;
-use quorate_regions::cli::Outcome;
+use quorate_regions::cli::Exit;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, HandOffError, HandOffTarget};
 use tests::counter::Counter;
@@ -45,7 +45,7 @@ async fn a_drain_that_would_end_a_singleton_needs_force_and_shows_in_the_status(
     );
     let before = counter.count().await.unwrap();
     let (outcome, text) = ask(west, "drain east/n0").await;
-    assert_eq!(outcome, Outcome::Problem, "{text}");
+    assert_eq!(outcome, Exit::Problem, "{text}");
     assert!(
         text.contains("global/counter") && text.contains("--force"),
         "{text}"
@@ -53,12 +53,12 @@ async fn a_drain_that_would_end_a_singleton_needs_force_and_shows_in_the_status(
     assert_eq!(counter.count().await, Ok(before + 1));
 
     let (outcome, text) = ask(west, "drain east/n0 --force").await;
-    assert_eq!(outcome, Outcome::Well, "{text}");
+    assert_eq!(outcome, Exit::Well, "{text}");
     assert!(text.contains("global/counter"), "{text}");
     let (_, text) = ask(cluster.node("east", 0), "status").await;
     assert!(!text.contains("All is well"), "{text}");
     let cause = "east/n0: global/counter does not run: this node is drained";
-    assert_eq!(until_it_says(west, "status", cause).await, Outcome::Problem);
+    assert_eq!(until_it_says(west, "status", cause).await, Exit::Problem);
 }
 
 #[tokio::test]
@@ -84,14 +84,14 @@ async fn the_last_node_that_has_a_retired_name_may_stop() {
     );
 
     let (outcome, text) = ask(old, "retire countres").await;
-    assert_eq!(outcome, Outcome::Problem);
+    assert_eq!(outcome, Exit::Problem);
     assert!(text.contains("did you mean \"counters\""), "{text}");
     let (outcome, text) = ask(old, "retire counters").await;
-    assert_eq!(outcome, Outcome::Well, "{text}");
+    assert_eq!(outcome, Exit::Well, "{text}");
     let may_stop = async || get(admin, "/may-stop", None).await.filter(|it| it.0 == 200);
     until("the node may stop", may_stop).await;
-    assert_eq!(ask(old, "drain east/n1").await.0, Outcome::Well);
-    assert_eq!(ask(old, "history counters").await.0, Outcome::Well);
+    assert_eq!(ask(old, "drain east/n1").await.0, Exit::Well);
+    assert_eq!(ask(old, "history counters").await.0, Exit::Well);
 }
 
 #[tokio::test]
@@ -103,7 +103,7 @@ async fn a_drain_names_the_singleton_that_its_next_node_fails_to_start() {
     });
     let cluster = cluster.await;
     let (outcome, text) = ask(cluster.node("west", 0), "drain east/n0").await;
-    assert_eq!(outcome, Outcome::Problem, "{text}");
+    assert_eq!(outcome, Exit::Problem, "{text}");
     assert!(text.contains("no node runs global/counter"), "{text}");
 }
 
@@ -156,7 +156,7 @@ async fn a_hand_off_waits_for_a_slow_actor_and_shows_that_it_waits() {
     );
     let outcome = quorate_at(file, &arguments, &mut terminal, true).await;
     let Terminal(text, _) = terminal;
-    assert_eq!(outcome, Outcome::Well, "{text}");
+    assert_eq!(outcome, Exit::Well, "{text}");
     assert!(
         text.contains("waiting") && text.contains("west/n0"),
         "{text}"

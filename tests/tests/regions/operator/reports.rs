@@ -3,7 +3,7 @@
 use std::io;
 
 use quorate::prelude::*;
-use quorate_regions::cli::Outcome;
+use quorate_regions::cli::Exit;
 use quorate_regions::testing::TestCluster;
 use tests::counter::Counter;
 use tests::log_capture::LogCapture;
@@ -27,7 +27,7 @@ async fn plan_and_history_know_the_singletons_of_other_programs() {
     cluster.settle().await.unwrap();
     let asked = cluster.node("west", 0);
     let (outcome, text) = ask(asked, "plan --without east/n1").await;
-    assert_eq!(outcome, Outcome::Problem, "{text}");
+    assert_eq!(outcome, Exit::Problem, "{text}");
     assert_eq!(
         text.matches("\tstops").count(),
         2,
@@ -39,12 +39,9 @@ async fn plan_and_history_know_the_singletons_of_other_programs() {
     assert!(!text.contains("counters"), "{text}");
 
     let (outcome, text) = ask(asked, "history counter").await;
-    assert!(
-        outcome == Outcome::Well && text.contains("east/n1"),
-        "{text}"
-    );
+    assert!(outcome == Exit::Well && text.contains("east/n1"), "{text}");
     let (outcome, text) = ask(asked, "history cuonter").await;
-    assert_eq!(outcome, Outcome::Problem, "{text}");
+    assert_eq!(outcome, Exit::Problem, "{text}");
     assert!(text.contains("did you mean \"counter\""), "{text}");
 }
 
@@ -62,7 +59,7 @@ async fn a_name_that_does_not_run_is_a_problem_with_its_cause() {
         "no database",
         "global/counters does not run: this node only calls it",
     ] {
-        assert_eq!(until_it_says(node, "status", cause).await, Outcome::Problem);
+        assert_eq!(until_it_says(node, "status", cause).await, Exit::Problem);
     }
 }
 
