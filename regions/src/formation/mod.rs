@@ -14,7 +14,7 @@
 //!    ^  |  \  another candidate asks                      |        |
 //!    |  |   `-------------------> promised to it          |        | a node refuses, or the time is up:
 //!    |  |                          |       |              |        | the attempt's group never forms
-//!    |  | one group is known       |       | it gave up   |        |
+//!    |  | one group is known       |       | it aborted   |        |
 //!    |  v                          |       `--------------|--------`---> watching
 //!    | joining                     | committed            | all promised
 //!    |  |  id assigned             v                      v
@@ -25,7 +25,7 @@
 //! the promise on disk. An attempt needs the promise of *every* one of its voters, so no two groups
 //! share an initial voter.
 //!
-//! A promise ends when its candidate has given up the attempt or lost its disk. The candidate's
+//! A promise ends when its candidate has aborted the attempt or lost its disk. The candidate's
 //! answer must belong to a request sent after the promise was made.
 //!
 //! If the group of a region is lost for good, a new one can take its place (L28).

@@ -274,7 +274,7 @@ impl Formation {
         }
     }
 
-    /// Withdraws the promise if its candidate has given up the attempt or lost its disk. Only
+    /// Withdraws the promise if its candidate has aborted the attempt or lost its disk. Only
     /// answers to requests sent after the promise count.
     fn release_stale_promise(&mut self) {
         let Some(promise) = self
@@ -292,10 +292,10 @@ impl Formation {
                 || (theirs.identity == promise.candidate
                     && theirs.promised.as_ref() == Some(&promise))
         });
-        let gave_up = later
+        let aborted = later
             .iter()
             .any(|theirs| theirs.identity.name == promise.candidate.name);
-        if gave_up && !stands {
+        if aborted && !stands {
             self.set_promise(None);
         }
     }

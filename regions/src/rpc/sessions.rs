@@ -161,7 +161,7 @@ impl Sessions {
             return known;
         }
         let opening = async {
-            // Only the caller with the lock starts a task. Otherwise each caller that gave up
+            // Only the caller with the lock starts a task. Otherwise each caller that timed out
             // would leave one behind, to try the same silent node in turn.
             let mut entry = entry.lock_owned().await;
             if let Some(known) = entry.known() {

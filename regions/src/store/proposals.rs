@@ -52,7 +52,7 @@ struct Proposal {
     /// The size of their encoding.
     bytes: usize,
     deadline: Instant,
-    /// Set by the first of two: the caller when it gives up, or the task when it submits the
+    /// Set by the first of two: the caller when it times out, or the task when it submits the
     /// proposal.
     claimed: Arc<AtomicBool>,
     answer: oneshot::Sender<ProposeResult>,
@@ -194,7 +194,7 @@ async fn gather_renewals(
     gathered
 }
 
-/// Takes waiting proposals for one entry, without those whose callers gave up: first those that
+/// Takes waiting proposals for one entry, without those whose callers timed out: first those that
 /// were gathered. Returns the proposal that does not fit, too.
 fn next_batch(
     mut gathered: VecDeque<Proposal>,
@@ -240,7 +240,7 @@ async fn submit(raft: Raft, batch: Vec<Proposal>) {
             Ok(outcomes) => Ok(outcomes.by_ref().take(ops).collect()),
             Err(error) => Err(error.clone()),
         };
-        // The caller may have given up.
+        // The caller may have stopped waiting.
         drop(answer.send(share));
     }
 }

@@ -4,7 +4,7 @@
 //! states, these entries would fill the disk and the memory.
 //!
 //! The engine postpones a purge while it sends these entries to a replica. If a slow or silent
-//! replica lets the log grow further, its call is given up, and it gets a snapshot.
+//! replica lets the log grow further, its call is cancelled, and it gets a snapshot.
 
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;

@@ -37,7 +37,7 @@ use crate::id::{RaftId, RaftNode};
 
 /// The most bytes of a snapshot in one call.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
-/// The shortest time limit for a message with log entries. A message that was given up is sent
+/// The shortest time limit for a message with log entries. A message that has timed out is sent
 /// again, so a short limit would only add to the work of a slow replica.
 const ENTRIES_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// The longest time limit for a message, before the time for its bytes.
