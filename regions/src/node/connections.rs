@@ -6,10 +6,11 @@ use std::time::Duration;
 use quorate::System;
 use quorate::remote::{ConnectOptions, Heartbeat};
 
-use crate::id::ClusterName;
+use crate::config::Config;
+use crate::id::{ClusterName, MemberName};
 use crate::rpc::{AddressBook, Sessions};
 
-use super::identity::Credentials;
+use super::identity::{CertificatesError, Credentials};
 
 /// The heartbeat of the sessions that a node opens. A node has several with each other node, and
 /// with the usual heartbeat their pings would be a quarter of an idle node's work.
@@ -38,4 +39,15 @@ impl Connections {
         let options = self.credentials.connect(options.heartbeat(OPENED));
         Arc::new(Sessions::new(system, options, self.addresses.clone()))
     }
+}
+
+/// Loads the credentials of the node that `config` describes.
+pub(super) async fn load_credentials(config: Config) -> Result<Credentials, CertificatesError> {
+    let name = MemberName {
+        region: config.node.region,
+        node: config.node.name,
+    };
+    let regions = config.regions.into_iter();
+    let tls_names = regions.map(|(name, region)| (name, region.tls_names));
+    Credentials::load(config.cluster.name, name, config.tls, tls_names.collect()).await
 }

@@ -9,6 +9,7 @@ use quorate::remote::ConnectOptions;
 #[cfg(feature = "cli")]
 use tokio::sync::watch;
 
+use super::connections::load_credentials;
 use super::identity::{CertificatesError, Credentials};
 use super::runtime::APP;
 use crate::config::Config;
@@ -33,7 +34,7 @@ impl Explorer {
     ///
     /// The certificates that `[tls]` names cannot be used.
     pub(crate) async fn new(config: &Config) -> Result<Self, CertificatesError> {
-        let credentials = Credentials::load(config.clone()).await?;
+        let credentials = load_credentials(config.clone()).await?;
         let discoveries: BTreeMap<_, _> = config
             .regions
             .iter()

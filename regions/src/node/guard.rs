@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -16,10 +17,7 @@ use quorate::{NodeId, System};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{
-    ClusterConfig, Config, DiscoveryConfig, FormationConfig, HostPort, NodeConfig, RegionConfig,
-    Timings, TlsConfig,
-};
+use crate::config::{Config, DiscoveryConfig, HostPort, TlsConfig};
 use crate::discovery::{Contacts, Discovery};
 use crate::format::{self, FormatVersion};
 use crate::id::{ClusterName, ConfigVersion, MemberName, NodeName, ProcessId, RegionName};
@@ -30,7 +28,7 @@ use crate::rpc::{
 };
 use crate::store::private_file;
 
-use super::identity::Credentials;
+use super::identity::{CertificatesError, Credentials};
 use super::runtime::{STORE, clients, config_of, release_dead};
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
@@ -129,7 +127,7 @@ pub(super) struct Will {
 }
 
 /// The files of [`TlsConfig`].
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 enum WillTls {
     Secret(PathBuf),
     Files(PathBuf, PathBuf, PathBuf),
@@ -230,53 +228,24 @@ impl Will {
         format::decode(&bytes).ok().map(|(_, will)| will)
     }
 
-    /// Returns the configuration of a node that only connects to others.
-    fn config(&self) -> Option<Config> {
-        let region = |(name, (tls_names, nodes)): (&RegionName, &(Vec<String>, Vec<String>))| {
-            let nodes = nodes.iter().filter_map(|node| HostPort::parse(node));
-            let region = RegionConfig {
-                voters: 1,
-                witness: false,
-                initial_voters: None,
-                lost_group: None,
-                tls_names: tls_names.clone(),
-                discovery: vec![DiscoveryConfig::Fixed {
-                    nodes: nodes.collect(),
-                }],
-            };
-            (name.clone(), region)
-        };
-        let listen = self.listen.parse().ok()?;
-        Some(Config {
-            cluster: ClusterConfig {
-                name: self.cluster.clone(),
-                form: false,
-                epochs_after: None,
-                survive: None,
-            },
-            node: NodeConfig {
-                name: self.node.clone(),
-                region: self.region.clone(),
-                listen,
-                advertise: listen.into(),
-                data_dir: PathBuf::new(),
-            },
-            tls: self.tls.as_ref().map(|tls| match tls {
-                WillTls::Secret(secret_file) => TlsConfig::Secret {
-                    secret_file: secret_file.clone(),
-                },
-                WillTls::Files(ca, cert, key) => TlsConfig::Files {
-                    ca: ca.clone(),
-                    cert: cert.clone(),
-                    key: key.clone(),
-                },
-            }),
-            admin: None,
-            timings: Timings::default(),
-            formation: FormationConfig::default(),
-            regions: self.regions.iter().map(region).collect(),
-            singletons: BTreeMap::new(),
-        })
+    async fn credentials(&self, name: MemberName) -> Result<Credentials, CertificatesError> {
+        let tls = self.tls.clone().map(|tls| match tls {
+            WillTls::Secret(secret_file) => TlsConfig::Secret { secret_file },
+            WillTls::Files(ca, cert, key) => TlsConfig::Files { ca, cert, key },
+        });
+        let regions = self.regions.iter();
+        let tls_names = regions.map(|(region, (names, _))| (region.clone(), names.clone()));
+        Credentials::load(self.cluster.clone(), name, tls, tls_names.collect()).await
+    }
+
+    /// Starts to resolve the addresses that the dead process knew.
+    fn discoveries(&self) -> BTreeMap<RegionName, Discovery> {
+        let discoveries = self.regions.iter().map(|(region, (_, nodes))| {
+            let nodes = nodes.iter().filter_map(|it| HostPort::parse(it)).collect();
+            let methods = [DiscoveryConfig::Fixed { nodes }];
+            (region.clone(), Discovery::spawn(region, &methods))
+        });
+        discoveries.collect()
     }
 
     /// Releases the leases of the dead process in all regions that answer in time. In the others,
@@ -297,30 +266,26 @@ impl Will {
     }
 
     async fn release(&self) -> Result<(), Box<dyn std::error::Error>> {
-        let config = self.config().ok_or("the will is damaged")?;
-        let credentials = Credentials::load(config.clone()).await?;
+        let listen: SocketAddr = self.listen.parse().map_err(|_| "the will is damaged")?;
         let name = MemberName {
             region: self.region.clone(),
             node: self.node.clone(),
         };
+        let credentials = self.credentials(name.clone()).await?;
         let process = ProcessId::new(&name, random::u64());
         let node = NodeId {
             name: name.to_string().into(),
             incarnation: process.0 as u64 | 1,
         };
         let system = System::builder("guard").node(node).start();
-        let discoveries: BTreeMap<_, _> = config
-            .regions
-            .iter()
-            .map(|(name, region)| (name.clone(), Discovery::spawn(name, &region.discovery)))
-            .collect();
+        let discoveries = self.discoveries();
         let options = ConnectOptions::new(self.cluster.as_str(), STORE).timeout(self.term);
         let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
         let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
         // This process has no replica. Requests to its own address are refused by this actor.
         let (formation, _) = mpsc::channel(1);
         let own = OwnNode {
-            address: config.node.advertise.clone(),
+            address: listen.into(),
             name,
         };
         let voter = Voter::spec(VoterConfig {

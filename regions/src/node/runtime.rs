@@ -32,12 +32,11 @@ use crate::singleton::{
 };
 use crate::store::{RaftTiming, StartError};
 
-use super::connections::{ACCEPTED, Connections};
+use super::connections::{ACCEPTED, Connections, load_credentials};
 use super::data_dir;
 use super::error::JoinError;
 use super::group::{self, Group, GroupEvent, GroupParts, GroupSettings};
 use super::guard::keep_will;
-use super::identity::Credentials;
 use super::options::JoinOptions;
 
 /// Labels by which the node's one listener tells its three systems apart.
@@ -114,7 +113,7 @@ impl NodeRuntime {
 
         let loading = store_thread
             .handle()
-            .spawn(Credentials::load(config.clone()));
+            .spawn(load_credentials(config.clone()));
         let credentials = loading.await.map_err(|_| JoinError::Stopped)?;
         let credentials = credentials.map_err(JoinError::Certificates)?;
         let options = credentials.listen(ListenOptions::cluster(config.cluster.name.as_str()));

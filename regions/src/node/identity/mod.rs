@@ -11,10 +11,12 @@ mod files;
 mod peers;
 mod secret;
 
+use std::collections::BTreeMap;
+
 use quorate::remote::{ConnectOptions, ListenOptions, PeerCheck, Tls};
 
-use crate::config::Config;
-use crate::id::MemberName;
+use crate::config::TlsConfig;
+use crate::id::{ClusterName, MemberName, RegionName};
 
 pub use files::CertificatesError;
 use files::WatchedFiles;
@@ -29,19 +31,20 @@ pub(super) struct Credentials {
 
 impl Credentials {
     /// Reads the certificates that `[tls]` names. Their files are watched on the present runtime.
-    pub(super) async fn load(config: Config) -> Result<Self, CertificatesError> {
-        let name = MemberName {
-            region: config.node.region.clone(),
-            node: config.node.name.clone(),
-        };
-        let tls = match &config.tls {
+    ///
+    /// `tls_names` has every region, with the names that the certificates of its nodes may have.
+    pub(super) async fn load(
+        cluster: ClusterName,
+        name: MemberName,
+        tls: Option<TlsConfig>,
+        tls_names: BTreeMap<RegionName, Vec<String>>,
+    ) -> Result<Self, CertificatesError> {
+        let certificate_name = secret::node_name(&cluster, &name);
+        let peers = Peers::new(cluster, tls.as_ref(), tls_names);
+        let tls = match tls {
             None => None,
-            Some(tls) => {
-                let certificate_name = secret::node_name(&config.cluster.name, &name);
-                Some(files::load(tls.clone(), certificate_name).await?)
-            }
+            Some(tls) => Some(files::load(tls, certificate_name).await?),
         };
-        let peers = Peers::new(&config);
         Ok(Self {
             tls,
             check: PeerCheck::new(move |peer| peers.check(peer)),

@@ -6,7 +6,7 @@ use quorate::remote::PeerInfo;
 
 use super::super::runtime::APP;
 use super::secret;
-use crate::config::{Config, TlsConfig};
+use crate::config::TlsConfig;
 use crate::id::{ClusterName, MemberName, RegionName};
 
 /// The names that the certificates of nodes may have. Pure.
@@ -28,15 +28,15 @@ enum Proof {
 }
 
 impl Peers {
-    pub(super) fn new(config: &Config) -> Self {
-        let names = config
-            .regions
-            .iter()
-            .map(|(name, region)| (name.clone(), region.tls_names.clone()));
+    pub(super) fn new(
+        cluster: ClusterName,
+        tls: Option<&TlsConfig>,
+        regions: BTreeMap<RegionName, Vec<String>>,
+    ) -> Self {
         Self {
-            cluster: config.cluster.name.clone(),
-            regions: names.collect(),
-            proof: match config.tls {
+            cluster,
+            regions,
+            proof: match tls {
                 None => Proof::None,
                 Some(TlsConfig::Secret { .. }) => Proof::Secret,
                 Some(TlsConfig::Files { .. }) => Proof::Authority,

@@ -1,7 +1,6 @@
 //! Sessions between two nodes that have certificates from secrets.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
 
 use quorate::remote::{ConnectError, Listener, Peer};
 use quorate::{NodeId, System};
@@ -25,21 +24,14 @@ impl Files {
 
     /// Returns the credentials of this node of the region `east`.
     async fn credentials(&self, cluster: &str, node: &str) -> Credentials {
-        let config = config(cluster, node, &self.0.path().join(node));
-        Credentials::load(config)
-            .await
-            .expect("the secrets are valid")
+        let cluster = cluster.parse().expect("a valid name");
+        let name: MemberName = format!("east/{node}").parse().expect("a valid name");
+        let secret_file = self.0.path().join(node);
+        let tls = Some(TlsConfig::Secret { secret_file });
+        let tls_names = [(name.region.clone(), Vec::new())].into();
+        let loaded = Credentials::load(cluster, name, tls, tls_names).await;
+        loaded.expect("the secrets are valid")
     }
-}
-
-fn config(cluster: &str, node: &str, secret_file: &Path) -> Config {
-    let text = format!(
-        "cluster.name = {cluster:?}\n\
-         node = {{ name = {node:?}, region = 'east', listen = '127.0.0.1:7400', data_dir = 'data' }}\n\
-         tls.secret_file = {secret_file:?}\n\
-         regions.east = {{ voters = 1, discovery = {{ method = 'fixed', nodes = ['a:1'] }} }}"
-    );
-    Config::parse(&text, "test.toml").expect("a valid configuration")
 }
 
 async fn listen(credentials: &Credentials) -> (System, Listener) {
