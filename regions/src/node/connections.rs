@@ -34,7 +34,11 @@ pub(super) struct Connections {
 
 impl Connections {
     /// Returns an empty set of sessions from `system` to the systems `label` of other nodes.
-    pub(super) fn sessions(&self, system: System, label: &str) -> Arc<Sessions> {
+    pub(super) fn sessions<T: Send + Sync + 'static>(
+        &self,
+        system: System,
+        label: &str,
+    ) -> Arc<Sessions<T>> {
         let options = ConnectOptions::new(self.cluster.as_str(), label).timeout(self.timeout);
         let options = self.credentials.connect(options.heartbeat(OPENED));
         Arc::new(Sessions::new(system, options, self.addresses.clone()))

@@ -9,7 +9,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name};
 
 use crate::config::HostPort;
@@ -29,24 +28,20 @@ pub(crate) struct OwnNode {
 
 /// The actors that have the same name on all nodes.
 pub(crate) struct RemoteActors<A: Actor> {
-    sessions: Arc<Sessions>,
+    sessions: Arc<Sessions<ActorRef<A>>>,
     name: Name<A>,
     own: OwnNode,
     own_actor: ActorRef<A>,
-    found: Mutex<Found<A>>,
     /// The address at which each node was last reached, by its proven name.
     addresses: Mutex<BTreeMap<MemberName, HostPort>>,
     /// Whether all contacts are being connected now.
     is_searching: AtomicBool,
 }
 
-/// The session to each node, and the actor at its other end.
-type Found<A> = BTreeMap<HostPort, (Arc<Peer>, ActorRef<A>)>;
-
 impl<A: Actor> RemoteActors<A> {
     /// Creates an empty set of refs. `own_actor` is the actor of this node.
     pub(crate) fn new(
-        sessions: Arc<Sessions>,
+        sessions: Arc<Sessions<ActorRef<A>>>,
         name: Name<A>,
         own: OwnNode,
         own_actor: ActorRef<A>,
@@ -56,7 +51,6 @@ impl<A: Actor> RemoteActors<A> {
             name,
             own,
             own_actor,
-            found: Mutex::new(BTreeMap::new()),
             addresses: Mutex::default(),
             is_searching: AtomicBool::new(false),
         }
@@ -141,34 +135,22 @@ impl<A: Actor> RemoteActors<A> {
             return own();
         }
         let reached = tokio::time::timeout(timeout, async {
-            let session = self.sessions.get(node, timeout).await?;
-            let known = self.found().get(node).cloned();
-            if let Some((_, actor)) = known.filter(|(known, _)| Arc::ptr_eq(known, &session)) {
-                return Ok((session, actor));
-            }
-            let actor = session
-                .lookup(self.name)
-                .await
-                .map_err(ReachError::Lookup)?;
-            let mut found = self.found();
-            found.retain(|_, (session, _)| session.is_up());
-            found.insert(node.clone(), (Arc::clone(&session), actor.clone()));
-            Ok((session, actor))
+            let session = self.sessions.session(node, timeout).await?;
+            let actor = if let Some(actor) = session.found.get() {
+                actor
+            } else {
+                let actor = session.peer.lookup(self.name).await;
+                let actor = actor.map_err(ReachError::Lookup)?;
+                session.found.get_or_init(|| actor)
+            };
+            let name = session.peer.node().name.parse::<MemberName>();
+            let name = name.map_err(|_| ReachError::NotAMember)?;
+            self.addresses().insert(name.clone(), node.clone());
+            Ok((name, actor.clone()))
         });
-        match reached.await {
-            Ok(Ok((session, actor))) => {
-                let name: MemberName =
-                    (session.node().name.parse()).map_err(|_| ReachError::NotAMember)?;
-                self.addresses().insert(name.clone(), node.clone());
-                Ok((name, actor))
-            }
-            Ok(Err(ReachError::OwnNode)) => own(),
-            Ok(Err(error)) => Err(error),
-            Err(_) => Err(ReachError::TimedOut),
+        match reached.await.unwrap_or(Err(ReachError::TimedOut)) {
+            Err(ReachError::OwnNode) => own(),
+            reached => reached,
         }
-    }
-
-    fn found(&self) -> MutexGuard<'_, Found<A>> {
-        self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use quorate::System;
@@ -103,41 +103,57 @@ impl AddressBook {
     }
 }
 
-/// Sessions by the address of the other node.
-pub(crate) struct Sessions {
+/// Sessions by the address of the other node. Each can keep a `T` that was looked up through it.
+pub(crate) struct Sessions<T = ()> {
     system: System,
     options: ConnectOptions,
     addresses: AddressBook,
-    entries: Mutex<BTreeMap<HostPort, Arc<AsyncMutex<Entry>>>>,
+    entries: Mutex<BTreeMap<HostPort, Arc<AsyncMutex<Entry<T>>>>>,
+}
+
+/// A session to one node.
+pub(super) struct Session<T> {
+    pub(super) peer: Arc<Peer>,
+    /// The result of a lookup. It ends with the session, as the next may lead to another process.
+    pub(super) found: OnceLock<T>,
 }
 
 /// The lock is held while a session is being opened, so that all who wait for it share the same
 /// one.
-#[derive(Default)]
-struct Entry {
-    peer: Option<Arc<Peer>>,
+struct Entry<T> {
+    session: Option<Arc<Session<T>>>,
     /// The socket address that answered last.
     last_addr: Option<SocketAddr>,
     /// The time when the address led to this node itself.
     own_at: Option<Instant>,
 }
 
-impl Entry {
-    fn open_peer(&self) -> Option<Arc<Peer>> {
-        self.peer.clone().filter(|peer| peer.is_up())
+impl<T> Default for Entry<T> {
+    fn default() -> Self {
+        Self {
+            session: None,
+            last_addr: None,
+            own_at: None,
+        }
+    }
+}
+
+impl<T> Entry<T> {
+    fn open_session(&self) -> Option<Arc<Session<T>>> {
+        self.session.clone().filter(|session| session.peer.is_up())
     }
 
     /// Returns what is known without a new connection.
-    fn known(&self) -> Option<Result<Arc<Peer>, ReachError>> {
+    fn known(&self) -> Option<Result<Arc<Session<T>>, ReachError>> {
         let is_own = self.own_at.is_some_and(|at| at.elapsed() < OWN_NODE_MEMORY);
         if is_own {
             return Some(Err(ReachError::OwnNode));
         }
-        self.open_peer().map(Ok)
+        self.open_session().map(Ok)
     }
 }
 
-impl Sessions {
+impl<T: Send + Sync + 'static> Sessions<T> {
     pub(crate) fn new(system: System, options: ConnectOptions, addresses: AddressBook) -> Self {
         Self {
             system,
@@ -154,6 +170,15 @@ impl Sessions {
         node: &HostPort,
         timeout: Duration,
     ) -> Result<Arc<Peer>, ReachError> {
+        Ok(Arc::clone(&self.session(node, timeout).await?.peer))
+    }
+
+    /// As [`get`](Self::get), with the result of the session's lookup.
+    pub(super) async fn session(
+        self: &Arc<Self>,
+        node: &HostPort,
+        timeout: Duration,
+    ) -> Result<Arc<Session<T>>, ReachError> {
         let entry = self.entry(node);
         if let Ok(entry) = entry.try_lock()
             && let Some(known) = entry.known()
@@ -177,16 +202,23 @@ impl Sessions {
         opened.inspect_err(|error| tracing::debug!(%node, %error, "cannot reach another node"))
     }
 
-    async fn open(&self, node: &HostPort, entry: &mut Entry) -> Result<Arc<Peer>, ReachError> {
-        entry.peer = None;
+    async fn open(
+        &self,
+        node: &HostPort,
+        entry: &mut Entry<T>,
+    ) -> Result<Arc<Session<T>>, ReachError> {
+        entry.session = None;
         let mut addrs = self.addresses.resolve(node).await;
         addrs.sort_by_key(|addr| Some(*addr) != entry.last_addr);
         match self.system.connect_any(addrs, self.options.clone()).await {
             Ok(peer) => {
                 entry.last_addr = Some(peer.addr());
-                let peer = Arc::new(peer);
-                entry.peer = Some(Arc::clone(&peer));
-                Ok(peer)
+                let session = Arc::new(Session {
+                    peer: Arc::new(peer),
+                    found: OnceLock::new(),
+                });
+                entry.session = Some(Arc::clone(&session));
+                Ok(session)
             }
             Err(ConnectError::Refused {
                 source: HelloError::SameNode { .. },
@@ -204,14 +236,14 @@ impl Sessions {
         (self.addresses.resolve(node).await, self.options.clone())
     }
 
-    fn entry(&self, node: &HostPort) -> Arc<AsyncMutex<Entry>> {
+    fn entry(&self, node: &HostPort) -> Arc<AsyncMutex<Entry<T>>> {
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
         if entries.len() >= SESSIONS_MAX {
             // An entry that is locked is being opened.
             entries.retain(|_, entry| {
                 entry
                     .try_lock()
-                    .map_or(true, |entry| entry.open_peer().is_some())
+                    .map_or(true, |entry| entry.open_session().is_some())
             });
         }
         Arc::clone(entries.entry(node.clone()).or_default())
