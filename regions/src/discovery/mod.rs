@@ -34,7 +34,7 @@ use std::time::Instant;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
-use crate::config::{DiscoveryConfig, HostPort, RegionName};
+use crate::config::{DiscoveryConfig, RegionName};
 
 pub use self::cache::{
     CONTACTS_MAX, EMPTY_REFRESH_MAX, FORGET_AFTER, REFRESH_MAX, REFRESH_MIN, RETRY_MAX, RETRY_MIN,
@@ -42,6 +42,7 @@ pub use self::cache::{
 };
 use self::cache::{Cache, DiscoveryEvent, Lookup};
 pub use self::contact::{Contact, Contacts};
+use self::dns::{DnsQuery, Records};
 pub use self::error::DiscoveryError;
 
 /// The running discovery of one region's nodes. Dropping it stops the lookups.
@@ -68,14 +69,13 @@ impl Discovery {
             let refresh = Arc::new(Notify::new());
             let method = Method {
                 region: region.clone(),
-                source: Source::new(config),
                 index,
                 publisher: Arc::clone(&publisher),
                 refresh: Arc::clone(&refresh),
             };
-            (tokio::spawn(method.run()).abort_handle(), refresh)
+            (tokio::spawn(method.run(config)).abort_handle(), refresh)
         };
-        let methods = methods.iter().enumerate().map(spawn).collect();
+        let methods = methods.iter().cloned().enumerate().map(spawn).collect();
         Self { contacts, methods }
     }
 
@@ -99,41 +99,9 @@ impl Drop for Discovery {
     }
 }
 
-enum Source {
-    Dns(dns::DnsQuery),
-    Fixed(Vec<HostPort>),
-}
-
-impl Source {
-    fn new(config: &DiscoveryConfig) -> Self {
-        match config {
-            DiscoveryConfig::DnsSrv { name, resolvers } => {
-                Self::Dns(dns::DnsQuery::new(dns::Records::Srv, name, resolvers))
-            }
-            DiscoveryConfig::DnsA {
-                name,
-                port,
-                resolvers,
-            } => {
-                let records = dns::Records::Addresses { port: *port };
-                Self::Dns(dns::DnsQuery::new(records, name, resolvers))
-            }
-            DiscoveryConfig::Fixed { nodes } => Self::Fixed(nodes.clone()),
-        }
-    }
-
-    async fn lookup(&self) -> Lookup {
-        match self {
-            Self::Dns(source) => source.lookup().await,
-            Self::Fixed(nodes) => fixed::lookup(nodes).await,
-        }
-    }
-}
-
 /// One method of a region's discovery.
 struct Method {
     region: RegionName,
-    source: Source,
     /// Position among the region's methods.
     index: usize,
     publisher: Arc<Publisher>,
@@ -141,14 +109,33 @@ struct Method {
 }
 
 impl Method {
+    /// Repeats the lookup that `config` describes.
+    async fn run(self, config: DiscoveryConfig) {
+        match config {
+            DiscoveryConfig::DnsSrv { name, resolvers } => {
+                let query = DnsQuery::new(Records::Srv, &name, &resolvers);
+                self.repeat(|| query.lookup()).await;
+            }
+            DiscoveryConfig::DnsA {
+                name,
+                port,
+                resolvers,
+            } => {
+                let query = DnsQuery::new(Records::Addresses { port }, &name, &resolvers);
+                self.repeat(|| query.lookup()).await;
+            }
+            DiscoveryConfig::Fixed { nodes } => self.repeat(|| fixed::lookup(&nodes)).await,
+        }
+    }
+
     /// Looks up and publishes as the cache decides, until the task is aborted.
-    async fn run(self) {
+    async fn repeat<F: Future<Output = Lookup>>(self, lookup: impl Fn() -> F) {
         let mut cache = Cache::new(Instant::now());
         loop {
             tokio::select! {
                 biased;
                 () = tokio::time::sleep_until(cache.next_deadline().into()) => {
-                    let lookup = self.source.lookup().await;
+                    let lookup = lookup().await;
                     for event in cache.handle_lookup(Instant::now(), lookup) {
                         log(&self.region, &event);
                     }
