@@ -4,12 +4,12 @@ use axum::Router;
 use axum::extract::{Query, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{get, post};
+use axum::routing::{MethodRouter, get, post};
 use quorate::{ActorRef, CallError};
 use serde::Deserialize;
 
 use super::inspector::{self, Inspector};
-use super::node::{self, ASK_TIMEOUT, AdminNode, AdminReply, DRAIN_TIMEOUT, no_answer};
+use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, DRAIN_TIMEOUT, metrics, no_answer};
 
 /// The live page: its path, its type and its text.
 const PAGE: [(&str, &str, &str); 3] = [
@@ -23,9 +23,13 @@ const JSON: &str = "application/json";
 const TEXT: &str = "text/plain; charset=utf-8";
 const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
 
+/// The node that a request has reached.
+type Asked = State<AdminNode>;
+
 /// Returns the paths that anybody may ask, and the others. Requests may change the cluster if they
 /// `may_write`.
 pub(super) fn routes(may_write: bool) -> (Router<AdminNode>, Router<AdminNode>) {
+    let ready = async |node: Asked| respond(TEXT, node.ready());
     let mut open = Router::new()
         .route("/live", get("live\n"))
         .route("/ready", get(ready));
@@ -37,25 +41,75 @@ pub(super) fn routes(may_write: bool) -> (Router<AdminNode>, Router<AdminNode>) 
         ];
         open = open.route(path, get(move || async move { (headers, text) }));
     }
-    let guarded = Router::new()
-        .route("/may-stop", get(may_stop))
-        .route("/status", get(status))
-        .route("/moves", get(moves))
-        .route("/plan", get(plan))
-        .route("/tree", get(tree))
-        .route("/metrics", get(metrics));
-    let guarded = if may_write {
-        guarded
-            .route("/drain", post(drain))
-            .route("/hand-off", post(hand_off))
-            .route("/retire", post(retire))
-    } else {
-        guarded
-            .route("/drain", post(read_only))
-            .route("/hand-off", post(read_only))
-            .route("/retire", post(read_only))
-    };
+    let mut guarded = questions();
+    for (path, change) in changes() {
+        guarded = guarded.route(path, if may_write { change } else { post(read_only) });
+    }
     (open, guarded)
+}
+
+/// Returns the paths that change nothing.
+fn questions() -> Router<AdminNode> {
+    Router::new()
+        .route(
+            "/may-stop",
+            get(async |node: Asked| respond(TEXT, node.may_stop().await)),
+        )
+        .route(
+            "/status",
+            get(async |node: Asked| respond(JSON, node.status().await)),
+        )
+        .route(
+            "/moves",
+            get(async |node: Asked, Query(Named { name })| respond(JSON, node.moves(name).await)),
+        )
+        .route(
+            "/plan",
+            get(async |node: Asked, Query(Lost { without })| {
+                respond(JSON, node.plan(without).await)
+            }),
+        )
+        .route(
+            "/tree",
+            get(async |node: Asked, about: Query<About>| {
+                let other = async |it: ActorRef<Inspector>| it.tree().timeout(ASK_TIMEOUT).await;
+                respond(JSON, about.ask(&node, node.tree(), other).await)
+            }),
+        )
+        .route(
+            "/metrics",
+            get(async |node: Asked, about: Query<About>| {
+                let other = async |it: ActorRef<Inspector>| it.metrics().timeout(ASK_TIMEOUT).await;
+                respond(METRICS, about.ask(&node, async { metrics() }, other).await)
+            }),
+        )
+}
+
+/// Returns the paths that need `write = true`.
+fn changes() -> Vec<(&'static str, MethodRouter<AdminNode>)> {
+    vec![
+        (
+            "/drain",
+            post(
+                async |node: Asked, about: Query<About>, Query(Forced { force })| {
+                    let other = async move |it| inspector::drain(&it, force, DRAIN_TIMEOUT).await;
+                    respond(TEXT, about.ask(&node, node.drain(force), other).await)
+                },
+            ),
+        ),
+        (
+            "/hand-off",
+            post(async |node: Asked, Query(Transfer { name, region })| {
+                respond(TEXT, node.hand_off(name, region.unwrap_or_default()).await)
+            }),
+        ),
+        (
+            "/retire",
+            post(async |node: Asked, Query(Named { name })| {
+                respond(TEXT, node.retire(name.unwrap_or_default()).await)
+            }),
+        ),
+    ]
 }
 
 fn respond(kind: &'static str, answer: AdminReply) -> Response {
@@ -68,36 +122,16 @@ fn respond(kind: &'static str, answer: AdminReply) -> Response {
     }
 }
 
-async fn ready(State(node): State<AdminNode>) -> Response {
-    respond(TEXT, node.ready())
-}
-
-async fn may_stop(State(node): State<AdminNode>) -> Response {
-    respond(TEXT, node.may_stop().await)
-}
-
-async fn status(State(node): State<AdminNode>) -> Response {
-    respond(JSON, node.status().await)
-}
-
 /// The name of a singleton.
 #[derive(Deserialize)]
 struct Named {
     name: Option<String>,
 }
 
-async fn moves(State(node): State<AdminNode>, Query(of): Query<Named>) -> Response {
-    respond(JSON, node.moves(of.name).await)
-}
-
 /// A region or a node that would be lost.
 #[derive(Deserialize)]
 struct Lost {
     without: String,
-}
-
-async fn plan(State(node): State<AdminNode>, Query(lost): Query<Lost>) -> Response {
-    respond(JSON, node.plan(lost.without).await)
 }
 
 /// The node that a request is about; by default the one that is asked.
@@ -107,35 +141,20 @@ struct About {
 }
 
 impl About {
-    /// Asks the other node, if the request is about one.
+    /// Awaits the `own` answer of the asked node, unless the request is about an `other` one.
     async fn ask(
-        self,
+        &self,
         asked: &AdminNode,
-        question: impl AsyncFnOnce(&ActorRef<Inspector>) -> Result<AdminReply, CallError>,
-    ) -> Option<AdminReply> {
-        match asked.inspector_of(&self.node?).await {
-            Ok(None) => None,
-            Ok(Some(other)) => {
-                let answer = question(&other).await;
-                Some(answer.unwrap_or_else(|error| Err(no_answer(&error))))
-            }
-            Err(why) => Some(Err(why)),
+        own: impl Future<Output = AdminReply>,
+        other: impl AsyncFnOnce(ActorRef<Inspector>) -> Result<AdminReply, CallError>,
+    ) -> AdminReply {
+        if let Some(node) = &self.node
+            && let Some(inspector) = asked.inspector_of(node).await?
+        {
+            return other(inspector).await.map_err(|error| no_answer(&error))?;
         }
+        own.await
     }
-}
-
-async fn tree(State(node): State<AdminNode>, Query(about): Query<About>) -> Response {
-    let other = about.ask(&node, async |it| it.tree().timeout(ASK_TIMEOUT).await);
-    let answer = match other.await {
-        Some(answer) => answer,
-        None => node.tree().await,
-    };
-    respond(JSON, answer)
-}
-
-async fn metrics(State(node): State<AdminNode>, Query(about): Query<About>) -> Response {
-    let other = about.ask(&node, async |it| it.metrics().timeout(ASK_TIMEOUT).await);
-    respond(METRICS, other.await.unwrap_or_else(node::metrics))
 }
 
 /// Whether a drain may end singletons.
@@ -145,35 +164,11 @@ struct Forced {
     force: bool,
 }
 
-async fn drain(
-    State(node): State<AdminNode>,
-    Query(about): Query<About>,
-    Query(Forced { force }): Query<Forced>,
-) -> Response {
-    let other = about.ask(&node, async move |it| {
-        inspector::drain(it, force, DRAIN_TIMEOUT).await
-    });
-    let answer = match other.await {
-        Some(answer) => answer,
-        None => node.drain(force).await,
-    };
-    respond(TEXT, answer)
-}
-
 /// A singleton that is handed over, and its new region; by default the first home region.
 #[derive(Deserialize)]
 struct Transfer {
     name: String,
     region: Option<String>,
-}
-
-async fn hand_off(State(node): State<AdminNode>, Query(of): Query<Transfer>) -> Response {
-    let region = of.region.unwrap_or_default();
-    respond(TEXT, node.hand_off(of.name, region).await)
-}
-
-async fn retire(State(node): State<AdminNode>, Query(of): Query<Named>) -> Response {
-    respond(TEXT, node.retire(of.name.unwrap_or_default()).await)
 }
 
 async fn read_only() -> (StatusCode, &'static str) {

@@ -8,14 +8,6 @@ use super::print::Printer;
 use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
 use crate::id::SHARD_SUFFIX;
 
-pub(super) fn outcome_of(status: &JsonStatus) -> Exit {
-    if status.problems.is_empty() {
-        Exit::Well
-    } else {
-        Exit::Problem
-    }
-}
-
 pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     let wanted = status.singletons.iter().filter(|it| !it.home.is_empty());
     let away = wanted.filter(|it| it.holder.as_ref().is_none_or(|holder| !holder.running));
@@ -63,7 +55,7 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
         .collect();
     printer.table(["REGION", "MAY LOSE", "LIVE NODES"], &regions);
     printer.table(["SINGLETON", "EPOCH", "RUNS AT"], &singletons(status));
-    outcome_of(status)
+    Exit::of(&status.problems)
 }
 
 /// Returns a row for each singleton, and one for all shards of a name.
@@ -144,11 +136,7 @@ pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Exit {
     for problem in &plan.problems {
         printer.bad(format_args!("- {problem}"));
     }
-    if plan.problems.is_empty() {
-        Exit::Well
-    } else {
-        Exit::Problem
-    }
+    Exit::of(&plan.problems)
 }
 
 pub(super) fn history(printer: &mut Printer<'_>, moves: &[JsonMove]) -> Exit {

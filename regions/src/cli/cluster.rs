@@ -7,9 +7,10 @@ use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
 use super::Exit;
-use super::answers::{history, outcome_of, plan, status, tree};
+use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::print::Printer;
+use crate::admin::json::JsonStatus;
 use crate::admin::{AdminReply, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
@@ -33,73 +34,74 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
             };
         }
     };
-    if let Question::Status { watch: true, .. } = question {
-        return watch(&client, &own_region, printer).await;
-    }
-    let found = match &question {
-        Question::Tree { node } | Question::Drain { node, .. } => inspector_of(&client, node).await,
-        // A node of an earlier release plans for its own names only.
-        Question::Plan { without } => {
-            let region = without.split('/').next().unwrap_or_default();
-            any_inspector(&client, region).await
+    let answered = answer(&client, &own_region, question, printer).await;
+    answered.unwrap_or_else(|reason| printer.fail(reason))
+}
+
+/// Asks a node, of `region` if any node will do, and prints its answer. The error says why there
+/// is no answer.
+async fn answer(
+    client: &Client,
+    region: &str,
+    question: Question,
+    printer: &mut Printer<'_>,
+) -> Result<Exit, String> {
+    Ok(match question {
+        Question::Status { watch: true, .. } => watch(client, region, printer).await,
+        Question::Status { json: true, .. } => {
+            let answer = ask_status(client, region).await?;
+            let found: JsonStatus = read(&answer)?;
+            printer.line(answer);
+            Exit::of(&found.problems)
         }
-        _ => any_inspector(&client, &own_region).await,
-    };
-    let inspector = match found {
-        Ok(inspector) => inspector,
-        Err(reason) => {
-            printer.bad(reason);
-            return Exit::Problem;
+        Question::Status { .. } => status(printer, &read(&ask_status(client, region).await?)?),
+        Question::Tree { node } => {
+            let node = inspector_of(client, &node).await?;
+            tree(printer, &read(&text(node.tree().await)?)?)
         }
-    };
-    match question {
-        Question::Status { json, .. } => {
-            let answer = inspector.status().await;
-            show(printer, answer, |printer, text| {
-                match read(printer, &text) {
-                    Some(found) if json => {
-                        printer.line(&text);
-                        outcome_of(&found)
-                    }
-                    Some(found) => status(printer, &found),
-                    None => Exit::Problem,
-                }
-            })
+        Question::Drain { node, force } => {
+            let node = inspector_of(client, &node).await?;
+            let drained = with_progress(printer, drain(&node, force, MOVE_TIMEOUT)).await;
+            done(printer, text(drained)?)
         }
-        Question::Tree { .. } => show_json(printer, inspector.tree().await, tree),
-        Question::Drain { force, .. } => {
-            let drained = with_progress(printer, drain(&inspector, force, MOVE_TIMEOUT)).await;
-            show(printer, drained, done)
-        }
-        Question::HandOff { name, region } => {
-            let moved = ask_about_name(&client, inspector, |node| {
-                let (name, region) = (name.clone(), region.clone());
-                async move { node.hand_off(name, region).timeout(MOVE_TIMEOUT).await }
+        Question::HandOff { name, region: to } => {
+            let first = any_inspector(client, region).await?;
+            let moved = ask_about_name(client, first, |node| {
+                let (name, to) = (name.clone(), to.clone());
+                async move { node.hand_off(name, to).timeout(MOVE_TIMEOUT).await }
             });
-            let moved = with_progress(printer, moved).await;
-            show(printer, moved, done)
+            let moved = with_progress(printer, moved).await?;
+            done(printer, moved)
         }
         Question::Retire { name } => {
-            let retired = ask_about_name(&client, inspector, |node| {
+            let first = any_inspector(client, region).await?;
+            let retired = ask_about_name(client, first, |node| {
                 let name = name.clone();
                 async move { node.retire(name).timeout(SLOW_ANSWER_TIMEOUT).await }
             });
-            show(printer, retired.await, done)
+            done(printer, retired.await?)
         }
         Question::Plan { without } => {
-            let planned = inspector.plan(without).timeout(SLOW_ANSWER_TIMEOUT);
-            show_json(printer, planned.await, plan)
+            // A node of an earlier release plans for its own names only.
+            let region = without.split('/').next().unwrap_or_default();
+            let node = any_inspector(client, region).await?;
+            let planned = node.plan(without).timeout(SLOW_ANSWER_TIMEOUT).await;
+            plan(printer, &read(&text(planned)?)?)
         }
         Question::History { name } => {
-            let moves = ask_about_name(&client, inspector, |node| {
+            let first = any_inspector(client, region).await?;
+            let moves = ask_about_name(client, first, |node| {
                 let name = Some(name.clone());
                 async move { node.moves(name).await }
             });
-            show_json(printer, moves.await, |printer, moves: &Vec<_>| {
-                history(printer, moves)
-            })
+            history(printer, &read::<Vec<_>>(&moves.await?)?)
         }
-    }
+    })
+}
+
+/// Asks for the status. Looks for a node each time, as the last one may be lost.
+async fn ask_status(client: &Client, region: &str) -> Result<String, String> {
+    text(any_inspector(client, region).await?.status().await)
 }
 
 /// Asks `first`, and then the other nodes until one knows the name and the question. Nodes may have
@@ -108,7 +110,7 @@ async fn ask_about_name<F: Future<Output = Result<AdminReply, CallError>>>(
     client: &Client,
     first: ActorRef<Inspector>,
     question: impl Fn(ActorRef<Inspector>) -> F,
-) -> Result<AdminReply, CallError> {
+) -> Result<String, String> {
     let (mut refusal, mut next) = (None, Some(first));
     let mut members = client.members().await.into_iter();
     loop {
@@ -118,12 +120,12 @@ async fn ask_about_name<F: Future<Output = Result<AdminReply, CallError>>>(
                     refusal = Some(more_helpful(refusal.unwrap_or_default(), why));
                 }
                 Err(CallError::UnknownMessage { .. }) => {}
-                answer => return answer,
+                answer => return text(answer),
             }
         }
         let Some(member) = members.next() else {
             let too_old = || "the release of the nodes does not know this command".to_owned();
-            return Ok(Err((NOT_FOUND, refusal.unwrap_or_else(too_old))));
+            return Err(refusal.unwrap_or_else(too_old));
         };
         let name = (member.region.as_str(), member.node.as_str());
         next = client.lookup(name, INSPECTOR).await.ok();
@@ -168,41 +170,16 @@ async fn any_inspector(client: &Client, region: &str) -> Result<ActorRef<Inspect
     ))
 }
 
-fn show(
-    printer: &mut Printer<'_>,
-    answer: Result<AdminReply, CallError>,
-    print: impl FnOnce(&mut Printer<'_>, String) -> Exit,
-) -> Exit {
-    match answer.unwrap_or_else(|error| Err(no_answer(&error))) {
-        Ok(text) => print(printer, text),
-        Err((_, reason)) => {
-            printer.bad(reason);
-            Exit::Problem
-        }
-    }
+/// Returns the text of an answer, or the reason why there is none.
+fn text(answer: Result<AdminReply, CallError>) -> Result<String, String> {
+    let answer = answer.unwrap_or_else(|error| Err(no_answer(&error)));
+    answer.map_err(|(_, reason)| reason)
 }
 
-fn show_json<T: DeserializeOwned>(
-    printer: &mut Printer<'_>,
-    answer: Result<AdminReply, CallError>,
-    print: impl FnOnce(&mut Printer<'_>, &T) -> Exit,
-) -> Exit {
-    show(printer, answer, |printer, text| {
-        let value = read(printer, &text);
-        value.map_or(Exit::Problem, |value| print(printer, &value))
+fn read<T: DeserializeOwned>(json: &str) -> Result<T, String> {
+    serde_json::from_str(json).map_err(|error| {
+        format!("the node has another release, and its answer cannot be read: {error}")
     })
-}
-
-/// Reads an answer. Prints why it cannot be read.
-fn read<T: DeserializeOwned>(printer: &mut Printer<'_>, text: &str) -> Option<T> {
-    let value = serde_json::from_str(text);
-    value
-        .map_err(|error| {
-            printer.bad(format_args!(
-                "the node has another release, and its answer cannot be read: {error}"
-            ));
-        })
-        .ok()
 }
 
 fn done(printer: &mut Printer<'_>, text: String) -> Exit {
@@ -214,21 +191,12 @@ async fn watch(client: &Client, region: &str, printer: &mut Printer<'_>) -> Exit
     let mut ended = pin!(tokio::signal::ctrl_c());
     let mut last = Exit::Well;
     loop {
-        // Looked for each time, as the last node may be lost.
-        let asked = async {
-            let inspector = any_inspector(client, region).await?;
-            let answer = inspector.status().await;
-            answer.map_err(|error| no_answer(&error).1)
-        };
         tokio::select! {
-            answer = asked => {
+            answer = ask_status(client, region) => {
                 printer.clear();
-                last = match answer {
-                    Ok(answer) => show_json(printer, Ok(answer), status),
-                    Err(reason) => {
-                        printer.bad(reason);
-                        Exit::Problem
-                    }
+                last = match answer.and_then(|json| read(&json)) {
+                    Ok(found) => status(printer, &found),
+                    Err(reason) => printer.fail(reason),
                 };
             }
             _ = &mut ended => return last,

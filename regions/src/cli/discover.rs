@@ -13,10 +13,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 pub(super) async fn discover(config: &Config, printer: &mut Printer<'_>) -> Exit {
     let explorer = match Explorer::new(config).await {
         Ok(explorer) => explorer,
-        Err(error) => {
-            printer.bad(error);
-            return Exit::Problem;
-        }
+        Err(error) => return printer.fail(error),
     };
     let (mut rows, mut problems) = (Vec::new(), Vec::new());
     for (region, mut contacts) in explorer.contacts() {
@@ -46,9 +43,5 @@ pub(super) async fn discover(config: &Config, printer: &mut Printer<'_>) -> Exit
     for problem in &problems {
         printer.bad(problem);
     }
-    if problems.is_empty() {
-        Exit::Well
-    } else {
-        Exit::Problem
-    }
+    Exit::of(&problems)
 }

@@ -41,6 +41,16 @@ pub enum Exit {
     NoCluster = 3,
 }
 
+impl Exit {
+    fn of(problems: &[String]) -> Self {
+        if problems.is_empty() {
+            Self::Well
+        } else {
+            Self::Problem
+        }
+    }
+}
+
 /// The former name of [`Exit`].
 #[deprecated(note = "renamed to `Exit`")]
 pub type Outcome = Exit;
@@ -90,25 +100,17 @@ pub async fn run(
             printer.text(&String::from_utf8_lossy(&script));
             Exit::Well
         }
-        CliCommand::Check { file } => match load(&file, &mut printer) {
+        CliCommand::Check { file } => match Config::load(file) {
             Ok(config) => check::check(&config, &mut printer),
-            Err(exit) => exit,
+            Err(error) => printer.fail(error),
         },
-        CliCommand::Discover { file } => match load(&file, &mut printer) {
+        CliCommand::Discover { file } => match Config::load(file) {
             Ok(config) => discover::discover(&config, &mut printer).await,
-            Err(exit) => exit,
+            Err(error) => printer.fail(error),
         },
-        CliCommand::Cluster(question) => match load(&arguments.config, &mut printer) {
+        CliCommand::Cluster(question) => match Config::load(arguments.config) {
             Ok(config) => cluster::ask(config, question, &mut printer).await,
-            Err(exit) => exit,
+            Err(error) => printer.fail(error),
         },
     }
-}
-
-/// Reads a configuration, or prints all of its problems.
-fn load(file: &std::path::Path, printer: &mut Printer<'_>) -> Result<Config, Exit> {
-    Config::load(file).map_err(|error| {
-        printer.bad(error);
-        Exit::Problem
-    })
 }

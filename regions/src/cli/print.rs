@@ -3,6 +3,8 @@
 use std::fmt::Display;
 use std::io::Write;
 
+use super::Exit;
+
 const RED: &str = "\x1b[31m";
 const GREEN: &str = "\x1b[32m";
 const BOLD: &str = "\x1b[1m";
@@ -43,6 +45,12 @@ impl<'a> Printer<'a> {
     /// Prints a line about a problem.
     pub(super) fn bad(&mut self, line: impl Display) {
         self.coloured(RED, &line);
+    }
+
+    /// Prints why the command has failed.
+    pub(super) fn fail(&mut self, reason: impl Display) -> Exit {
+        self.bad(reason);
+        Exit::Problem
     }
 
     /// Shows that the command still works. Programs that read the output do not get this line.
