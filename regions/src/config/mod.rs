@@ -51,6 +51,7 @@ mod checked;
 mod digest;
 mod duration;
 mod env;
+mod host_port;
 mod nearest;
 mod problem;
 mod problem_kind;
@@ -58,22 +59,24 @@ mod raw;
 mod read;
 mod schema;
 mod survival;
+mod words;
 
 use std::io::Read;
 use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
 pub use self::checked::{
-    AdminConfig, ClusterConfig, Config, DiscoveryConfig, Failback, FormationConfig, HostPort,
-    NodeConfig, Overrun, RegionConfig, SingletonConfig, Timings, TlsConfig,
+    AdminConfig, ClusterConfig, Config, DiscoveryConfig, FormationConfig, NodeConfig, RegionConfig,
+    SingletonConfig, Timings, TlsConfig,
 };
 pub(crate) use self::digest::COMMON_SECTIONS;
+pub use self::host_port::HostPort;
 #[cfg(feature = "admin")]
 pub(crate) use self::nearest::nearest;
 use self::problem::Problems;
 pub use self::problem::{ConfigError, Origin, Problem};
 pub use self::problem_kind::ProblemKind;
-pub use self::survival::SurvivalGoal;
+pub use self::words::{Failback, Overrun, SurvivalGoal};
 pub use crate::id::{
     ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName, SingletonScope,
 };

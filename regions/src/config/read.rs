@@ -6,8 +6,8 @@ use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::checked::HostPort;
 use super::duration;
+use super::host_port::HostPort;
 use super::nearest::nearest;
 use super::problem::{Origin, Problems};
 use super::problem_kind::ProblemKind;

@@ -4,27 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::checked::{Config, RegionConfig, SingletonConfig};
+use super::words::SurvivalGoal;
 use crate::id::{RegionName, ResourceName, SingletonScope};
-
-/// `survive`: the greatest loss after which every singleton still runs, or starts again elsewhere.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum SurvivalGoal {
-    /// `"node"`: any one node.
-    Node,
-    /// `"region"`: any one region with all its nodes. Singletons with `scope = "region"` end with
-    /// their region.
-    Region,
-}
-
-impl SurvivalGoal {
-    /// Returns the word of the configuration file.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Node => "node",
-            Self::Region => "region",
-        }
-    }
-}
 
 impl Config {
     /// Returns how long a singleton is away at most when its node or its region is lost: until the

@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::super::checked::{DiscoveryConfig, is_host_name};
+use super::super::checked::DiscoveryConfig;
+use super::super::host_port::is_host_name;
 use super::super::problem::Problems;
 use super::super::problem_kind::ProblemKind;
 use super::super::read::{Field, Section, distinct};

@@ -21,7 +21,8 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::{Field, Section};
 use super::schema;
-use super::survival::{self, SurvivalGoal};
+use super::survival;
+use super::words::SurvivalGoal;
 use tls::Tls;
 
 /// Maximum of every duration in the file.

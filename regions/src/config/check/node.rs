@@ -2,7 +2,8 @@
 
 use std::net::SocketAddr;
 
-use super::super::checked::{HostPort, NodeConfig};
+use super::super::checked::NodeConfig;
+use super::super::host_port::HostPort;
 use super::super::problem::Problems;
 use super::super::problem_kind::ProblemKind;
 use super::super::read::{Field, Section};

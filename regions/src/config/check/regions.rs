@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::super::checked::{RegionConfig, TlsConfig, is_host_name};
+use super::super::checked::{RegionConfig, TlsConfig};
+use super::super::host_port::is_host_name;
 use super::super::nearest::nearest;
 use super::super::problem::Problems;
 use super::super::problem_kind::ProblemKind;

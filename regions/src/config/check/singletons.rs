@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use crate::lease::LOCK_DELAY_MAX;
 
-use super::super::checked::{Failback, Overrun, SingletonConfig};
+use super::super::checked::SingletonConfig;
 use super::super::problem::Problems;
 use super::super::problem_kind::ProblemKind;
 use super::super::read::{Field, Section, distinct};
 use super::super::schema;
+use super::super::words::{Failback, Overrun};
 use super::regions::Regions;
 use crate::id::{RegionName, ResourceName, SingletonScope};
 
