@@ -37,7 +37,7 @@ const LONGER: [(&str, usize, &str); 3] = [
 ];
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 16] = [
+const PURE: [&str; 18] = [
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -50,6 +50,8 @@ const PURE: [&str; 16] = [
     "framework/src/remote/session",
     "framework/src/message/shape",
     "regions/src/config/check",
+    "regions/src/config/schema",
+    "regions/src/config/values",
     "regions/src/discovery/cache",
     "regions/src/formation",
     "regions/src/lease",

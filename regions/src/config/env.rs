@@ -10,14 +10,14 @@
 //! with `QUORATE_` is refused too: it is probably misspelt and would have no effect. The variables
 //! that Kubernetes sets for a Service such as `quorate` are ignored.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
 use super::nearest::nearest;
 use super::problem::{Origin, Problems};
 use super::problem_kind::ProblemKind;
-use super::raw::{Entry, Raw, Table, Value};
-use super::schema;
+use super::raw::{Raw, RawTable, Value};
+use super::schema::{DiscoveryConfig, RegionKeys, SECTIONS, SingletonKeys};
 
 const PREFIX: &str = "QUORATE_";
 
@@ -25,7 +25,7 @@ const PREFIX: &str = "QUORATE_";
 /// Unicode.
 pub(super) fn of_process(
     vars: impl Iterator<Item = (OsString, OsString)>,
-    problems: &mut Problems,
+    problems: &Problems,
 ) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for (name, value) in vars {
@@ -43,9 +43,9 @@ pub(super) fn of_process(
 
 /// Overrides values in the tree by those of the variables.
 pub(super) fn apply(
-    root: &mut Table,
+    root: &mut RawTable,
     vars: impl Iterator<Item = (String, String)>,
-    problems: &mut Problems,
+    problems: &Problems,
 ) {
     let known = known(root);
     let vars: Vec<_> = vars.filter(|(name, _)| name.starts_with(PREFIX)).collect();
@@ -54,11 +54,8 @@ pub(super) fn apply(
         .filter_map(|(name, _)| name.strip_suffix("_SERVICE_HOST").map(str::to_owned))
         .collect();
     for (name, value) in vars {
-        let origin = Origin::Variable(name);
-        let Origin::Variable(name) = &origin else {
-            continue;
-        };
-        match known.get(name).map(Vec::as_slice) {
+        let origin = Origin::Variable(name.clone());
+        match known.get(&name).map(Vec::as_slice) {
             Some([path]) => set(root, path, &origin, value),
             Some([first, second, ..]) => {
                 let keys = [first.join("."), second.join(".")];
@@ -66,9 +63,9 @@ pub(super) fn apply(
             }
             _ if services
                 .iter()
-                .any(|service| is_service_link(service, name)) => {}
+                .any(|service| is_service_link(service, &name)) => {}
             _ => {
-                let nearest = nearest(name, known.keys().map(String::as_str)).map(str::to_owned);
+                let nearest = nearest(&name, known.keys().map(String::as_str)).map(str::to_owned);
                 problems.report(&origin, "", ProblemKind::UnknownVariable { nearest });
             }
         }
@@ -85,56 +82,43 @@ fn is_service_link(service: &str, variable: &str) -> bool {
 }
 
 /// Returns every variable that is valid with this file, and the keys that it matches.
-fn known(root: &Table) -> BTreeMap<String, Vec<Vec<String>>> {
+fn known(root: &RawTable) -> BTreeMap<String, Vec<Vec<String>>> {
     let mut known: BTreeMap<String, Vec<Vec<String>>> = BTreeMap::new();
     let mut add = |path: &[&str]| {
         let path: Vec<String> = path.iter().map(|&part| part.to_owned()).collect();
         known.entry(variable(&path)).or_default().push(path);
     };
-    for (section, keys) in schema::SECTIONS {
+    for (section, keys) in SECTIONS {
         for key in keys {
             add(&[section, key]);
         }
     }
-    for name in names(root, "regions") {
-        for key in schema::REGION.iter().filter(|key| **key != "discovery") {
+    let named = |section| {
+        root.get(section)
+            .and_then(Raw::as_table)
+            .into_iter()
+            .flatten()
+    };
+    let methods = DiscoveryConfig::METHODS.iter();
+    let discovery_keys: BTreeSet<_> = methods.flat_map(|(_, method)| method.keys).collect();
+    for (name, region) in named("regions") {
+        for key in RegionKeys::NAMES.iter().filter(|key| **key != "discovery") {
             add(&["regions", name, key]);
         }
-        if !has_several_methods(root, name) {
-            for key in schema::DISCOVERY {
+        // No variable says which of several methods it changes.
+        let discovery = region.as_table().and_then(|region| region.get("discovery"));
+        if !discovery.is_some_and(|it| matches!(it.value, Value::List(_))) {
+            for key in &discovery_keys {
                 add(&["regions", name, "discovery", key]);
             }
         }
     }
-    for name in names(root, "singletons") {
-        for key in schema::SINGLETON {
+    for (name, _) in named("singletons") {
+        for key in SingletonKeys::NAMES {
             add(&["singletons", name, key]);
         }
     }
     known
-}
-
-/// Whether `discovery` of this region is a list. No variable says which of its methods it changes.
-fn has_several_methods(root: &Table, region: &str) -> bool {
-    let get = |table: &Table, key: &str| match table.get(key)?.raw.value {
-        Value::Table(ref table) => Some(table.clone()),
-        _ => None,
-    };
-    let discovery = get(root, "regions").and_then(|regions| get(&regions, region));
-    discovery.is_some_and(|region| {
-        let discovery = region.get("discovery");
-        discovery.is_some_and(|entry| matches!(entry.raw.value, Value::List(_)))
-    })
-}
-
-fn names<'a>(root: &'a Table, section: &str) -> impl Iterator<Item = &'a str> {
-    let table = match root.get(section).map(|entry| &entry.raw.value) {
-        Some(Value::Table(table)) => Some(table),
-        _ => None,
-    };
-    table
-        .into_iter()
-        .flat_map(|table| table.keys().map(String::as_str))
 }
 
 fn variable(path: &[String]) -> String {
@@ -146,32 +130,15 @@ fn variable(path: &[String]) -> String {
 
 /// Sets the value at `path` and creates missing tables. If a value on the path is not a table, the
 /// checks report it later.
-fn set(table: &mut Table, path: &[String], origin: &Origin, value: String) {
+fn set(table: &mut RawTable, path: &[String], origin: &Origin, value: String) {
     let Some((key, rest)) = path.split_first() else {
         return;
     };
+    let empty = Raw::new(origin.clone(), Value::Table(RawTable::new()));
+    let raw = table.entry(key.clone()).or_insert(empty);
     if rest.is_empty() {
-        let raw = Raw {
-            origin: origin.clone(),
-            value: Value::Variable(value),
-        };
-        table.insert(
-            key.clone(),
-            Entry {
-                key: origin.clone(),
-                raw,
-            },
-        );
-        return;
-    }
-    let entry = table.entry(key.clone()).or_insert_with(|| Entry {
-        key: origin.clone(),
-        raw: Raw {
-            origin: origin.clone(),
-            value: Value::Table(Table::new()),
-        },
-    });
-    if let Value::Table(inner) = &mut entry.raw.value {
+        *raw = Raw::new(origin.clone(), Value::Variable(value));
+    } else if let Value::Table(inner) = &mut raw.value {
         set(inner, rest, origin, value);
     }
 }

@@ -41,9 +41,10 @@
 //! position and a correction. Among them are unknown keys, variables and regions, impossible
 //! timings, a cluster of two regions, and a listener that other machines can reach without `[tls]`.
 //!
-//! The steps from text to configuration are `raw` (a tree with positions, which `env` changes),
-//! `check` (typed values, read by `read`) and `checked`. Only this file reads the disk, the
-//! environment and the host name.
+//! `schema` is the table of all keys, and `macros` makes types, readers and documentation of it.
+//! A text becomes a tree with positions (`raw`), which `env` changes. Each `key` finds its field in
+//! the tree (`read`) and converts it (`values`). `check` has the rules between keys, and returns
+//! the `checked` result. Only this file reads the disk, the environment and the host name.
 
 mod builder;
 mod check;
@@ -52,6 +53,8 @@ mod digest;
 mod duration;
 mod env;
 mod host_port;
+mod key;
+mod macros;
 mod nearest;
 mod problem;
 mod problem_kind;
@@ -59,16 +62,14 @@ mod raw;
 mod read;
 mod schema;
 mod survival;
+mod values;
 mod words;
 
 use std::io::Read;
 use std::path::Path;
 
 pub use self::builder::{ConfigBuilder, Setting};
-pub use self::checked::{
-    AdminConfig, ClusterConfig, Config, DiscoveryConfig, FormationConfig, NodeConfig, RegionConfig,
-    SingletonConfig, Timings, TlsConfig,
-};
+pub use self::checked::Config;
 pub(crate) use self::digest::COMMON_SECTIONS;
 pub use self::host_port::HostPort;
 #[cfg(feature = "admin")]
@@ -76,6 +77,10 @@ pub(crate) use self::nearest::nearest;
 use self::problem::Problems;
 pub use self::problem::{ConfigError, Origin, Problem};
 pub use self::problem_kind::ProblemKind;
+pub use self::schema::{
+    AdminConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig, RegionConfig,
+    SingletonConfig, Timings, TlsConfig,
+};
 pub use self::words::{Failback, Overrun, SurvivalGoal};
 pub use crate::id::{
     ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName, SingletonScope,
@@ -92,9 +97,9 @@ impl Config {
     /// [`ConfigError::Read`] if the file cannot be read as UTF-8. [`ConfigError::Invalid`] with all
     /// problems in the file and the environment.
     pub fn load(path: impl AsRef<Path>) -> Result<Self, ConfigError> {
-        let mut problems = Problems::default();
-        let vars = env::of_process(std::env::vars_os(), &mut problems);
-        Self::read(path.as_ref(), vars.into_iter(), problems)
+        let problems = Problems::default();
+        let vars = env::of_process(std::env::vars_os(), &problems);
+        Self::read(path.as_ref(), vars.into_iter(), &problems)
     }
 
     /// Reads the file, with `vars` as the environment. Variables that do not begin with `QUORATE_`
@@ -107,7 +112,7 @@ impl Config {
         path: impl AsRef<Path>,
         vars: impl Iterator<Item = (String, String)>,
     ) -> Result<Self, ConfigError> {
-        Self::read(path.as_ref(), vars, Problems::default())
+        Self::read(path.as_ref(), vars, &Problems::default())
     }
 
     /// Parses `text` without an environment. Problems name `file_name` as their file.
@@ -116,13 +121,13 @@ impl Config {
     ///
     /// [`ConfigError::Invalid`] with all problems.
     pub fn parse(text: &str, file_name: &str) -> Result<Self, ConfigError> {
-        Self::build(text, file_name, std::iter::empty(), Problems::default())
+        Self::build(text, file_name, std::iter::empty(), &Problems::default())
     }
 
     fn read(
         path: &Path,
         vars: impl Iterator<Item = (String, String)>,
-        problems: Problems,
+        problems: &Problems,
     ) -> Result<Self, ConfigError> {
         let mut text = String::new();
         // Read one byte more than the maximum, to detect a file that is too long.
@@ -142,7 +147,7 @@ impl Config {
         text: &str,
         file_name: &str,
         vars: impl Iterator<Item = (String, String)>,
-        mut problems: Problems,
+        problems: &Problems,
     ) -> Result<Self, ConfigError> {
         if text.len() > FILE_BYTES_MAX {
             let origin = Origin::File {
@@ -157,15 +162,15 @@ impl Config {
                     bytes_max: FILE_BYTES_MAX,
                 },
             );
-            return Err(problems.into_error());
+            return Err(problems.to_error());
         }
-        let Some(mut root) = raw::parse(text, file_name, &mut problems) else {
-            return Err(problems.into_error());
+        let Some(mut root) = raw::parse(text, file_name, problems) else {
+            return Err(problems.to_error());
         };
         if let raw::Value::Table(table) = &mut root.value {
-            env::apply(table, vars, &mut problems);
+            env::apply(table, vars, problems);
         }
-        check::check(root, &host_name(), &mut problems).ok_or_else(|| problems.into_error())
+        check::check(root, &host_name(), problems).ok_or_else(|| problems.to_error())
     }
 }
 

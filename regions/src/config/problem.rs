@@ -3,9 +3,11 @@
 //! A [`ConfigError`] has every problem, in the order of the file, so that all can be fixed at once.
 //! Each is printed as one line: `origin: key.path: problem; write instead: ...`.
 
+use std::cell::RefCell;
 use std::fmt;
 use std::io;
 use std::path::PathBuf;
+use std::rc::Rc;
 
 use super::problem_kind::ProblemKind;
 
@@ -112,13 +114,13 @@ impl fmt::Display for Origin {
     }
 }
 
-/// Collects problems while reading continues.
-#[derive(Debug, Default)]
-pub(super) struct Problems(Vec<Problem>);
+/// Collects problems while reading continues. Clones share the list.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Problems(Rc<RefCell<Vec<Problem>>>);
 
 impl Problems {
-    pub(super) fn report(&mut self, origin: &Origin, key: &str, kind: ProblemKind) {
-        self.0.push(Problem {
+    pub(super) fn report(&self, origin: &Origin, key: &str, kind: ProblemKind) {
+        self.0.borrow_mut().push(Problem {
             origin: origin.clone(),
             key: key.to_owned(),
             kind,
@@ -126,11 +128,12 @@ impl Problems {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.0.borrow().is_empty()
     }
 
-    pub(super) fn into_error(mut self) -> ConfigError {
-        self.0.sort_by(|a, b| a.origin.cmp(&b.origin));
-        ConfigError::Invalid(self.0)
+    pub(super) fn to_error(&self) -> ConfigError {
+        let mut problems = self.0.borrow().clone();
+        problems.sort_by(|a, b| a.origin.cmp(&b.origin));
+        ConfigError::Invalid(problems)
     }
 }

@@ -351,7 +351,7 @@ impl ProblemKind {
             Self::UnknownKey {
                 nearest: None,
                 known,
-            } => write!(f, "one of {}", Words(known)),
+            } => write!(f, "one of {}", known.join(", ")),
             Self::UnknownVariable {
                 nearest: Some(nearest),
             } => f.write_str(nearest),
@@ -447,18 +447,6 @@ impl ProblemKind {
             | Self::CannotSurvive { instead, .. }
             | Self::NotYet { instead, .. } => f.write_str(instead),
         }
-    }
-}
-
-/// Formats `a, b, c`.
-struct Words<'a>(&'a [&'a str]);
-
-impl fmt::Display for Words<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, word) in self.0.iter().enumerate() {
-            write!(f, "{}{word}", if index == 0 { "" } else { ", " })?;
-        }
-        Ok(())
     }
 }
 

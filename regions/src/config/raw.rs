@@ -15,7 +15,26 @@ use super::problem_kind::ProblemKind;
 #[derive(Clone, Debug)]
 pub(super) struct Raw {
     pub(super) origin: Origin,
+    /// Position of the value's key. Without a key, that of the value.
+    pub(super) key_origin: Origin,
     pub(super) value: Value,
+}
+
+impl Raw {
+    pub(super) fn new(origin: Origin, value: Value) -> Self {
+        Self {
+            key_origin: origin.clone(),
+            origin,
+            value,
+        }
+    }
+
+    pub(super) fn as_table(&self) -> Option<&RawTable> {
+        match &self.value {
+            Value::Table(table) => Some(table),
+            _ => None,
+        }
+    }
 }
 
 /// A value of any type.
@@ -25,8 +44,8 @@ pub(super) enum Value {
     Integer(i64),
     Bool(bool),
     List(Vec<Raw>),
-    Table(Table),
-    /// Text of an environment variable. Its type is that of the key.
+    Table(RawTable),
+    /// Text of an environment variable or of a default. Its type is that of the key.
     Variable(String),
     /// A value of a type that no key has. The text names the type, with an article.
     Other(&'static str),
@@ -48,18 +67,11 @@ impl Value {
 }
 
 /// Keys with their values.
-pub(super) type Table = BTreeMap<String, Entry>;
-
-/// A value with the position of its key.
-#[derive(Clone, Debug)]
-pub(super) struct Entry {
-    pub(super) key: Origin,
-    pub(super) raw: Raw,
-}
+pub(super) type RawTable = BTreeMap<String, Raw>;
 
 /// Parses TOML. Reports all syntax errors and then returns `None`: in a partly read file, missing
 /// and unknown keys mean nothing.
-pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Option<Raw> {
+pub(super) fn parse(text: &str, file: &str, problems: &Problems) -> Option<Raw> {
     let lines = Lines::new(text, file);
     let (root, errors) = DeTable::parse_recoverable(text);
     let readable = errors.is_empty();
@@ -82,10 +94,7 @@ pub(super) fn parse(text: &str, file: &str, problems: &mut Problems) -> Option<R
             ProblemKind::Syntax { message, instead },
         );
     }
-    readable.then(|| Raw {
-        origin: lines.origin(0..0),
-        value: Value::Table(table(root.into_inner(), &lines)),
-    })
+    readable.then(|| Raw::new(lines.origin(0..0), table(root.into_inner(), &lines)))
 }
 
 /// Returns what to write instead of a line that is not TOML.
@@ -101,21 +110,13 @@ fn syntax_advice(message: &str, line: &str) -> &'static str {
     }
 }
 
-fn table(table: DeTable<'_>, lines: &Lines<'_>) -> Table {
-    let entry = |(key, value): (
-        toml::Spanned<toml::de::DeString<'_>>,
-        toml::Spanned<DeValue<'_>>,
-    )| {
-        let origin = lines.origin(key.span());
-        (
-            key.into_inner().into_owned(),
-            Entry {
-                key: origin,
-                raw: raw(value, lines),
-            },
-        )
-    };
-    table.into_iter().map(entry).collect()
+fn table(table: DeTable<'_>, lines: &Lines<'_>) -> Value {
+    let entries = table.into_iter().map(|(key, value)| {
+        let mut raw = raw(value, lines);
+        raw.key_origin = lines.origin(key.span());
+        (key.into_inner().into_owned(), raw)
+    });
+    Value::Table(entries.collect())
 }
 
 fn raw(value: toml::Spanned<DeValue<'_>>, lines: &Lines<'_>) -> Raw {
@@ -130,9 +131,9 @@ fn raw(value: toml::Spanned<DeValue<'_>>, lines: &Lines<'_>) -> Raw {
         DeValue::Array(list) => {
             Value::List(list.into_iter().map(|item| raw(item, lines)).collect())
         }
-        DeValue::Table(inner) => Value::Table(table(inner, lines)),
+        DeValue::Table(inner) => table(inner, lines),
     };
-    Raw { origin, value }
+    Raw::new(origin, value)
 }
 
 /// Converts byte offsets to lines and columns.

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::checked::{Config, RegionConfig, SingletonConfig};
+use super::checked::Config;
+use super::schema::{RegionConfig, SingletonConfig};
 use super::words::SurvivalGoal;
 use crate::id::{RegionName, ResourceName, SingletonScope};
 
@@ -20,20 +21,10 @@ impl Config {
     /// Returns why the cluster does not survive such a loss, and what to write to make it. `None`
     /// when it does.
     pub fn obstacle_to(&self, goal: SurvivalGoal) -> Option<(String, &'static str)> {
-        obstacle(goal, &self.regions, &self.singletons)
-    }
-}
-
-/// Returns why a cluster with these regions and singletons does not survive such a loss, and what
-/// to change. `None` when it does.
-pub(super) fn obstacle(
-    goal: SurvivalGoal,
-    regions: &BTreeMap<RegionName, RegionConfig>,
-    singletons: &BTreeMap<ResourceName, SingletonConfig>,
-) -> Option<(String, &'static str)> {
-    match goal {
-        SurvivalGoal::Region => loss_of_a_region(regions, singletons),
-        SurvivalGoal::Node => loss_of_a_node(regions, singletons),
+        match goal {
+            SurvivalGoal::Region => loss_of_a_region(&self.regions, &self.singletons),
+            SurvivalGoal::Node => loss_of_a_node(&self.regions, &self.singletons),
+        }
     }
 }
 

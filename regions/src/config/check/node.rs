@@ -2,68 +2,40 @@
 
 use std::net::SocketAddr;
 
-use super::super::checked::NodeConfig;
 use super::super::host_port::HostPort;
-use super::super::problem::Problems;
 use super::super::problem_kind::ProblemKind;
-use super::super::read::{Field, Section};
-use super::super::schema;
+use super::super::read::Section;
+use super::super::schema::{NodeConfig, NodeKeys};
 use super::regions::Regions;
-use crate::id::{NAME_BYTES_MAX, NodeName, RegionName};
+use crate::id::{NAME_BYTES_MAX, NodeName};
 
 pub(super) fn check(
-    mut section: Section,
+    section: &Section,
     regions: &Regions,
     has_tls: bool,
     host_name: &str,
-    problems: &mut Problems,
 ) -> Option<NodeConfig> {
-    let region = section.required("region", "region = \"us-east\" in [node]", problems);
-    let listen = section.required("listen", "listen = \"127.0.0.1:7400\" in [node]", problems);
-    let data_dir = section.required(
-        "data_dir",
-        "data_dir = \"/var/lib/shop\" in [node]",
-        problems,
-    );
-    let listen = listen.and_then(|field| listener(&field, has_tls, problems));
-    let name = if listen.is_some_and(|listen| listen.port() == 0) {
-        // The default name would be the same for all such nodes of a machine.
-        section.required("name", "name = \"us-east-1\" in [node]", problems)
-    } else {
-        section.optional("name")
-    };
-    let advertise = section.optional("advertise");
-    section.finish(schema::NODE, problems);
-
-    let region: Option<RegionName> = region.and_then(|field| regions.find(&field, problems));
-    let data_dir =
-        data_dir.and_then(|field| field.text("\"/var/lib/shop\"", problems).map(Into::into));
-    // The invalid address is already reported. Continue with a placeholder.
-    let addr = listen.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 1)));
-    let name = match name {
-        Some(field) => field.name("\"us-east-1\"", problems),
-        None => derived_name(host_name, addr.port()),
-    };
-    let advertise = match advertise {
-        Some(field) => field.host_port("\"web3.us-east.internal:7400\"", problems),
-        None => Some(derived_advertise(host_name, addr)),
-    };
-    Some(NodeConfig {
-        name: name?,
-        region: region?,
-        listen: listen?,
-        advertise: advertise?,
-        data_dir: data_dir?,
-    })
+    let mut keys = NodeKeys::of(section);
+    keys.region.read_by(|field| regions.find(field));
+    let mut listen = keys.listen.get();
+    if let Some(listen) = listen.take_if(|listen| !has_tls && is_public(*listen)) {
+        keys.listen.report(ProblemKind::Insecure { listen });
+    }
+    // Read before `name`, so that the keys that every node needs are reported first.
+    keys.data_dir.get();
+    // An invalid address is already reported. Continue with a placeholder.
+    let listen = listen.unwrap_or_else(|| SocketAddr::from(([127, 0, 0, 1], 1)));
+    // With port 0, the default name would be the same for all such nodes of a machine.
+    if listen.port() != 0 {
+        keys.name.default = derived_name(host_name, listen.port());
+    }
+    keys.advertise.default = Some(derived_advertise(host_name, listen));
+    keys.read()
 }
 
-fn listener(field: &Field, has_tls: bool, problems: &mut Problems) -> Option<SocketAddr> {
-    let listen = field.listen_addr("\"127.0.0.1:7400\"", problems)?;
-    if !has_tls && !listen.ip().to_canonical().is_loopback() {
-        field.report(ProblemKind::Insecure { listen }, problems);
-        return None;
-    }
-    Some(listen)
+/// Whether other machines can reach a listener at this address.
+pub(super) fn is_public(listen: SocketAddr) -> bool {
+    !listen.ip().to_canonical().is_loopback()
 }
 
 /// Returns the host name up to its first dot, a hyphen and the port. Characters that a name cannot
