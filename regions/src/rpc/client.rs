@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
@@ -26,6 +26,7 @@ use crate::id::RegionName;
 use crate::lease::{Answer, Outcome, Refusal, Reply, Request, RequestKind};
 use crate::store::transfer_time;
 
+use super::lock;
 use super::remote_actors::RemoteActors;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
@@ -106,7 +107,7 @@ impl RegionClient {
 
     /// Says why certificates were not accepted, if that has happened within `age_max`.
     pub(crate) fn rejection(&self, age_max: Duration) -> Option<String> {
-        let (reason, at) = self.rejected().clone()?;
+        let (reason, at) = lock(&self.rejected).clone()?;
         (at.elapsed() < age_max).then_some(reason)
     }
 
@@ -140,7 +141,7 @@ impl RegionClient {
         let patience = if has_renewal(requests) {
             PATIENCE_MIN
         } else {
-            (3 * *self.round_trip()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
+            (3 * *lock(&self.round_trip)).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
         };
         let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
         let answered = tokio::time::timeout(timeout, answered).await;
@@ -158,13 +159,13 @@ impl RegionClient {
         let mut late: BTreeMap<HostPort, VoterCall<'_>> = BTreeMap::new();
         loop {
             let mut finding = None;
-            if !is_urgent && self.leader().is_none() {
+            if !is_urgent && lock(&self.leader).is_none() {
                 let found = self.finding.lock().await;
-                finding = self.leader().is_none().then_some(found);
+                finding = lock(&self.leader).is_none().then_some(found);
             }
             let version = FormatVersion::common(self.version.load(Ordering::Relaxed));
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
-            let mut next = self.leader().clone();
+            let mut next = lock(&self.leader).clone();
             // The other contacts; `None` until the known leader has not answered.
             let mut others: Option<Vec<HostPort>> = None;
             let (mut tried, mut astray) = (BTreeSet::new(), None);
@@ -194,13 +195,13 @@ impl RegionClient {
                     unreachable.insert(node.clone());
                 }
                 if matches!(result, CallResult::Failed | CallResult::Unreachable) {
-                    self.silent().insert(node.clone());
+                    lock(&self.silent).insert(node.clone());
                 } else {
-                    self.silent().remove(&node);
+                    lock(&self.silent).remove(&node);
                 }
                 match result {
                     CallResult::Answered(answers) if is_wrong_group(&answers) => {
-                        self.leader().take_if(|leader| *leader == node);
+                        lock(&self.leader).take_if(|leader| *leader == node);
                         astray = Some(answers);
                     }
                     CallResult::Answered(answers) => {
@@ -216,11 +217,11 @@ impl RegionClient {
                         // Only a voter that has reached the leader goes on passing requests. After
                         // the death of a leader, requests go straight to the next one.
                         if relays != is_relayed {
-                            *self.relay_until() = relays.then(|| Instant::now() + RELAY_FOR);
+                            *lock(&self.relay_until) = relays.then(|| Instant::now() + RELAY_FOR);
                         }
-                        *self.leader() = Some(node);
-                        *self.heard_at() = Instant::now();
-                        *self.rejected() = None;
+                        *lock(&self.leader) = Some(node);
+                        *lock(&self.heard_at) = Instant::now();
+                        *lock(&self.rejected) = None;
                         return Some(answers);
                     }
                     CallResult::NotLeader(Some(named))
@@ -228,10 +229,10 @@ impl RegionClient {
                             && !is_urgent
                             && !self.is_relayed()
                             && !unreachable.contains(&named)
-                            && self.heard_at().elapsed() < SILENT_MIN =>
+                            && lock(&self.heard_at).elapsed() < SILENT_MIN =>
                     {
                         // The leader is slow. The other voters would only name it again.
-                        *self.leader() = Some(named);
+                        *lock(&self.leader) = Some(named);
                         break;
                     }
                     CallResult::NotLeader(Some(named)) if tried.contains(&named) && !relays => {
@@ -241,11 +242,11 @@ impl RegionClient {
                         next = Some(node);
                     }
                     CallResult::NotLeader(named) => {
-                        self.leader().take_if(|leader| *leader == node);
+                        lock(&self.leader).take_if(|leader| *leader == node);
                         next = named;
                     }
                     CallResult::Failed | CallResult::Unreachable => {
-                        self.leader().take_if(|leader| *leader == node);
+                        lock(&self.leader).take_if(|leader| *leader == node);
                     }
                 }
             }
@@ -261,42 +262,13 @@ impl RegionClient {
     /// Returns the contacts of the region. The last one is asked first.
     fn other_contacts(&self) -> Vec<HostPort> {
         let mut contacts = self.contacts.borrow().targets();
-        let silent = self.silent();
+        let silent = lock(&self.silent);
         contacts.sort_by_key(|node| !silent.contains(node));
         contacts
     }
 
     fn is_relayed(&self) -> bool {
-        self.relay_until()
-            .is_some_and(|until| Instant::now() < until)
-    }
-
-    fn leader(&self) -> MutexGuard<'_, Option<HostPort>> {
-        self.leader.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn rejected(&self) -> MutexGuard<'_, Option<(String, Instant)>> {
-        self.rejected.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn heard_at(&self) -> MutexGuard<'_, Instant> {
-        self.heard_at.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn round_trip(&self) -> MutexGuard<'_, Duration> {
-        self.round_trip
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn silent(&self) -> MutexGuard<'_, BTreeSet<HostPort>> {
-        self.silent.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn relay_until(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.relay_until
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        lock(&self.relay_until).is_some_and(|until| Instant::now() < until)
     }
 
     async fn call_voter(
@@ -314,7 +286,7 @@ impl RegionClient {
             Err(ReachError::TimedOut) => return CallResult::Failed,
             Err(ReachError::Connect(ConnectError::Untrusted { reason, .. })) => {
                 let now = Instant::now();
-                self.rejected().get_or_insert((reason, now)).1 = now;
+                lock(&self.rejected).get_or_insert((reason, now)).1 = now;
                 return CallResult::Unreachable;
             }
             Err(_) => return CallResult::Unreachable,
@@ -322,7 +294,7 @@ impl RegionClient {
         let asked = Instant::now();
         match voter.lease(&*bytes, relay).timeout(left()).await {
             Ok(LeaseReply::Answer { bytes, reads }) => {
-                let mut mean = self.round_trip();
+                let mut mean = lock(&self.round_trip);
                 *mean = (*mean * 3 + asked.elapsed()) / 4;
                 self.version.store(reads, Ordering::Relaxed);
                 format::decode(&bytes).map_or(CallResult::Failed, |(_, answers)| {

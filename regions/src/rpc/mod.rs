@@ -13,6 +13,8 @@ mod sessions;
 mod transport;
 mod voter;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 pub(crate) use client::RegionClient;
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use sessions::{AddressBook, Sessions};
@@ -20,3 +22,8 @@ pub(crate) use transport::VoterTransport;
 pub(crate) use voter::{
     FORMATION_CALLS_MAX, FormationCall, JoinReply, Replica, VOTER, Voter, VoterConfig,
 };
+
+/// Locks a mutex even after a panic: those of this module guard only caches and hints.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -14,6 +14,7 @@ use quorate::{Actor, ActorRef, Name};
 use crate::config::HostPort;
 use crate::id::{MemberName, RegionName};
 
+use super::lock;
 use super::sessions::{ReachError, Sessions};
 
 /// Time limit for each contact when a node is searched by its name.
@@ -93,13 +94,13 @@ impl<A: Actor> RemoteActors<A> {
         contacts: impl FnOnce() -> Vec<HostPort>,
         timeout: Duration,
     ) -> Result<ActorRef<A>, ReachError> {
-        let known = self.addresses().get(name).cloned().or(last);
+        let known = lock(&self.addresses).get(name).cloned().or(last);
         if let Some(node) = known {
             match self.find(&node, timeout).await {
                 Ok((found, actor)) if found == *name => return Ok(actor),
                 _ => {
                     // A search may have found the node elsewhere meanwhile.
-                    let mut addresses = self.addresses();
+                    let mut addresses = lock(&self.addresses);
                     if addresses.get(name) == Some(&node) {
                         addresses.remove(name);
                     }
@@ -117,12 +118,6 @@ impl<A: Actor> RemoteActors<A> {
             });
         }
         Err(ReachError::Unknown(name.clone()))
-    }
-
-    fn addresses(&self) -> MutexGuard<'_, BTreeMap<MemberName, HostPort>> {
-        self.addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn find(
@@ -145,7 +140,7 @@ impl<A: Actor> RemoteActors<A> {
             };
             let name = session.peer.node().name.parse::<MemberName>();
             let name = name.map_err(|_| ReachError::NotAMember)?;
-            self.addresses().insert(name.clone(), node.clone());
+            lock(&self.addresses).insert(name.clone(), node.clone());
             Ok((name, actor.clone()))
         });
         match reached.await.unwrap_or(Err(ReachError::TimedOut)) {

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use quorate::System;
@@ -17,6 +17,8 @@ use tokio::sync::{Mutex as AsyncMutex, watch};
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::id::MemberName;
+
+use super::lock;
 
 /// The limit above which closed sessions are removed.
 const SESSIONS_MAX: usize = 1_024;
@@ -237,7 +239,7 @@ impl<T: Send + Sync + 'static> Sessions<T> {
     }
 
     fn entry(&self, node: &HostPort) -> Arc<AsyncMutex<Entry<T>>> {
-        let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut entries = lock(&self.entries);
         if entries.len() >= SESSIONS_MAX {
             // An entry that is locked is being opened.
             entries.retain(|_, entry| {
