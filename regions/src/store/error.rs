@@ -260,12 +260,7 @@ pub enum GroupError {
 impl fmt::Display for GroupError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::NotLeader(Some(leader)) => {
-                write!(f, "this replica is not the leader; ask {leader}")
-            }
-            Self::NotLeader(None) => f.write_str(
-                "this replica is not the leader, and the leader is not known; try again later",
-            ),
+            Self::NotLeader(leader) => ProposeError::NotLeader(leader.clone()).fmt(f),
             Self::NameInUse { id, node } => {
                 write!(
                     f,
