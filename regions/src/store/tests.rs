@@ -17,7 +17,7 @@ use crate::formation::{FormationState, FormedGroup};
 use crate::id::{ConfigVersion, GroupId, NodeName, ProcessId, RegionName};
 use crate::lease::{Binding, Op, OpKind, Time};
 
-use super::disk::{Key, Write};
+use super::disk::{DiskKey, Write};
 use super::raft::Vote;
 use super::raft::log::Log;
 use super::{
@@ -220,7 +220,7 @@ async fn a_data_directory_of_an_unknown_format_version_is_refused() {
         let home = tempfile::tempdir().expect("a temporary directory");
         let dir = DataDir::open(home.path(), owner()).expect("an empty directory opens");
         let (_, _, writer) = dir.into_parts();
-        let vote = Write::Put(Key::Vote, vec![other]);
+        let vote = Write::Put(DiskKey::Vote, vec![other]);
         writer.write(vec![vote]).await.expect("the disk works");
         writer.close().await;
         let error = DataDir::open(home.path(), owner())

@@ -11,7 +11,7 @@ pub(crate) mod private_file;
 mod tables;
 mod writer;
 
-pub(super) use tables::{Key, StoredRaftState};
+pub(super) use tables::{DiskKey, StoredRaftState};
 pub(super) use writer::{Write, Writer};
 
 use std::io;
@@ -196,8 +196,8 @@ impl DataDir {
         let disk = DiskId(u128::from_le_bytes(disk));
         let writes = vec![
             Write::RemoveRaftState,
-            writer.put(Key::FormationState, &FormationState::default())?,
-            writer.put(Key::Disk, &disk)?,
+            writer.put(DiskKey::FormationState, &FormationState::default())?,
+            writer.put(DiskKey::Disk, &disk)?,
         ];
         writer.write(writes).await
     }
@@ -235,7 +235,7 @@ impl DataDir {
     /// If this future is dropped, the disk has the old or the new state.
     pub async fn save_formation(&mut self, formation: FormationState) -> io::Result<()> {
         self.writer
-            .write(vec![self.writer.put(Key::FormationState, &formation)?])
+            .write(vec![self.writer.put(DiskKey::FormationState, &formation)?])
             .await?;
         self.formation = formation;
         Ok(())

@@ -24,7 +24,7 @@ pub(super) const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("lo
 
 /// The keys of the single values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in super::super) enum Key {
+pub(in super::super) enum DiskKey {
     /// [`DataDirOwner`].
     DataDirOwner,
     /// [`DiskId`].
@@ -43,7 +43,7 @@ pub(in super::super) enum Key {
     Commits,
 }
 
-impl Key {
+impl DiskKey {
     pub(super) const fn name(self) -> &'static str {
         match self {
             Self::DataDirOwner => "owner",
@@ -91,18 +91,18 @@ pub(super) fn load(
         map: values,
         newest: FormatVersion::OLDEST,
     };
-    check_owner(path, owner, &values.need(Key::DataDirOwner)?)?;
+    check_owner(path, owner, &values.need(DiskKey::DataDirOwner)?)?;
 
     let mut stored = StoredRaftState {
         version: FormatVersion::OLDEST,
-        vote: values.get(Key::Vote)?,
-        committed: values.get(Key::Committed)?,
-        purged: values.get(Key::Purged)?,
+        vote: values.get(DiskKey::Vote)?,
+        committed: values.get(DiskKey::Committed)?,
+        purged: values.get(DiskKey::Purged)?,
         entries: BTreeMap::new(),
         snapshot: values
-            .get::<(SnapshotMeta, Vec<u8>)>(Key::Snapshot)?
+            .get::<(SnapshotMeta, Vec<u8>)>(DiskKey::Snapshot)?
             .map(|(meta, bytes)| (meta, bytes.into())),
-        commits: values.get(Key::Commits)?.unwrap_or(0),
+        commits: values.get(DiskKey::Commits)?.unwrap_or(0),
     };
     for (index, bytes) in read_log(database).map_err(|error| damaged(error.to_string()))? {
         let entry = values.decode(&bytes, || format!("entry {index} of the log"))?;
@@ -117,7 +117,10 @@ pub(super) fn load(
     {
         return Err(damaged("the log has a hole".into()));
     }
-    let (disk, formation) = (values.need(Key::Disk)?, values.need(Key::FormationState)?);
+    let (disk, formation) = (
+        values.need(DiskKey::Disk)?,
+        values.need(DiskKey::FormationState)?,
+    );
     stored.version = values.newest;
     Ok((disk, formation, stored))
 }
@@ -132,14 +135,14 @@ struct Values<'a> {
 }
 
 impl Values<'_> {
-    fn get<T: DeserializeOwned>(&mut self, key: Key) -> Result<Option<T>, OpenError> {
+    fn get<T: DeserializeOwned>(&mut self, key: DiskKey) -> Result<Option<T>, OpenError> {
         let bytes = self.map.remove(key.name());
         bytes
             .map(|bytes| self.decode(&bytes, || key.name().into()))
             .transpose()
     }
 
-    fn need<T: DeserializeOwned>(&mut self, key: Key) -> Result<T, OpenError> {
+    fn need<T: DeserializeOwned>(&mut self, key: DiskKey) -> Result<T, OpenError> {
         self.get(key)?
             .ok_or_else(|| self.damaged(key.name().into()))
     }
@@ -225,13 +228,13 @@ fn initialize(owner: &DataDirOwner, database: &Database) -> Result<ValueMap, red
     let mut disk = [0; 16];
     getrandom::fill(&mut disk).map_err(|error| redb::StorageError::Io(error.into()))?;
     let values = ValueMap::from([
-        (Key::DataDirOwner.name().into(), encode(owner)),
+        (DiskKey::DataDirOwner.name().into(), encode(owner)),
         (
-            Key::Disk.name().into(),
+            DiskKey::Disk.name().into(),
             encode(&DiskId(u128::from_le_bytes(disk))),
         ),
         (
-            Key::FormationState.name().into(),
+            DiskKey::FormationState.name().into(),
             encode(&FormationState::default()),
         ),
     ]);

@@ -17,7 +17,7 @@ use crate::format::{self, FormatVersion};
 
 use super::super::formats::Formats;
 use super::commit_mark::CommitMark;
-use super::tables::{Key, LOG, VALUES};
+use super::tables::{DiskKey, LOG, VALUES};
 
 /// The most jobs that wait for the disk. When the queue is full, callers wait.
 const JOBS_MAX: usize = 1_024;
@@ -29,7 +29,7 @@ const PAGE_BYTES: usize = 4_096;
 /// A change of the data file.
 pub(in super::super) enum Write {
     /// Sets a single value.
-    Put(Key, Vec<u8>),
+    Put(DiskKey, Vec<u8>),
     /// Adds an entry to the log.
     Entry(u64, Vec<u8>),
     /// Removes all log entries from this index on.
@@ -106,7 +106,7 @@ impl Writer {
     }
 
     /// Returns a write that sets a single value to the encoding of `value`.
-    pub(in super::super) fn put<T: Serialize>(&self, key: Key, value: &T) -> io::Result<Write> {
+    pub(in super::super) fn put<T: Serialize>(&self, key: DiskKey, value: &T) -> io::Result<Write> {
         Ok(Write::Put(key, self.encode(value)?))
     }
 
@@ -212,7 +212,10 @@ impl DataFile {
     fn commit(&mut self, mut writes: Vec<Write>) -> io::Result<()> {
         self.commits += 1;
         let commits = format::encode(FormatVersion::OLDEST, &self.commits);
-        writes.push(Write::Put(Key::Commits, commits.map_err(io::Error::other)?));
+        writes.push(Write::Put(
+            DiskKey::Commits,
+            commits.map_err(io::Error::other)?,
+        ));
         let discards = writes.iter().any(|it| matches!(it, Write::RemoveRaftState));
         let transaction = self.database.begin_write().map_err(io_error)?;
         apply(&transaction, writes).map_err(io_error)?;
@@ -238,13 +241,18 @@ fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb:
     let mut log = transaction.open_table(LOG)?;
     for write in writes {
         match write {
-            Write::Put(Key::Snapshot, value) => put_snapshot(&mut values, &value)?,
+            Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, &value)?,
             Write::Put(key, value) => drop(values.insert(key.name(), value.as_slice())?),
             Write::Entry(index, entry) => drop(log.insert(index, entry.as_slice())?),
             Write::TruncateFrom(first) => log.retain_in(first.., |_, _| false)?,
             Write::PurgeUpTo(last) => log.retain_in(..=last, |_, _| false)?,
             Write::RemoveRaftState => {
-                for key in [Key::Vote, Key::Committed, Key::Purged, Key::Snapshot] {
+                for key in [
+                    DiskKey::Vote,
+                    DiskKey::Committed,
+                    DiskKey::Purged,
+                    DiskKey::Snapshot,
+                ] {
                     drop(values.remove(key.name())?);
                 }
                 log.retain(|_, _| false)?;
@@ -260,7 +268,7 @@ fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb:
 /// renewals by seconds. redb adds nothing to a leaf with a single large value, so the table is
 /// built again around a placeholder, which is cheaper to pass than the snapshot.
 fn put_snapshot(values: &mut Table<'_, &str, &[u8]>, snapshot: &[u8]) -> Result<(), redb::Error> {
-    let name = Key::Snapshot.name();
+    let name = DiskKey::Snapshot.name();
     values.remove(name)?;
     let mut others = Vec::new();
     while let Some((key, value)) = values.pop_first()? {
@@ -292,7 +300,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let database = Database::create(dir.path().join("file")).unwrap();
         let transaction = database.begin_write().unwrap();
-        let sizes = [(Key::Commits, 8), (Key::Vote, 8), (Key::Snapshot, 1 << 20)];
+        let sizes = [
+            (DiskKey::Commits, 8),
+            (DiskKey::Vote, 8),
+            (DiskKey::Snapshot, 1 << 20),
+        ];
         let writes = sizes.map(|(key, bytes)| Write::Put(key, vec![7; bytes]));
         apply(&transaction, writes.into()).unwrap();
         let values = transaction.open_table(VALUES).unwrap();

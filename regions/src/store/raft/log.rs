@@ -18,7 +18,7 @@ use openraft::{OptionalSend, RaftLogReader};
 
 use crate::format::{self, FormatVersion};
 
-use super::super::disk::{Key, Write, Writer};
+use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
 use super::{LogEntry, LogId, Types, Vote};
 
@@ -163,7 +163,7 @@ impl RaftLogStorage<Types> for Log {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
         self.writer
-            .write(vec![self.writer.put(Key::Vote, vote)?])
+            .write(vec![self.writer.put(DiskKey::Vote, vote)?])
             .await?;
         self.cache().vote = Some(*vote);
         Ok(())
@@ -187,7 +187,7 @@ impl RaftLogStorage<Types> for Log {
         {
             let mut cache = self.cache();
             if let Some(committed) = &cache.committed {
-                writes.push(self.writer.put(Key::Committed, committed)?);
+                writes.push(self.writer.put(DiskKey::Committed, committed)?);
             }
             for entry in entries {
                 let index = entry.log_id.index;
@@ -222,7 +222,7 @@ impl RaftLogStorage<Types> for Log {
         }
         self.writer
             .write(vec![
-                self.writer.put(Key::Purged, &last)?,
+                self.writer.put(DiskKey::Purged, &last)?,
                 Write::PurgeUpTo(last.index),
             ])
             .await

@@ -20,7 +20,7 @@ use crate::format;
 use crate::id::{ProcessId, ResourceId};
 use crate::lease::{Acceptor, Op, OpKind, Outcome, Time};
 
-use super::super::disk::{Key, Writer};
+use super::super::disk::{DiskKey, Writer};
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::super::region_store::RegionClock;
@@ -228,7 +228,9 @@ impl RaftStateMachine<Types> for StateMachine {
         let region_state = RegionState::restore(&snapshot, (self.clock)())?;
         let _one = self.saving.lock().await;
         self.writer
-            .write(vec![self.writer.put(Key::Snapshot, &(meta, &snapshot))?])
+            .write(vec![
+                self.writer.put(DiskKey::Snapshot, &(meta, &snapshot))?,
+            ])
             .await?;
         {
             let mut applied = self.applied();
@@ -283,7 +285,9 @@ impl RaftSnapshotBuilder<Types> for SnapshotWriter {
             self.state
                 .writer
                 .write(vec![
-                    self.state.writer.put(Key::Snapshot, &(&meta, &snapshot))?,
+                    self.state
+                        .writer
+                        .put(DiskKey::Snapshot, &(&meta, &snapshot))?,
                 ])
                 .await?;
             self.state.applied().snapshot = Some((meta.clone(), snapshot.clone()));
