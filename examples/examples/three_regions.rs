@@ -10,7 +10,7 @@
 //! With `--live` it opens the live page of a node, and the cluster runs until Ctrl-C.
 //!
 //! The exit code is 0 when all promises were kept. Else it is 1, and stderr names the broken ones.
-//! It takes about a minute. `examples/src/three_regions/` describes how it works.
+//! It takes about a minute. `tests/rigs/src/three_regions/` describes how it works.
 
 use std::process::ExitCode;
 

@@ -1,6 +1,3 @@
-//! Helpers shared by the examples.
+//! The parts of `tests/rigs` that an example may use: a DNS server, and a cluster of nine nodes.
 
-pub mod cut_regions;
-pub mod dns;
-pub mod live_page;
-pub mod three_regions;
+pub use rigs::{dns, three_regions};

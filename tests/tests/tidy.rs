@@ -438,7 +438,8 @@ fn back_arrows<'a>(package: &str, manifest: &'a str) -> Vec<&'a str> {
         .iter()
         .position(|name| *name == package)
         .unwrap_or(order.len());
-    let ours = |name: &&str| name.starts_with("quorate") || PACKAGES.contains(name);
+    let ours =
+        |name: &&str| name.starts_with("quorate") || *name == "rigs" || PACKAGES.contains(name);
     dependencies(manifest)
         .into_iter()
         .filter(ours)
@@ -469,7 +470,7 @@ fn packages_depend_in_one_direction() {
 #[test]
 fn no_library_or_program_is_a_benchmark() {
     // Else `cargo bench -- --save-baseline x` would hand criterion's arguments to them.
-    for package in PACKAGES {
+    for package in PACKAGES.into_iter().chain(["tests/rigs"]) {
         let folder = root().join(package);
         let mut targets = usize::from(folder.join("src/lib.rs").is_file())
             + usize::from(folder.join("src/main.rs").is_file());

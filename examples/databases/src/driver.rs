@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use super::error::StockError;
 use super::report::{Report, Step};
 use super::{CALLER, NODES, SALES};
-use examples::three_regions::layout::Ports;
+use rigs::three_regions::layout::Ports;
 
 /// The longest time that a run may take. Most take 7 s.
 const RUN_MAX: Duration = Duration::from_secs(20);

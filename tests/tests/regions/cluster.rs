@@ -5,12 +5,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use examples::dns::{DnsServer, Record};
 use quorate::prelude::*;
 use quorate::remote::LookupError;
 use quorate_regions::{
     Client, ClientError, Cluster, Config, FindError, HandOffTarget, MemberStatus,
 };
+use rigs::dns::{DnsServer, Record};
 use tests::PATIENCE;
 use tests::test_process::run_alone;
 use tokio::sync::Notify;

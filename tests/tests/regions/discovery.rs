@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use examples::dns::{DnsServer, Fault, Record};
 use quorate_regions::config::{DiscoveryConfig, HostPort, RegionName};
 use quorate_regions::discovery::{Contacts, Discovery, DiscoveryError};
+use rigs::dns::{DnsServer, Fault, Record};
 use tests::PATIENCE;
 use tokio::sync::watch;
 

@@ -2,8 +2,8 @@
 
 use std::net::{Ipv4Addr, TcpListener};
 
-use examples::dns::{DnsServer, Record};
 use quorate_regions::{Cluster, Config};
+use rigs::dns::{DnsServer, Record};
 use tests::PATIENCE;
 
 const NAME: &str = "tasks.shop.test";

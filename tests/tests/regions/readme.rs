@@ -108,8 +108,8 @@ fn is_command(line: &str) -> bool {
     let runners = [
         ("cargo run --example ", "examples/examples"),
         ("cargo run --release --example ", "examples/examples"),
-        ("cargo run --bin ", "examples/src/bin"),
-        ("cargo run --release --bin ", "examples/src/bin"),
+        ("cargo run --bin ", "tests/rigs/src/bin"),
+        ("cargo run --release --bin ", "tests/rigs/src/bin"),
         ("cargo run --release --bin ", "benches/src/bin"),
         ("cargo run --release -p benches --bin ", "benches/src/bin"),
         (

@@ -6,7 +6,7 @@
 //!
 //! ```no_run
 //! # async fn demo() -> std::io::Result<()> {
-//! use examples::dns::{DnsServer, Record};
+//! use rigs::dns::{DnsServer, Record};
 //!
 //! let server = DnsServer::start().await?;
 //! server.set_zone("us-east.internal", [

@@ -6,9 +6,9 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use examples::three_regions::promises::{PROMISES, broken_promises};
-use examples::three_regions::report::Report;
-use examples::three_regions::times::times;
+use rigs::three_regions::promises::{PROMISES, broken_promises};
+use rigs::three_regions::report::Report;
+use rigs::three_regions::times::times;
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args_os().skip(1);

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use examples::three_regions::stdio::log_to_stderr;
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
+use rigs::three_regions::stdio::log_to_stderr;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 

@@ -13,5 +13,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    examples::live_page::main()
+    rigs::live_page::main()
 }

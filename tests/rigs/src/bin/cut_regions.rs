@@ -10,10 +10,10 @@
 //!
 //! The exit code is 0 when all promises were kept, 1 when one was broken, and 2 when networks
 //! cannot be cut here, so that nothing was tried. stderr has the reason.
-//! `examples/src/cut_regions/` describes how it works.
+//! `tests/rigs/src/cut_regions/` describes how it works.
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    examples::cut_regions::main()
+    rigs::cut_regions::main()
 }

@@ -1,0 +1,13 @@
+//! Rigs: programs that run whole clusters as processes, disturb them, and check what happens.
+//!
+//! ```text
+//! three_regions   nine nodes, of which some are killed, paused and restarted
+//! cut_regions     the same nodes, in networks that are cut
+//! live_page       the same nodes, seen in a browser
+//! dns             a DNS server with faults, also for the tests of discovery
+//! ```
+
+pub mod cut_regions;
+pub mod dns;
+pub mod live_page;
+pub mod three_regions;
