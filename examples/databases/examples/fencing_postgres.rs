@@ -2,9 +2,10 @@
 //! instance, which was paused and has been replaced. It replaces the schema `fencing_example`:
 //! `DATABASE_URL=postgres://user:password@localhost/test cargo run --example fencing_postgres`.
 
-use databases::{Node, Role, StockError};
+use databases::StockError;
 use quorate::prelude::*;
 use quorate_regions::{Cluster, MainError};
+use rigs::fencing::{Node, Role};
 use tokio_postgres::{Client, GenericClient, NoTls, Transaction};
 
 static STOCK: Name<Stock> = Name::new("stock");

@@ -1,9 +1,10 @@
 //! A singleton that keeps its data in SQLite. The database refuses the write of an old instance,
 //! which was paused and has been replaced. `cargo run --example fencing_sqlite`.
 
-use databases::{Node, Role, StockError};
+use databases::StockError;
 use quorate::prelude::*;
 use quorate_regions::{Cluster, MainError};
+use rigs::fencing::{Node, Role};
 use rusqlite::{Connection, Transaction, TransactionBehavior};
 
 static STOCK: Name<Stock> = Name::new("stock");

@@ -1,63 +1,47 @@
-//! The processes of the examples `fencing_sqlite` and `fencing_postgres`, in which a database
-//! refuses the write of an old instance.
-//!
-//! ```text
-//! driver ── starts ──► east, west   one of them has the lease and runs the singleton
-//!        └─ starts ──► south        calls the singleton
-//! ```
-//! 1. The first instance is about to write. The driver pauses its process.
-//! 2. The lease ends. The other node starts a new instance, which writes.
-//! 3. The old process goes on, and its write reaches the database.
-//!
-//! ```text
-//! driver   starts the nodes, pauses one of them, and checks the outcome
-//! node     a node of the cluster, and the pause of its process
-//! report   the steps that nodes report to the driver
-//! error    the error of both examples
-//! ```
+//! The error of an instance that cannot use its data.
 
-mod driver;
-mod error;
-mod node;
-mod report;
+use std::error::Error;
+use std::fmt;
 
-pub use self::driver::Driver;
-pub use self::error::StockError;
-pub use self::node::Node;
+use quorate::prelude::*;
 
-use std::io;
-
-use rigs::three_regions::process::die_with_the_parent;
-
-/// The nodes, each alone in the region of the same name.
-const NODES: [&str; 3] = ["east", "west", CALLER];
-/// The node that calls the singleton. Its region is a witness, so it never runs the singleton.
-const CALLER: &str = "south";
-/// How many items are sold while the old process is paused.
-const SALES: usize = 2;
-
-/// The part that this process has in the example.
-#[derive(Debug)]
-pub enum Role {
-    /// The process that the user has started.
-    Driver(Driver),
-    /// A process that the driver has started.
-    Node(Node),
+/// Why the stock was not read or written.
+#[message]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StockError {
+    /// A newer instance has taken over. Nothing was written.
+    Replaced,
+    /// The database has failed. If it failed during the commit, the data may have been written.
+    Database(String),
 }
 
-impl Role {
-    /// Reads the role from the command line, which is empty for the driver.
-    ///
-    /// # Errors
-    ///
-    /// The driver cannot create a directory, or a node finds that the driver is gone.
-    pub fn of_this_process() -> io::Result<Self> {
-        let arguments: Vec<String> = std::env::args().skip(1).collect();
-        if let [name, dir, config] = &arguments[..] {
-            die_with_the_parent()?;
-            Ok(Self::Node(Node::new(name, dir, config)))
-        } else {
-            Ok(Self::Driver(Driver::new()?))
+impl fmt::Display for StockError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Replaced => f.write_str("a newer instance has taken over"),
+            Self::Database(error) => write!(f, "the database has failed: {error}"),
         }
+    }
+}
+
+impl Error for StockError {}
+
+impl rigs::fencing::DatabaseError for StockError {
+    fn is_refusal(&self) -> bool {
+        *self == Self::Replaced
+    }
+}
+
+impl From<rusqlite::Error> for StockError {
+    fn from(error: rusqlite::Error) -> Self {
+        Self::Database(error.to_string())
+    }
+}
+
+impl From<tokio_postgres::Error> for StockError {
+    fn from(error: tokio_postgres::Error) -> Self {
+        // The text of the error itself does not contain that of the server.
+        let cause = error.source().map(|cause| format!(": {cause}"));
+        Self::Database(format!("{error}{}", cause.unwrap_or_default()))
     }
 }

@@ -4,10 +4,12 @@
 //! three_regions   nine nodes, of which some are killed, paused and restarted
 //! cut_regions     the same nodes, in networks that are cut
 //! live_page       the same nodes, seen in a browser
+//! fencing         three nodes for the examples with a database, of which one is paused
 //! dns             a DNS server with faults, also for the tests of discovery
 //! ```
 
 pub mod cut_regions;
 pub mod dns;
+pub mod fencing;
 pub mod live_page;
 pub mod three_regions;

@@ -15,10 +15,9 @@ use tokio::process::Command;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::error::StockError;
 use super::report::{Report, Step};
-use super::{CALLER, NODES, SALES};
-use rigs::three_regions::layout::Ports;
+use super::{CALLER, DatabaseError, NODES, SALES};
+use crate::three_regions::layout::Ports;
 
 /// The longest time that a run may take. Most take 7 s.
 const RUN_MAX: Duration = Duration::from_secs(20);
@@ -49,9 +48,9 @@ impl Driver {
     ///
     /// The write of the old instance has changed the database, a node has failed, or the run took
     /// longer than 20 s.
-    pub async fn run(
+    pub async fn run<E: DatabaseError>(
         &self,
-        load: impl AsyncFnOnce() -> Result<i64, StockError>,
+        load: impl AsyncFnOnce() -> Result<i64, E>,
     ) -> Result<(), MainError> {
         let mut nodes = Nodes::start(self.dir())?;
         let steps = async {

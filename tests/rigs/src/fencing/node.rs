@@ -11,9 +11,8 @@ use tokio::runtime::Handle;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::block_in_place;
 
-use super::error::StockError;
 use super::report::{Report, Step};
-use super::{CALLER, SALES};
+use super::{CALLER, DatabaseError, SALES};
 
 /// A node of the cluster.
 #[derive(Clone, Debug)]
@@ -52,10 +51,10 @@ impl Node {
     /// # Errors
     ///
     /// The node was asked to leave its cluster, and could not.
-    pub async fn run(
+    pub async fn run<E>(
         &self,
         cluster: Cluster,
-        sell: impl AsyncFn() -> Result<Result<i64, StockError>, CallError>,
+        sell: impl AsyncFn() -> Result<Result<i64, E>, CallError>,
     ) -> Result<(), quorate::Error> {
         let sales = if self.name == CALLER { SALES } else { 0 };
         for _ in 0..sales {
@@ -70,12 +69,12 @@ impl Node {
     /// # Errors
     ///
     /// Those of the write.
-    pub async fn write(
+    pub async fn write<E: DatabaseError>(
         &self,
         epoch: i64,
         items: i64,
-        write: impl Future<Output = Result<(), StockError>>,
-    ) -> Result<(), StockError> {
+        write: impl Future<Output = Result<(), E>>,
+    ) -> Result<(), E> {
         let report = |step| {
             let node = self.name.clone();
             let report = Report {
@@ -105,8 +104,8 @@ impl Node {
         };
         report(match &result {
             Ok(()) => Step::Written,
-            Err(StockError::Replaced) => Step::Refused,
-            Err(StockError::Database(error)) => Step::Failed(error.clone()),
+            Err(error) if error.is_refusal() => Step::Refused,
+            Err(error) => Step::Failed(error.to_string()),
         });
         result
     }
