@@ -1,8 +1,11 @@
 //! The command line of the driver, and of the processes that it starts.
 
-use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::protocol;
 
 /// Printed when the command line is wrong.
 pub const USAGE: &str = "usage: three_regions [--live] [--report FILE] [--keep]
@@ -28,8 +31,8 @@ pub enum Role {
     Ledger(SocketAddr),
 }
 
-/// The arguments of a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The arguments of a node. Only the driver writes them, as one JSON value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeArgs {
     /// Its `regions.toml`.
     pub config: PathBuf,
@@ -41,146 +44,55 @@ pub struct NodeArgs {
     pub calls: bool,
     /// Whether it hosts and calls the till of its region.
     pub till: bool,
-    /// Whether a parent process releases its leases when it is dead.
-    pub guard: bool,
 }
 
 impl NodeArgs {
     /// The command line that [`Role::read`] reads as these arguments.
     pub fn to_arguments(&self) -> Vec<String> {
-        let path = |path: &PathBuf| path.to_string_lossy().into_owned();
-        let mut arguments = vec!["node".to_owned(), "--config".to_owned(), path(&self.config)];
-        arguments.extend(["--record".to_owned(), path(&self.record)]);
-        arguments.extend(["--ledger".to_owned(), self.ledger.to_string()]);
-        if self.calls {
-            arguments.push("--calls".to_owned());
-        }
-        if self.till {
-            arguments.push("--till".to_owned());
-        }
-        if self.guard {
-            arguments.push("--guard".to_owned());
-        }
-        arguments
+        let json = protocol::encode(self);
+        vec!["node".to_owned(), json.trim_end().to_owned()]
     }
 }
-
-/// The first error in a command line.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct UsageError(String);
-
-impl fmt::Display for UsageError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\n{USAGE}", self.0)
-    }
-}
-
-impl std::error::Error for UsageError {}
 
 impl Role {
     /// Reads the arguments that follow the program's name.
     ///
     /// # Errors
     ///
-    /// [`UsageError`] names the first argument that is wrong, and prints the usage.
-    pub fn read(arguments: impl IntoIterator<Item = String>) -> Result<Self, UsageError> {
-        let mut arguments = Arguments(arguments.into_iter().collect(), 0);
-        match arguments.peek() {
-            Some("node") => node(&mut arguments),
-            Some("ledger") => ledger(&mut arguments),
-            _ => driver(&mut arguments),
+    /// The text names the first argument that is wrong.
+    pub fn read(arguments: impl IntoIterator<Item = String>) -> Result<Self, String> {
+        let arguments: Vec<String> = arguments.into_iter().collect();
+        match &arguments[..] {
+            [role, json] if role == "node" => protocol::decode(json)
+                .map(Self::Node)
+                .map_err(|error| format!("a node cannot read its arguments: {error}")),
+            [role, address] if role == "ledger" => address
+                .parse()
+                .map(Self::Ledger)
+                .map_err(|_| format!("a ledger needs an address and a port, not {address}")),
+            _ => driver(arguments.into_iter()),
         }
     }
 }
 
-fn driver(arguments: &mut Arguments) -> Result<Role, UsageError> {
+fn driver(mut arguments: impl Iterator<Item = String>) -> Result<Role, String> {
     let (mut report, mut keep, mut live) = (None, false, false);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
-            "--report" => report = Some(PathBuf::from(arguments.value("--report")?)),
+            "--report" => report = Some(arguments.next().ok_or("--report needs a value")?.into()),
             "--keep" => keep = true,
             "--live" => live = true,
-            other => return Err(unknown(other)),
+            other => return Err(format!("{other} is not an argument of this program")),
         }
     }
     Ok(Role::Driver { report, keep, live })
-}
-
-fn node(arguments: &mut Arguments) -> Result<Role, UsageError> {
-    arguments.next();
-    let (mut config, mut record, mut ledger) = (None, None, None);
-    let (mut calls, mut till, mut guard) = (false, false, false);
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--config" => config = Some(PathBuf::from(arguments.value("--config")?)),
-            "--record" => record = Some(PathBuf::from(arguments.value("--record")?)),
-            "--ledger" => ledger = Some(arguments.address("--ledger")?),
-            "--calls" => calls = true,
-            "--till" => till = true,
-            "--guard" => guard = true,
-            other => return Err(unknown(other)),
-        }
-    }
-    let missing = |name| UsageError(format!("a node needs {name}"));
-    Ok(Role::Node(NodeArgs {
-        config: config.ok_or_else(|| missing("--config"))?,
-        record: record.ok_or_else(|| missing("--record"))?,
-        ledger: ledger.ok_or_else(|| missing("--ledger"))?,
-        calls,
-        till,
-        guard,
-    }))
-}
-
-fn ledger(arguments: &mut Arguments) -> Result<Role, UsageError> {
-    arguments.next();
-    let mut listen = None;
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--listen" => listen = Some(arguments.address("--listen")?),
-            other => return Err(unknown(other)),
-        }
-    }
-    listen
-        .map(Role::Ledger)
-        .ok_or_else(|| UsageError("a ledger needs --listen".to_owned()))
-}
-
-fn unknown(argument: &str) -> UsageError {
-    UsageError(format!("{argument} is not an argument of this program"))
-}
-
-/// The arguments, and how many of them were read.
-struct Arguments(Vec<String>, usize);
-
-impl Arguments {
-    fn peek(&self) -> Option<&str> {
-        self.0.get(self.1).map(String::as_str)
-    }
-
-    fn next(&mut self) -> Option<String> {
-        let argument = self.0.get(self.1).cloned();
-        self.1 += usize::from(argument.is_some());
-        argument
-    }
-
-    fn value(&mut self, name: &str) -> Result<String, UsageError> {
-        self.next()
-            .ok_or_else(|| UsageError(format!("{name} needs a value")))
-    }
-
-    fn address(&mut self, name: &str) -> Result<SocketAddr, UsageError> {
-        let text = self.value(name)?;
-        let address = text.parse();
-        address.map_err(|_| UsageError(format!("{name} needs an address and a port, not {text}")))
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read(line: &str) -> Result<Role, UsageError> {
+    fn read(line: &str) -> Result<Role, String> {
         Role::read(line.split_whitespace().map(str::to_owned))
     }
 
@@ -202,23 +114,18 @@ mod tests {
 
     #[test]
     fn a_command_line_is_read_back() {
-        for (calls, till, guard) in [
-            (false, false, true),
-            (true, false, false),
-            (false, true, false),
-        ] {
+        for (calls, till) in [(true, false), (false, true)] {
             let node = NodeArgs {
                 config: "a.toml".into(),
                 record: "b.record".into(),
                 ledger: ([127, 0, 0, 1], 7).into(),
                 calls,
                 till,
-                guard,
             };
             assert_eq!(Role::read(node.to_arguments()), Ok(Role::Node(node)));
         }
         assert_eq!(
-            read("ledger --listen 127.0.0.1:7"),
+            read("ledger 127.0.0.1:7"),
             Ok(Role::Ledger(([127, 0, 0, 1], 7).into()))
         );
     }
@@ -228,14 +135,11 @@ mod tests {
         for (line, words) in [
             ("--fast", "--fast is not an argument of this program"),
             ("--report", "--report needs a value"),
-            ("ledger", "needs --listen"),
-            ("ledger --listen here", "not here"),
-            ("node --config a --record b", "needs --ledger"),
+            ("ledger", "ledger is not an argument"),
+            ("ledger here", "not here"),
+            ("node {}", "missing field `config`"),
         ] {
-            assert!(
-                read(line).unwrap_err().to_string().contains(words),
-                "{line}"
-            );
+            assert!(read(line).unwrap_err().contains(words), "{line}");
         }
     }
 }

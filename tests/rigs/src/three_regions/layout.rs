@@ -52,8 +52,6 @@ pub struct NodePlan {
     pub calls: bool,
     /// Whether it hosts and calls the till of its region.
     pub till: bool,
-    /// Whether a parent process releases its leases when it is dead.
-    pub guard: bool,
     /// A program with arguments that starts the node's process, such as `nsenter`. Empty for none.
     pub via: Vec<String>,
 }
@@ -256,7 +254,6 @@ pub fn nodes(
                 region,
                 listen: listen(at, number)?,
                 till: false,
-                guard: true,
                 via: Vec::new(),
             });
         }

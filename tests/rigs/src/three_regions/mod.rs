@@ -48,18 +48,18 @@ pub mod workers;
 
 use std::process::ExitCode;
 
-use self::args::Role;
+use self::args::{Role, USAGE};
 
 /// Runs the driver, or one of the processes that the driver starts.
 pub fn main() -> ExitCode {
     let role = match Role::read(std::env::args().skip(1)) {
         Ok(role) => role,
         Err(error) => {
-            eprintln!("{error}");
+            eprintln!("{error}\n{USAGE}");
             return ExitCode::from(2);
         }
     };
-    if matches!(&role, Role::Node(arguments) if arguments.guard) {
+    if matches!(role, Role::Node(_)) {
         if let Err(error) = process::die_with_the_parent() {
             eprintln!("{error}");
             return ExitCode::FAILURE;

@@ -48,7 +48,7 @@ impl Testbed {
 
     /// Starts the ledger.
     pub(super) fn start_ledger(&mut self) -> Result<(), BrokenPromise> {
-        let arguments = ["ledger", "--listen", &self.layout.ledger.to_string()].map(str::to_owned);
+        let arguments = ["ledger", &self.layout.ledger.to_string()].map(str::to_owned);
         self.start(LEDGER, |_, _| arguments.to_vec())
     }
 
@@ -64,7 +64,6 @@ impl Testbed {
                 ledger: layout.ledger,
                 calls: node.calls,
                 till: node.till,
-                guard: node.guard,
             };
             arguments.to_arguments()
         })
