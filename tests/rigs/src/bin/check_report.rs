@@ -6,7 +6,7 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use rigs::three_regions::promises::{PROMISES, broken_promises};
+use rigs::three_regions::promises::{PROMISE_COUNT, broken_promises};
 use rigs::three_regions::report::Report;
 use rigs::three_regions::times::times;
 
@@ -31,11 +31,7 @@ fn main() -> ExitCode {
         println!("{}: {measured}", path.display());
     }
     if breaches.is_empty() {
-        println!(
-            "{}: all {} promises were kept",
-            path.display(),
-            PROMISES.len()
-        );
+        println!("{}: all {PROMISE_COUNT} promises were kept", path.display());
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE

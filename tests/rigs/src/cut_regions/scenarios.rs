@@ -12,10 +12,10 @@ use super::network::{self, Side};
 use crate::three_regions::clock::now_ns;
 use crate::three_regions::driver::scenario::{DEADLINE_MS, leaders};
 use crate::three_regions::driver::steps;
-use crate::three_regions::driver::takeover::Holder;
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::layout::{CALLER, HOMES, LEASE_SECS, NodePlan, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
+use crate::three_regions::protocol::Holder;
 
 /// The deadline of calls from a node that is cut off: longer than it takes until the session is
 /// given up.

@@ -47,8 +47,6 @@ pub struct HolderAnswers {
     pub first_ns: u64,
     /// The time of the last answer so far.
     pub last_ns: u64,
-    /// The number of answers.
-    pub answers: u64,
 }
 
 /// All calls that the caller has reported.
@@ -111,11 +109,9 @@ impl CallLog {
             node: node.to_owned(),
             first_ns: at_ns,
             last_ns: at_ns,
-            answers: 0,
         });
         holder.first_ns = holder.first_ns.min(at_ns);
         holder.last_ns = holder.last_ns.max(at_ns);
-        holder.answers += 1;
         if holder.node != node {
             self.contradiction = Some(format!(
                 "{} and {node} both answered under epoch {epoch}",
@@ -214,8 +210,8 @@ mod tests {
         );
         let new = log.after(5).next().unwrap();
         assert_eq!(
-            (new.epoch, &*new.node, new.first_ns, new.answers),
-            (6, "b", 603 * MS, 2)
+            (new.epoch, &*new.node, new.first_ns, new.last_ns),
+            (6, "b", 603 * MS, 621 * MS)
         );
         assert_eq!(log.newest(), Some(new));
         assert_eq!(log.after(6).next(), None);

@@ -15,7 +15,7 @@ use super::args::NodeArgs;
 use super::billing::{BILLING, Billing, Setup};
 use super::caller::{self, CallerSettings};
 use super::layout::{CALLER, OPERATOR, SINGLETON};
-use super::protocol::{Line, Order};
+use super::protocol::{Holder, Line, Order};
 use super::record::Recorder;
 use super::stdio::Orders;
 use super::till::{TILL, Till};
@@ -110,7 +110,7 @@ pub async fn run(
                     .await
                     .map_or_else(String::new, |status| describe(&status)),
             ),
-            Order::HandOff => hand_off(&cluster).await,
+            Order::HandOff => Line::HandOff(hand_off(&cluster).await),
             Order::Deadline(ms) => {
                 settings.send_modify(|settings| settings.deadline = Duration::from_millis(ms));
                 Line::DeadlineSet(ms)
@@ -126,15 +126,14 @@ pub async fn run(
     Ok(cluster.leave().await?)
 }
 
-async fn hand_off(cluster: &Cluster) -> Line {
-    match cluster.hand_off(SINGLETON, HandOffTarget::Home).await {
-        Ok(done) => Line::HandedOff {
-            epoch: done.epoch.0,
-            region: done.region.to_string(),
-            node: done.node.to_string(),
-        },
-        Err(error) => Line::Refused(error.to_string()),
-    }
+async fn hand_off(cluster: &Cluster) -> Result<Holder, String> {
+    let done = cluster.hand_off(SINGLETON, HandOffTarget::Home).await;
+    let done = done.map_err(|error| error.to_string())?;
+    Ok(Holder {
+        node: done.node.to_string(),
+        region: done.region.to_string(),
+        epoch: done.epoch.0,
+    })
 }
 
 /// Lists the members, the voters that answer and the leader of each region, as this node sees them.

@@ -17,14 +17,8 @@ pub const NODES: u32 = 9;
 /// The number of regions in a run.
 pub const REGIONS: usize = 3;
 
-/// A promise, and the check whether a run kept it.
-#[derive(Clone, Copy)]
-pub struct Promise {
-    /// Its name, in kebab-case.
-    pub name: &'static str,
-    /// Returns `None` when the promise was kept.
-    breach: fn(&Report) -> Option<Breach>,
-}
+/// The check of a promise. Returns `None` when the promise was kept.
+type Check = fn(&Report) -> Option<Breach>;
 
 /// How a report breaks a promise, in a sentence.
 enum Breach {
@@ -32,12 +26,6 @@ enum Breach {
     Seen(String),
     /// The run did not do what it must, as when it ended early.
     Missing(String),
-}
-
-impl fmt::Debug for Promise {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name)
-    }
 }
 
 /// A promise that was not kept.
@@ -68,87 +56,39 @@ impl fmt::Display for BrokenPromise {
     }
 }
 
-/// All promises, the most important first.
-pub const PROMISES: &[Promise] = &[
-    Promise {
-        name: "schema",
-        breach: schema,
-    },
-    Promise {
-        name: "one-holder",
-        breach: one_holder,
-    },
-    Promise {
-        name: "epochs-grow",
-        breach: epochs_grow,
-    },
-    Promise {
-        name: "one-node-per-epoch",
-        breach: one_node_per_epoch,
-    },
-    Promise {
-        name: "moves-raise-the-epoch",
-        breach: moves_raise_the_epoch,
-    },
-    Promise {
-        name: "moves-are-recorded",
-        breach: moves_are_recorded,
-    },
-    Promise {
-        name: "stale-writes-are-refused",
-        breach: stale_writes_are_refused,
-    },
-    Promise {
-        name: "node-killed",
-        breach: node_killed,
-    },
-    Promise {
-        name: "region-killed",
-        breach: region_killed,
-    },
-    Promise {
-        name: "node-paused",
-        breach: node_paused,
-    },
-    Promise {
-        name: "process-killed",
-        breach: process_killed,
-    },
-    Promise {
-        name: "hand-off",
-        breach: hand_off,
-    },
-    Promise {
-        name: "total-is-kept",
-        breach: total_is_kept,
-    },
-    Promise {
-        name: "one-actor-per-key",
-        breach: one_actor_per_key,
-    },
-    Promise {
-        name: "states-are-kept",
-        breach: states_are_kept,
-    },
-    Promise {
-        name: "nine-nodes",
-        breach: nine_nodes,
-    },
-    Promise {
-        name: "calls",
-        breach: calls,
-    },
+/// The number of promises.
+pub const PROMISE_COUNT: usize = PROMISES.len();
+
+/// All promises by name, the most important first.
+const PROMISES: &[(&str, Check)] = &[
+    ("schema", schema),
+    ("one-holder", one_holder),
+    ("epochs-grow", epochs_grow),
+    ("one-node-per-epoch", one_node_per_epoch),
+    ("moves-raise-the-epoch", moves_raise_the_epoch),
+    ("moves-are-recorded", moves_are_recorded),
+    ("stale-writes-are-refused", stale_writes_are_refused),
+    ("node-killed", node_killed),
+    ("region-killed", region_killed),
+    ("node-paused", node_paused),
+    ("process-killed", process_killed),
+    ("hand-off", hand_off),
+    ("total-is-kept", total_is_kept),
+    ("one-actor-per-key", one_actor_per_key),
+    ("states-are-kept", states_are_kept),
+    ("nine-nodes", nine_nodes),
+    ("calls", calls),
 ];
 
 /// The promises that this report breaks. Empty when the run was good.
 pub fn broken_promises(report: &Report) -> Vec<BrokenPromise> {
-    let breach = |promise: &Promise| {
-        let (sentence, is_missing) = match (promise.breach)(report)? {
+    let breach = |&(promise, check): &(&'static str, Check)| {
+        let (sentence, is_missing) = match check(report)? {
             Breach::Seen(sentence) => (sentence, false),
             Breach::Missing(sentence) => (sentence, true),
         };
         Some(BrokenPromise {
-            promise: promise.name,
+            promise,
             sentence,
             is_missing,
         })

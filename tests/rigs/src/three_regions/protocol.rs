@@ -16,7 +16,7 @@ pub const LINE_BYTES_MAX: u64 = 64 * 1024;
 pub enum Order {
     /// Asks for the node's view of the cluster: [`Line::Status`].
     Status,
-    /// Asks to hand the singleton to its home region: [`Line::HandedOff`] or [`Line::Refused`].
+    /// Asks to hand the singleton to its home region: [`Line::HandOff`].
     HandOff,
     /// Sets the deadline of calls, in milliseconds: [`Line::DeadlineSet`].
     Deadline(u64),
@@ -36,17 +36,8 @@ pub enum Line {
     Failed(String),
     /// The node's view of the cluster, as text.
     Status(String),
-    /// The hand-off is done.
-    HandedOff {
-        /// The epoch of the new holder.
-        epoch: u64,
-        /// The region of the new holder.
-        region: String,
-        /// The node of the new holder.
-        node: String,
-    },
-    /// The hand-off failed, for this reason.
-    Refused(String),
+    /// The new holder after a hand-off, or the reason why the hand-off failed.
+    HandOff(Result<Holder, String>),
     /// Calls have this deadline from now on.
     DeadlineSet(u64),
     /// A call of the singleton has ended.
@@ -63,6 +54,14 @@ pub enum Line {
         /// Instances that went on from an earlier one.
         lost: u32,
     },
+}
+
+/// A holder of the singleton.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Holder {
+    pub(crate) node: String,
+    pub(crate) region: String,
+    pub(crate) epoch: u64,
 }
 
 /// Writes a value as one line, with the line break.

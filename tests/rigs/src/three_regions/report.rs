@@ -189,10 +189,12 @@ impl Report {
     ///
     /// # Errors
     ///
-    /// [`ReadError`]: the file cannot be read, or is no report of this schema.
-    pub fn read(path: &Path) -> Result<Self, ReadError> {
-        let text = fs::read_to_string(path)?;
-        Ok(serde_json::from_str(&text)?)
+    /// The file cannot be read, or is no report of this schema.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let text = fs::read_to_string(path)
+            .map_err(|error| format!("the report cannot be read: {error}"))?;
+        serde_json::from_str(&text)
+            .map_err(|error| format!("this is no report of schema {SCHEMA}: {error}"))
     }
 
     /// Writes the report, as JSON on several lines.
@@ -217,39 +219,6 @@ impl Report {
             .map(|interval| (interval.from_ms, interval.to_ms))
             .collect();
         max_concurrent(&spans)
-    }
-}
-
-/// The error when a report cannot be read.
-#[derive(Debug)]
-#[non_exhaustive]
-pub enum ReadError {
-    /// The file cannot be read.
-    Io(io::Error),
-    /// The text is no JSON of this schema.
-    Json(serde_json::Error),
-}
-
-impl fmt::Display for ReadError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Io(error) => write!(f, "the report cannot be read: {error}"),
-            Self::Json(error) => write!(f, "this is no report of schema {SCHEMA}: {error}"),
-        }
-    }
-}
-
-impl std::error::Error for ReadError {}
-
-impl From<io::Error> for ReadError {
-    fn from(error: io::Error) -> Self {
-        Self::Io(error)
-    }
-}
-
-impl From<serde_json::Error> for ReadError {
-    fn from(error: serde_json::Error) -> Self {
-        Self::Json(error)
     }
 }
 

@@ -6,7 +6,7 @@ use crate::three_regions::calls::{Call, CallLog};
 use crate::three_regions::layout::CALLER;
 use crate::three_regions::process::Event;
 use crate::three_regions::promises::BrokenPromise;
-use crate::three_regions::protocol::Line;
+use crate::three_regions::protocol::{Holder, Line};
 
 /// One run of a process: its name, and the number of the run from 1.
 pub(super) type ProcessRun = (String, u32);
@@ -29,7 +29,7 @@ pub(crate) struct Reported {
     /// The last status of each node.
     pub(super) status: BTreeMap<String, String>,
     /// The answer to the last request for a hand-off.
-    pub(super) hand_off: Option<Result<HandedOff, String>>,
+    pub(super) hand_off: Option<Result<Holder, String>>,
     /// The deadline of the calls, in milliseconds, that the caller has confirmed.
     pub(super) deadline_ms: u64,
     /// How many instances of the singleton kept their saved total, and how many lost it.
@@ -40,14 +40,6 @@ pub(crate) struct Reported {
     pub(super) fatal: Option<BrokenPromise>,
     /// The process whose log explains that failure.
     pub(super) suspect: Option<String>,
-}
-
-/// The new holder after a hand-off.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct HandedOff {
-    pub(super) epoch: u64,
-    pub(super) region: String,
-    pub(super) node: String,
 }
 
 impl Reported {
@@ -65,18 +57,7 @@ impl Reported {
             Some(Line::Ready) => drop(self.ready.insert((process, run))),
             Some(Line::Failed(why)) => self.fail(&process, format!("{process}: {why}")),
             Some(Line::Status(status)) => drop(self.status.insert(process, status)),
-            Some(Line::HandedOff {
-                epoch,
-                region,
-                node,
-            }) => {
-                self.hand_off = Some(Ok(HandedOff {
-                    epoch,
-                    region,
-                    node,
-                }));
-            }
-            Some(Line::Refused(why)) => self.hand_off = Some(Err(why)),
+            Some(Line::HandOff(outcome)) => self.hand_off = Some(outcome),
             Some(Line::DeadlineSet(ms)) => self.deadline_ms = ms,
             Some(Line::Call(call)) => {
                 if process == CALLER {

@@ -5,17 +5,10 @@ use crate::three_regions::calls::HolderAnswers;
 use crate::three_regions::clock::{ms_between, now_ns};
 use crate::three_regions::layout::{Layout, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
+use crate::three_regions::protocol::Holder;
 use crate::three_regions::report::{Cause, FailOver, HandOff};
 use crate::three_regions::timeline::{Grouped, Millis};
 use crate::three_regions::times::Failed;
-
-/// The holder of the singleton, as the caller sees it.
-#[derive(Clone, Debug)]
-pub(crate) struct Holder {
-    pub(crate) node: String,
-    pub(crate) region: String,
-    pub(crate) epoch: u64,
-}
 
 impl Holder {
     fn of(layout: &Layout, holder: &HolderAnswers) -> Self {
