@@ -10,14 +10,13 @@ use crate::three_regions::calls::Call;
 use crate::three_regions::clock::{ms_between, now_ns};
 use crate::three_regions::driver::results;
 use crate::three_regions::driver::scenario::QUIET;
-use crate::three_regions::driver::steps::{self, Observed};
+use crate::three_regions::driver::steps;
 use crate::three_regions::driver::takeover;
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::layout::{CALLER, LEASE_SECS, NodePlan};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Holder;
 use crate::three_regions::record::InstanceRecord;
-use crate::three_regions::stale_writer::StaleWriter;
 use crate::three_regions::timeline::{Grouped, Millis};
 
 /// How long a cut lasts: longer than two lease terms, so a holder that stays has renewed its lease
@@ -30,22 +29,18 @@ pub(super) const SERVED_WITHIN: Duration = Duration::from_mins(1);
 #[derive(Debug)]
 pub(super) struct Experiment {
     pub(super) testbed: Testbed,
-    pub(super) observed: Observed,
     /// The promises that were broken so far.
     pub(super) broken: Vec<BrokenPromise>,
     /// A line of measurements for each scenario.
     pub(super) figures: Vec<String>,
-    stale_writer: StaleWriter,
 }
 
 impl Experiment {
-    pub(super) fn new(testbed: Testbed, stale_writer: StaleWriter) -> Self {
+    pub(super) fn new(testbed: Testbed) -> Self {
         Self {
             testbed,
-            observed: Observed::default(),
             broken: Vec::new(),
             figures: Vec::new(),
-            stale_writer,
         }
     }
 
@@ -96,13 +91,7 @@ impl Experiment {
             Grouped(after.epoch),
             Millis(ms_between(since_ns, first_ns))
         ));
-        steps::write_stale(
-            &mut self.testbed,
-            &mut self.observed,
-            &self.stale_writer,
-            before,
-        )
-        .await?;
+        steps::write_stale(&mut self.testbed, before).await?;
         Ok((after, first_ns))
     }
 
@@ -189,7 +178,7 @@ impl Experiment {
     pub(super) fn heading(&mut self, text: &str) -> Result<Holder, BrokenPromise> {
         self.testbed.timeline.heading(text);
         let holder = takeover::holder(&self.testbed)?;
-        self.observed.interesting = vec![holder.node.clone()];
+        self.testbed.observed.interesting = vec![holder.node.clone()];
         Ok(holder)
     }
 }

@@ -15,7 +15,6 @@ use crate::three_regions::driver::{results, scenario};
 use crate::three_regions::layout::{HOMES, Layout, NodePlan};
 use crate::three_regions::promises::{BrokenPromise, broken_promises};
 use crate::three_regions::report::Report;
-use crate::three_regions::stale_writer::StaleWriter;
 use crate::three_regions::till::TILL;
 use crate::three_regions::timeline::Timeline;
 
@@ -52,10 +51,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
         Ok(Err(unsupported)) => return unsupported.report(),
         Err(error) => return Unsupported(error.to_string()).report(),
     };
-    let mut experiment = Experiment::new(
-        Testbed::new(Timeline::start(), layout),
-        StaleWriter::new(LEDGER),
-    );
+    let mut experiment = Experiment::new(Testbed::new(Timeline::start(), layout));
     let outcome = tokio::select! {
         outcome = run_scenarios(&mut experiment, &mut dns) => outcome,
         signal = scenario::interrupted() => Err(BrokenPromise::new("complete", format!("the run was interrupted by {signal}"))),
@@ -63,7 +59,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
     experiment.testbed.kill_all().await;
 
     let mut breaches: Vec<BrokenPromise> = outcome.err().into_iter().collect();
-    let (report, more) = results::report(&experiment.testbed, &experiment.observed);
+    let (report, more) = results::report(&experiment.testbed);
     breaches.append(&mut experiment.broken);
     breaches.extend(more);
     breaches.extend(
@@ -81,20 +77,14 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
         .figures
         .iter()
         .for_each(|line| timeline.more(line));
-    scenario::leave_behind(
-        experiment.testbed,
-        experiment.observed,
-        &breaches,
-        dir,
-        keep,
-    )
+    scenario::leave_behind(experiment.testbed, &breaches, dir, keep)
 }
 
 async fn run_scenarios(
     experiment: &mut Experiment,
     dns: &mut DnsServers,
 ) -> Result<(), BrokenPromise> {
-    scenario::form(&mut experiment.testbed, &mut experiment.observed).await?;
+    scenario::form(&mut experiment.testbed).await?;
     scenario::place(&mut experiment.testbed).await?;
     scenarios::region_cut_off(experiment).await?;
     scenarios::cut_from_one_region(experiment).await?;

@@ -11,7 +11,6 @@ use std::process::ExitCode;
 use self::browser::Browser;
 use crate::dns::DnsServer;
 use crate::three_regions::driver::scenario;
-use crate::three_regions::driver::steps::Observed;
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::layout::Layout;
 use crate::three_regions::promises::BrokenPromise;
@@ -50,9 +49,8 @@ async fn run(pictures: PathBuf) -> io::Result<ExitCode> {
     let has_small_disk = mistakes::give_small_disk(&mut layout);
     scenario::serve_zones(&layout, &dns).await;
     let mut testbed = Testbed::new(timeline, layout);
-    let mut observed = Observed::default();
     let outcome = async {
-        scenario::form(&mut testbed, &mut observed).await?;
+        scenario::form(&mut testbed).await?;
         scenario::place(&mut testbed).await?;
         checks::run(&mut testbed, &browser, &pictures).await?;
         mistakes::make_and_find(&mut testbed, &dns, &browser, has_small_disk).await
@@ -63,7 +61,5 @@ async fn run(pictures: PathBuf) -> io::Result<ExitCode> {
     }
     testbed.kill_all().await;
     let breaches: Vec<_> = outcome.err().into_iter().collect();
-    Ok(scenario::leave_behind(
-        testbed, observed, &breaches, dir, false,
-    ))
+    Ok(scenario::leave_behind(testbed, &breaches, dir, false))
 }

@@ -4,7 +4,6 @@ use std::fs;
 use std::io::Write as _;
 use std::path::Path;
 
-use super::steps::Observed;
 use super::testbed::Testbed;
 use crate::three_regions::layout::{CALLER, Layout, REGIONS, SINGLETON};
 use crate::three_regions::overlap::max_concurrent;
@@ -19,11 +18,11 @@ use crate::three_regions::workers::{Effect, WORK_EXTENSION, WorkDone};
 const LOG_LINES_MAX: usize = 15;
 
 /// Builds the report. Also returns broken promises that the report does not show.
-pub(crate) fn report(testbed: &Testbed, observed: &Observed) -> (Report, Vec<BrokenPromise>) {
+pub(crate) fn report(testbed: &Testbed) -> (Report, Vec<BrokenPromise>) {
     let mut breaches = Vec::new();
     let mut instances = read_records(testbed, &mut breaches);
     instances.sort_by_key(|(_, instance)| instance.from_ns);
-    breaches.extend(contradictions(testbed, observed, &instances));
+    breaches.extend(contradictions(testbed, &instances));
 
     let spans: Vec<(u64, u64)> = instances
         .iter()
@@ -43,13 +42,13 @@ pub(crate) fn report(testbed: &Testbed, observed: &Observed) -> (Report, Vec<Bro
     let report = Report {
         schema: SCHEMA,
         regions: REGIONS.map(str::to_owned).to_vec(),
-        nodes: observed.nodes,
-        fail_overs: observed.fail_overs.clone(),
-        hand_offs: observed.hand_offs.clone(),
+        nodes: testbed.observed.nodes,
+        fail_overs: testbed.observed.fail_overs.clone(),
+        hand_offs: testbed.observed.hand_offs.clone(),
         max_concurrent_holders: max_concurrent(&spans),
         intervals: instances.into_iter().map(interval).collect(),
-        stale_writes_offered: observed.stale_writes_offered,
-        fenced_writes_refused: observed.fenced_writes_refused,
+        stale_writes_offered: testbed.observed.stale_writes_offered,
+        fenced_writes_refused: testbed.observed.fenced_writes_refused,
         totals_kept: testbed.reported.totals.0,
         totals_lost: testbed.reported.totals.1,
         work: WorkDone::of(read_work(testbed)),
@@ -89,19 +88,16 @@ pub(super) fn read_work(testbed: &Testbed) -> Vec<Effect> {
 }
 
 /// Finds contradictions between the caller, the driver and the records of the instances.
-fn contradictions(
-    testbed: &Testbed,
-    observed: &Observed,
-    instances: &[(String, InstanceRecord)],
-) -> Vec<BrokenPromise> {
+fn contradictions(testbed: &Testbed, instances: &[(String, InstanceRecord)]) -> Vec<BrokenPromise> {
     let mut breaches = Vec::new();
     if let Some(contradiction) = testbed.reported.calls.contradiction() {
         breaches.push(BrokenPromise::new("one-holder", contradiction));
     }
     let ended_otherwise = |(_, instance): &(String, InstanceRecord)| {
-        Some(instance.epoch) == observed.paused_epoch && instance.end != Some(End::LeaseExpired)
+        Some(instance.epoch) == testbed.observed.paused_epoch
+            && instance.end != Some(End::LeaseExpired)
     };
-    if observed.fail_overs.len() >= 3
+    if testbed.observed.fail_overs.len() >= 3
         && let Some((node, instance)) = instances.iter().find(|it| ended_otherwise(it))
     {
         let end = instance.end.map_or("died", End::as_str);

@@ -11,7 +11,7 @@ use tokio::signal::ctrl_c;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::patience::Patience;
-use super::steps::{self, Observed};
+use super::steps;
 use super::testbed::{LEDGER, Testbed};
 use super::{results, takeover};
 use crate::dns::{DnsServer, Record};
@@ -21,7 +21,6 @@ use crate::three_regions::layout::{
 use crate::three_regions::node::LED_BY;
 use crate::three_regions::promises::{BrokenPromise, broken_promises};
 use crate::three_regions::protocol::Order;
-use crate::three_regions::stale_writer::StaleWriter;
 use crate::three_regions::timeline::{Grouped, Timeline};
 
 /// The pause between two steps, so that the effects of one do not reach into the next.
@@ -60,11 +59,10 @@ pub(in crate::three_regions) async fn drive(
     if is_live {
         open_in_browser(&page);
     }
-    let mut observed = Observed::default();
     let mut breaches = Vec::new();
 
     let outcome = tokio::select! {
-        outcome = run_steps(&mut testbed, &mut observed) => outcome,
+        outcome = run_steps(&mut testbed) => outcome,
         signal = interrupted() => Err(BrokenPromise::new("complete", format!("the run was interrupted by {signal}"))),
     };
     let ended = match outcome {
@@ -85,7 +83,7 @@ pub(in crate::three_regions) async fn drive(
     let is_complete = ended.is_ok();
     breaches.extend(ended.err());
     testbed.kill_all().await;
-    let (report, more) = results::report(&testbed, &observed);
+    let (report, more) = results::report(&testbed);
     if let Some(path) = report_file {
         report.write(path)?;
     }
@@ -97,14 +95,13 @@ pub(in crate::three_regions) async fn drive(
         let timeline = testbed.timeline;
         timeline.heading("The run ended early, so only what it did until then was judged.");
     }
-    Ok(leave_behind(testbed, observed, &breaches, dir, keep))
+    Ok(leave_behind(testbed, &breaches, dir, keep))
 }
 
 /// Ends the run: shows logs and keeps the files when they are of interest, and prints the verdict
 /// last, because readers often see the end of the output only. Broken promises go to stderr.
 pub(crate) fn leave_behind(
     testbed: Testbed,
-    mut observed: Observed,
     breaches: &[BrokenPromise],
     dir: TempDir,
     keep: bool,
@@ -112,8 +109,9 @@ pub(crate) fn leave_behind(
     if breaches.is_empty() {
         testbed.timeline.heading("Every promise was kept.");
     } else {
-        observed.interesting.extend(testbed.reported.suspect);
-        results::logs(&testbed.layout, &observed.interesting);
+        let mut interesting = testbed.observed.interesting;
+        interesting.extend(testbed.reported.suspect);
+        results::logs(&testbed.layout, &interesting);
     }
     if keep || !breaches.is_empty() {
         eprintln!(
@@ -142,16 +140,15 @@ pub(crate) async fn interrupted() -> &'static str {
     }
 }
 
-async fn run_steps(testbed: &mut Testbed, observed: &mut Observed) -> Result<(), BrokenPromise> {
-    form(testbed, observed).await?;
-    let stale_writer = StaleWriter::new(testbed.layout.ledger);
+async fn run_steps(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
+    form(testbed).await?;
     place(testbed).await?;
-    steps::kill_the_holder(testbed, observed, &stale_writer).await?;
-    steps::kill_the_region(testbed, observed, &stale_writer).await?;
+    steps::kill_the_holder(testbed).await?;
+    steps::kill_the_region(testbed).await?;
     steps::restart_the_region(testbed).await?;
-    steps::hand_off_home(testbed, observed, &stale_writer).await?;
-    steps::pause_the_holder(testbed, observed, &stale_writer).await?;
-    steps::crash_the_holder(testbed, observed, &stale_writer).await?;
+    steps::hand_off_home(testbed).await?;
+    steps::pause_the_holder(testbed).await?;
+    steps::crash_the_holder(testbed).await?;
     steps::see_children_at_work(testbed).await
 }
 
@@ -166,10 +163,7 @@ fn open_in_browser(page: &str) {
 }
 
 /// Starts all nodes, and waits until they are one cluster. DNS must answer for the regions.
-pub(crate) async fn form(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-) -> Result<(), BrokenPromise> {
+pub(crate) async fn form(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     let timeline = testbed.timeline;
     timeline.heading(format_args!(
         "Nine nodes in three regions: {}. They run one {SINGLETON}, under a lease of {LEASE_SECS} s.",
@@ -200,8 +194,8 @@ pub(crate) async fn form(
     for name in &names {
         testbed.start_node(name)?;
     }
-    observed.nodes = u32::try_from(names.len()).unwrap_or(u32::MAX);
-    observed.interesting = vec![REGIONS[0].to_owned() + "-1", OPERATOR.to_owned()];
+    testbed.observed.nodes = u32::try_from(names.len()).unwrap_or(u32::MAX);
+    testbed.observed.interesting = vec![REGIONS[0].to_owned() + "-1", OPERATOR.to_owned()];
     timeline.say(format_args!(
         "{} node processes started; each knows the regions' DNS names and no other node",
         names.len()

@@ -14,8 +14,8 @@ use crate::three_regions::clock::now_ns;
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
-use crate::three_regions::report::{Cause, FailOver, HandOff};
-use crate::three_regions::stale_writer::{Answer, StaleWriter};
+use crate::three_regions::report::Cause;
+use crate::three_regions::stale_writer::Answer;
 use crate::three_regions::timeline::{Grouped, Millis};
 use crate::three_regions::times::median;
 use crate::three_regions::workers::{KEYS, keys_since};
@@ -27,28 +27,10 @@ const PATIENT_DEADLINE_MS: u64 = 60_000;
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 
-/// Measurements of the driver, for the report.
-#[derive(Debug, Default)]
-pub(crate) struct Observed {
-    pub(super) nodes: u32,
-    pub(super) fail_overs: Vec<FailOver>,
-    pub(super) hand_offs: Vec<HandOff>,
-    pub(super) stale_writes_offered: u32,
-    pub(super) fenced_writes_refused: u32,
-    /// The epoch of the instance whose process was paused.
-    pub(super) paused_epoch: Option<u64>,
-    /// The processes whose logs explain a failure of the present step.
-    pub(crate) interesting: Vec<String>,
-}
-
-pub(super) async fn kill_the_holder(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-) -> Result<(), BrokenPromise> {
+pub(super) async fn kill_the_holder(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("A node dies.");
     let before = takeover::holder(testbed)?;
-    observed.interesting = vec![before.node.clone()];
+    testbed.observed.interesting = vec![before.node.clone()];
     let killed_ns = testbed.kill(std::slice::from_ref(&before.node)).await;
     testbed.timeline.say(format_args!(
         "{} killed (SIGKILL): holder of {SINGLETON}, epoch {}",
@@ -56,17 +38,13 @@ pub(super) async fn kill_the_holder(
         Grouped(before.epoch)
     ));
     let (step, after) = takeover::fail_over(testbed, Cause::NodeKilled, &before, killed_ns).await?;
-    observed.fail_overs.push(step);
-    observed.interesting = vec![after.node.clone()];
-    write_stale(testbed, observed, stale_writer, &before).await?;
+    testbed.observed.fail_overs.push(step);
+    testbed.observed.interesting = vec![after.node.clone()];
+    write_stale(testbed, &before).await?;
     testbed.watch(QUIET).await
 }
 
-pub(super) async fn kill_the_region(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-) -> Result<(), BrokenPromise> {
+pub(super) async fn kill_the_region(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("A region dies.");
     let before = takeover::holder(testbed)?;
     let victims = testbed.running_in(&before.region);
@@ -80,9 +58,9 @@ pub(super) async fn kill_the_region(
     ));
     let (step, after) =
         takeover::fail_over(testbed, Cause::RegionKilled, &before, killed_ns).await?;
-    observed.fail_overs.push(step);
-    observed.interesting = vec![after.node.clone()];
-    write_stale(testbed, observed, stale_writer, &before).await?;
+    testbed.observed.fail_overs.push(step);
+    testbed.observed.interesting = vec![after.node.clone()];
+    write_stale(testbed, &before).await?;
     testbed.watch(QUIET).await
 }
 
@@ -121,20 +99,16 @@ pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), Brok
     testbed.watch(QUIET).await
 }
 
-pub(super) async fn hand_off_home(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-) -> Result<(), BrokenPromise> {
+pub(super) async fn hand_off_home(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("A planned hand-off home.");
     set_deadline(testbed, PATIENT_DEADLINE_MS).await?;
     let before = takeover::holder(testbed)?;
-    observed.interesting = vec![before.node.clone(), OPERATOR.to_owned()];
+    testbed.observed.interesting = vec![before.node.clone(), OPERATOR.to_owned()];
     let (before, asked_ns) = ask_for_hand_off(testbed, before).await?;
     let (step, after) = takeover::hand_off(testbed, &before, asked_ns).await?;
-    observed.hand_offs.push(step);
-    observed.interesting.push(after.node.clone());
-    write_stale(testbed, observed, stale_writer, &before).await?;
+    testbed.observed.hand_offs.push(step);
+    testbed.observed.interesting.push(after.node.clone());
+    write_stale(testbed, &before).await?;
     set_deadline(testbed, DEADLINE_MS).await?;
     testbed.watch(QUIET).await
 }
@@ -206,17 +180,13 @@ pub(crate) async fn set_deadline(testbed: &mut Testbed, ms: u64) -> Result<(), B
     takeover::calls_end(testbed, now_ns()).await
 }
 
-pub(super) async fn pause_the_holder(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-) -> Result<(), BrokenPromise> {
+pub(super) async fn pause_the_holder(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed
         .timeline
         .heading("A node is paused for two lease terms, and goes on without knowing it.");
     let before = takeover::holder(testbed)?;
-    observed.interesting = vec![before.node.clone()];
-    observed.paused_epoch = Some(before.epoch);
+    testbed.observed.interesting = vec![before.node.clone()];
+    testbed.observed.paused_epoch = Some(before.epoch);
     let ends = Instant::now() + Duration::from_secs(2 * LEASE_SECS);
     let paused_ns = testbed.pause(&before.node);
     testbed.timeline.say(format_args!(
@@ -225,9 +195,9 @@ pub(super) async fn pause_the_holder(
         Grouped(before.epoch)
     ));
     let (step, after) = takeover::fail_over(testbed, Cause::NodePaused, &before, paused_ns).await?;
-    observed.fail_overs.push(step);
-    observed.interesting.push(after.node.clone());
-    write_stale(testbed, observed, stale_writer, &before).await?;
+    testbed.observed.fail_overs.push(step);
+    testbed.observed.interesting.push(after.node.clone());
+    write_stale(testbed, &before).await?;
     testbed.watch_until(ends).await?;
     testbed.resume(&before.node);
     testbed
@@ -241,7 +211,7 @@ pub(super) async fn pause_the_holder(
     let what = format!("the end of the old instance at {}", before.node);
     wait_for_records(testbed, "lease-expires", &what, has_ended).await?;
     testbed.watch(QUIET).await?;
-    write_stale(testbed, observed, stale_writer, &before).await?;
+    write_stale(testbed, &before).await?;
     let holder = takeover::holder(testbed)?;
     testbed.timeline.say(format_args!(
         "{SINGLETON} is still {}, epoch {}",
@@ -278,18 +248,14 @@ pub(super) async fn see_children_at_work(testbed: &mut Testbed) -> Result<(), Br
 }
 
 /// Kills the holder's process again and again, but not its guard, and starts the node again.
-pub(super) async fn crash_the_holder(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-) -> Result<(), BrokenPromise> {
+pub(super) async fn crash_the_holder(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading(format_args!(
         "The holder's process dies {CRASHES} times, on a machine that lives. Its guard notices it."
     ));
     let mut times = Vec::new();
     for _ in 0..CRASHES {
         let before = takeover::holder(testbed)?;
-        observed.interesting = vec![before.node.clone()];
+        testbed.observed.interesting = vec![before.node.clone()];
         testbed.timeline.say(format_args!(
             "the process of {} killed (SIGKILL)",
             before.node
@@ -297,15 +263,15 @@ pub(super) async fn crash_the_holder(
         let crashed_ns = testbed.crash(&before.node).await;
         let (step, after) =
             takeover::fail_over(testbed, Cause::ProcessKilled, &before, crashed_ns).await?;
-        observed.interesting.push(after.node.clone());
+        testbed.observed.interesting.push(after.node.clone());
         times.push(step.unavailable_ms);
-        observed.fail_overs.push(step);
+        testbed.observed.fail_overs.push(step);
         testbed.start_node(&before.node)?;
         let is_back = |testbed: &Testbed| testbed.is_ready(&before.node);
         let what = format!("{} as a member of the cluster", before.node);
         testbed.wait_for("cluster-forms", &what, is_back).await?;
         if times.len() == CRASHES {
-            write_stale(testbed, observed, stale_writer, &before).await?;
+            write_stale(testbed, &before).await?;
         }
     }
     times.sort_unstable();
@@ -318,21 +284,16 @@ pub(super) async fn crash_the_holder(
 }
 
 /// Sends the ledger a write with an expired epoch, again and again until the ledger answers.
-pub(crate) async fn write_stale(
-    testbed: &mut Testbed,
-    observed: &mut Observed,
-    stale_writer: &StaleWriter,
-    over: &Holder,
-) -> Result<(), BrokenPromise> {
-    observed.stale_writes_offered += 1;
+pub(crate) async fn write_stale(testbed: &mut Testbed, over: &Holder) -> Result<(), BrokenPromise> {
+    testbed.observed.stale_writes_offered += 1;
     let timeline = testbed.timeline;
     let epoch = Grouped(over.epoch);
     let what = format!("the ledger's answer to a write with the old epoch {epoch}");
     let mut patience = Patience::new(timeline, "stale-writes-are-refused", &what);
     loop {
-        match stale_writer.write(over.epoch).await {
+        match testbed.stale_writer.write(over.epoch).await {
             Ok(Answer::Refused { highest }) => {
-                observed.fenced_writes_refused += 1;
+                testbed.observed.fenced_writes_refused += 1;
                 let highest = Grouped(highest);
                 timeline.say(format_args!(
                     "the ledger refuses a write with epoch {epoch}, because it has seen {highest}"

@@ -15,21 +15,39 @@ use crate::three_regions::layout::Layout;
 use crate::three_regions::process::{EVENTS_MAX, Event, Process};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Order;
+use crate::three_regions::report::{FailOver, HandOff};
+use crate::three_regions::stale_writer::StaleWriter;
 use crate::three_regions::timeline::Timeline;
 
 /// The name of the ledger's process.
 pub(super) const LEDGER: &str = "ledger";
 
-/// The processes, and what they have reported.
+/// The processes, what they have reported, and what the driver has measured.
 #[derive(Debug)]
 pub(crate) struct Testbed {
     pub(crate) timeline: Timeline,
     pub(crate) layout: Layout,
     pub(crate) reported: Reported,
+    pub(crate) observed: Observed,
+    pub(super) stale_writer: StaleWriter,
     processes: BTreeMap<String, Process>,
     runs: BTreeMap<String, u32>,
     sender: mpsc::Sender<Event>,
     events: mpsc::Receiver<Event>,
+}
+
+/// Measurements of the driver, for the report.
+#[derive(Debug, Default)]
+pub(crate) struct Observed {
+    pub(super) nodes: u32,
+    pub(super) fail_overs: Vec<FailOver>,
+    pub(super) hand_offs: Vec<HandOff>,
+    pub(super) stale_writes_offered: u32,
+    pub(super) fenced_writes_refused: u32,
+    /// The epoch of the instance whose process was paused.
+    pub(super) paused_epoch: Option<u64>,
+    /// The processes whose logs explain a failure of the present step.
+    pub(crate) interesting: Vec<String>,
 }
 
 impl Testbed {
@@ -37,8 +55,10 @@ impl Testbed {
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         Self {
             timeline,
+            stale_writer: StaleWriter::new(layout.ledger),
             layout,
             reported: Reported::default(),
+            observed: Observed::default(),
             processes: BTreeMap::new(),
             runs: BTreeMap::new(),
             sender,
