@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
+use rigs::three_regions::layout::Ports;
 use rigs::three_regions::stdio::log_to_stderr;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
@@ -53,16 +54,8 @@ struct Nodes {
 impl Nodes {
     async fn start(names: usize) -> Result<Self, Box<dyn Error>> {
         let dir = tempfile::tempdir()?;
-        let held: Vec<_> = REGIONS
-            .iter()
-            .map(|_| TcpListener::bind("127.0.0.1:0"))
-            .collect();
-        let held: Vec<_> = held.into_iter().collect::<Result<_, _>>()?;
-        let addresses: Vec<_> = held
-            .iter()
-            .map(TcpListener::local_addr)
-            .collect::<Result<_, _>>()?;
-        drop(held);
+        let mut ports = Ports::new();
+        let addresses = [ports.take()?, ports.take()?, ports.take()?];
         // Names live as long as the program.
         let name = |number| Name::new(Box::leak(format!("counters-{number}").into_boxed_str()));
         let names: Vec<_> = (0..names).map(name).collect();

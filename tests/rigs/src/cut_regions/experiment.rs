@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::checks::{Checks, Span};
+use super::checks::{Checks, OUT_OF_REACH, Span};
 use super::namespaces::Unsupported;
 use super::network::{self, Side};
 use super::observed_calls::ObservedCalls;
@@ -121,6 +121,25 @@ impl Experiment {
         // From now on, the holder must stay.
         self.testbed.watch(QUIET).await?;
         Ok(last)
+    }
+
+    /// Checks the callers of a holder that has stayed: those that were cut off from it got no
+    /// answer, and all others every answer.
+    pub(super) fn check_callers(
+        &self,
+        checks: &mut Checks,
+        holder: &Holder,
+        is_cut_off: impl Fn(&NodePlan) -> bool,
+    ) {
+        for node in &self.testbed.layout.nodes {
+            let seen = billing_calls(&self.testbed, node);
+            if is_cut_off(node) {
+                checks.unserved(&node.name, seen);
+                checks.failed_only(&node.name, seen, OUT_OF_REACH);
+            } else {
+                checks.always_served(&node.name, seen, holder.epoch);
+            }
+        }
     }
 
     /// Returns the record of the instance with this epoch.

@@ -14,7 +14,6 @@ use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::driver::{results, scenario};
 use crate::three_regions::layout::{HOMES, Layout, NodePlan};
 use crate::three_regions::promises::{BrokenPromise, broken_promises};
-use crate::three_regions::report::Report;
 use crate::three_regions::till::TILL;
 use crate::three_regions::timeline::Timeline;
 
@@ -54,7 +53,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
     let mut experiment = Experiment::new(Testbed::new(Timeline::start(), layout));
     let outcome = tokio::select! {
         outcome = run_scenarios(&mut experiment, &mut dns) => outcome,
-        signal = scenario::interrupted() => Err(BrokenPromise::new("complete", format!("the run was interrupted by {signal}"))),
+        broken = scenario::interrupted() => Err(broken),
     };
     experiment.testbed.kill_all().await;
 
@@ -62,12 +61,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
     let (report, more) = results::report(&experiment.testbed);
     breaches.append(&mut experiment.broken);
     breaches.extend(more);
-    breaches.extend(
-        broken_promises(&report)
-            .into_iter()
-            .filter(|it| ALWAYS.contains(&it.promise)),
-    );
-    breaches.extend(stale_writes(&report));
+    breaches.extend(broken_promises(&report).into_iter().filter(applies));
     breaches.extend(foreign_till_answers(&experiment.testbed));
     let timeline = experiment.testbed.timeline;
     results::intervals(timeline, &report);
@@ -98,6 +92,12 @@ async fn run_scenarios(
     scenario::end(&mut experiment.testbed).await
 }
 
+/// Returns whether this run has to keep the promise. It needs no least number of stale writes.
+fn applies(broken: &BrokenPromise) -> bool {
+    ALWAYS.contains(&broken.promise)
+        || (broken.promise == "stale-writes-are-refused" && !broken.is_missing)
+}
+
 /// The configuration of the tills.
 fn tills() -> String {
     format!(
@@ -116,15 +116,6 @@ fn foreign_till_answers(testbed: &Testbed) -> Vec<BrokenPromise> {
         answered_by_its_own_region(&name, &own, experiment::till_calls(testbed, node))
     };
     ringing.filter_map(strange).collect()
-}
-
-fn stale_writes(report: &Report) -> Option<BrokenPromise> {
-    let (offered, refused) = (report.stale_writes_offered, report.fenced_writes_refused);
-    (refused != offered).then(|| {
-        let sentence =
-            format!("the ledger refused {refused} of {offered} writes with an old epoch");
-        BrokenPromise::new("stale-writes-are-refused", sentence)
-    })
 }
 
 #[cfg(test)]

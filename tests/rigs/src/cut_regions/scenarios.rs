@@ -63,15 +63,7 @@ pub(super) async fn cut_from_one_region(experiment: &mut Experiment) -> Result<(
     let served_ns = experiment.all_served(before.epoch, span.healed_ns).await?;
 
     let mut checks = Checks::new("cut-from-one-region", span, LEASE_SECS);
-    for node in &experiment.testbed.layout.nodes {
-        let seen = billing_calls(&experiment.testbed, node);
-        if node.region == far {
-            checks.unserved(&node.name, seen);
-            checks.failed_only(&node.name, seen, OUT_OF_REACH);
-        } else {
-            checks.always_served(&node.name, seen, before.epoch);
-        }
-    }
+    experiment.check_callers(&mut checks, &before, |node| node.region == far);
     let figures = format!(
         "stayed; {far} served again {} after",
         checks.since_healed(served_ns)
@@ -102,15 +94,7 @@ pub(super) async fn cut_from_two_leaders(experiment: &mut Experiment) -> Result<
     let served_ns = experiment.all_served(before.epoch, span.healed_ns).await?;
 
     let mut checks = Checks::new("cut-from-two-leaders", span, LEASE_SECS);
-    for node in &experiment.testbed.layout.nodes {
-        let seen = billing_calls(&experiment.testbed, node);
-        if far.contains(&&node.name) {
-            checks.unserved(&node.name, seen);
-            checks.failed_only(&node.name, seen, OUT_OF_REACH);
-        } else {
-            checks.always_served(&node.name, seen, before.epoch);
-        }
-    }
+    experiment.check_callers(&mut checks, &before, |node| far.contains(&&node.name));
     let figures = format!(
         "stayed; the two leaders' callers served again {} after",
         checks.since_healed(served_ns)
@@ -221,22 +205,8 @@ pub(super) async fn caller_cut_off(experiment: &mut Experiment) -> Result<(), Br
     steps::set_deadline(&mut experiment.testbed, DEADLINE_MS).await?;
 
     let mut checks = Checks::new("caller-cut-off", Span { cut_ns, healed_ns }, LEASE_SECS);
-    for node in experiment
-        .testbed
-        .layout
-        .nodes
-        .iter()
-        .filter(|node| node.name != CALLER)
-    {
-        checks.always_served(
-            &node.name,
-            billing_calls(&experiment.testbed, node),
-            before.epoch,
-        );
-    }
+    experiment.check_callers(&mut checks, &before, |node| node.name == CALLER);
     let seen = billing_calls(&experiment.testbed, &plan);
-    checks.unserved(CALLER, seen);
-    checks.failed_only(CALLER, seen, OUT_OF_REACH);
     let down = seen.failed_with(&CallError::NodeDown.to_string(), cut_ns, healed_ns);
     let in_time = |at: &u64| NODE_DOWN_NS.contains(&(at - cut_ns));
     checks.must(!down.is_empty() && down.iter().all(in_time), || {
@@ -296,19 +266,12 @@ pub(super) async fn region_falls_apart(experiment: &mut Experiment) -> Result<()
         .unwrap_or_default();
 
     let mut checks = Checks::new("region-falls-apart", span, LEASE_SECS);
-    for node in &experiment.testbed.layout.nodes {
-        let seen = billing_calls(&experiment.testbed, node);
-        if node.region != before.region || node.name == before.node {
-            checks.always_served(&node.name, seen, before.epoch);
-        } else {
-            checks.unserved(&node.name, seen);
-            checks.failed_only(&node.name, seen, OUT_OF_REACH);
-        }
-        if node.region == before.region {
-            let name = format!("the till at {}", node.name);
-            checks.unserved_after_the_lease(&name, till_calls(&experiment.testbed, node));
-            checks.epoch_rose(&name, till_calls(&experiment.testbed, node));
-        }
+    let is_cut_off = |node: &NodePlan| node.region == before.region && node.name != before.node;
+    experiment.check_callers(&mut checks, &before, is_cut_off);
+    for node in &names {
+        let name = format!("the till at {}", node.name);
+        checks.unserved_after_the_lease(&name, till_calls(&experiment.testbed, node));
+        checks.epoch_rose(&name, till_calls(&experiment.testbed, node));
     }
     let figures = format!(
         "stayed; region served again {} after, its till {} after",

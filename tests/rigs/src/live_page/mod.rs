@@ -9,12 +9,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use self::browser::Browser;
-use crate::dns::DnsServer;
 use crate::three_regions::driver::scenario;
-use crate::three_regions::driver::testbed::Testbed;
-use crate::three_regions::layout::Layout;
 use crate::three_regions::promises::BrokenPromise;
-use crate::three_regions::timeline::Timeline;
 use crate::three_regions::{self, on_this_thread};
 
 /// Runs the checks, or one of the processes that they start. The argument is a directory for the
@@ -42,13 +38,8 @@ pub fn main() -> ExitCode {
 async fn run(pictures: PathBuf) -> io::Result<ExitCode> {
     std::fs::create_dir_all(&pictures)?;
     let browser = Browser::start()?;
-    let timeline = Timeline::start();
-    let dir = tempfile::Builder::new().prefix("live-page-").tempdir()?;
-    let dns = DnsServer::start().await?;
-    let mut layout = Layout::create(dir.path(), dns.addr())?;
-    let has_small_disk = mistakes::give_small_disk(&mut layout);
-    scenario::serve_zones(&layout, &dns).await;
-    let mut testbed = Testbed::new(timeline, layout);
+    let (mut testbed, dir, dns) = scenario::on_loopback("live-page-").await?;
+    let has_small_disk = mistakes::give_small_disk(&mut testbed.layout);
     let outcome = async {
         scenario::form(&mut testbed).await?;
         scenario::place(&mut testbed).await?;

@@ -46,14 +46,8 @@ pub(in crate::three_regions) async fn drive(
     keep: bool,
     is_live: bool,
 ) -> io::Result<ExitCode> {
-    let timeline = Timeline::start();
-    let dir = tempfile::Builder::new()
-        .prefix("three-regions-")
-        .tempdir()?;
-    let dns = DnsServer::start().await?;
-    let layout = Layout::create(dir.path(), dns.addr())?;
-    serve_zones(&layout, &dns).await;
-    let mut testbed = Testbed::new(timeline, layout);
+    let (mut testbed, dir, _dns) = on_loopback("three-regions-").await?;
+    let timeline = testbed.timeline;
     let page = format!("http://{}/", testbed.layout.admin);
     timeline.say(format_args!("watch the cluster at {page}"));
     if is_live {
@@ -63,7 +57,7 @@ pub(in crate::three_regions) async fn drive(
 
     let outcome = tokio::select! {
         outcome = run_steps(&mut testbed) => outcome,
-        signal = interrupted() => Err(BrokenPromise::new("complete", format!("the run was interrupted by {signal}"))),
+        broken = interrupted() => Err(broken),
     };
     let ended = match outcome {
         Ok(()) => {
@@ -92,7 +86,6 @@ pub(in crate::three_regions) async fn drive(
     breaches.extend(broken.filter(|it| is_complete || !it.is_missing));
     results::summary(&testbed, &report);
     if !is_complete {
-        let timeline = testbed.timeline;
         timeline.heading("The run ended early, so only what it did until then was judged.");
     }
     Ok(leave_behind(testbed, &breaches, dir, keep))
@@ -129,15 +122,16 @@ pub(crate) fn leave_behind(
     }
 }
 
-/// Waits for ctrl-c or SIGTERM.
-pub(crate) async fn interrupted() -> &'static str {
+/// Waits for ctrl-c or SIGTERM, which leave the run incomplete.
+pub(crate) async fn interrupted() -> BrokenPromise {
     let Ok(mut term) = signal(SignalKind::terminate()) else {
         return std::future::pending().await;
     };
-    tokio::select! {
+    let signal = tokio::select! {
         Ok(()) = ctrl_c() => "ctrl-c",
         _ = term.recv() => "SIGTERM",
-    }
+    };
+    BrokenPromise::new("complete", format!("the run was interrupted by {signal}"))
 }
 
 async fn run_steps(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
@@ -204,11 +198,17 @@ pub(crate) async fn form(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     wait_until_all_are_seen(testbed).await
 }
 
-/// Serves the DNS records of all nodes.
-pub(crate) async fn serve_zones(layout: &Layout, dns: &DnsServer) {
+/// Prepares a run on loopback addresses: its files in a new directory, and a DNS server with the
+/// records of all nodes.
+pub(crate) async fn on_loopback(prefix: &str) -> io::Result<(Testbed, TempDir, DnsServer)> {
+    let timeline = Timeline::start();
+    let dir = tempfile::Builder::new().prefix(prefix).tempdir()?;
+    let dns = DnsServer::start().await?;
+    let layout = Layout::create(dir.path(), dns.addr())?;
     for region in REGIONS {
-        serve_zone(layout, dns, region).await;
+        serve_zone(&layout, &dns, region).await;
     }
+    Ok((Testbed::new(timeline, layout), dir, dns))
 }
 
 async fn serve_zone(layout: &Layout, dns: &DnsServer, region: &str) {

@@ -10,7 +10,7 @@ use super::results;
 use super::scenario::{DEADLINE_MS, QUIET, wait_for_members, wait_until_all_are_seen};
 use super::takeover;
 use super::testbed::Testbed;
-use crate::three_regions::clock::now_ns;
+use crate::three_regions::clock::{ms_between, now_ns};
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
@@ -37,9 +37,7 @@ pub(super) async fn kill_the_holder(testbed: &mut Testbed) -> Result<(), BrokenP
         before.node,
         Grouped(before.epoch)
     ));
-    let (step, after) = takeover::fail_over(testbed, Cause::NodeKilled, &before, killed_ns).await?;
-    testbed.observed.fail_overs.push(step);
-    testbed.observed.interesting = vec![after.node.clone()];
+    takeover::fail_over(testbed, Cause::NodeKilled, &before, killed_ns).await?;
     write_stale(testbed, &before).await?;
     testbed.watch(QUIET).await
 }
@@ -56,10 +54,7 @@ pub(super) async fn kill_the_region(testbed: &mut Testbed) -> Result<(), BrokenP
         before.node,
         Grouped(before.epoch)
     ));
-    let (step, after) =
-        takeover::fail_over(testbed, Cause::RegionKilled, &before, killed_ns).await?;
-    testbed.observed.fail_overs.push(step);
-    testbed.observed.interesting = vec![after.node.clone()];
+    takeover::fail_over(testbed, Cause::RegionKilled, &before, killed_ns).await?;
     write_stale(testbed, &before).await?;
     testbed.watch(QUIET).await
 }
@@ -67,16 +62,9 @@ pub(super) async fn kill_the_region(testbed: &mut Testbed) -> Result<(), BrokenP
 pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     let home = REGIONS[0];
     testbed.timeline.heading("The region comes back.");
-    let nodes: Vec<String> = testbed
-        .layout
-        .region(home)
-        .map(|node| node.name.clone())
-        .collect();
     let began_ns = now_ns();
-    let back: Vec<String> = nodes
-        .into_iter()
-        .filter(|name| !testbed.running().contains(name))
-        .collect();
+    let nodes = testbed.layout.region(home).map(|node| node.name.clone());
+    let back: Vec<String> = nodes.filter(|name| !testbed.runs(name)).collect();
     for name in &back {
         testbed.start_node(name)?;
     }
@@ -85,7 +73,7 @@ pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), Brok
         back.join(", ")
     ));
     wait_for_members(testbed, &back).await?;
-    let took_ms = now_ns().saturating_sub(began_ns) / 1_000_000;
+    let took_ms = ms_between(began_ns, now_ns());
     testbed.timeline.say(format_args!(
         "{home} is whole again after {}",
         Millis(took_ms)
@@ -105,9 +93,7 @@ pub(super) async fn hand_off_home(testbed: &mut Testbed) -> Result<(), BrokenPro
     let before = takeover::holder(testbed)?;
     testbed.observed.interesting = vec![before.node.clone(), OPERATOR.to_owned()];
     let (before, asked_ns) = ask_for_hand_off(testbed, before).await?;
-    let (step, after) = takeover::hand_off(testbed, &before, asked_ns).await?;
-    testbed.observed.hand_offs.push(step);
-    testbed.observed.interesting.push(after.node.clone());
+    takeover::hand_off(testbed, &before, asked_ns).await?;
     write_stale(testbed, &before).await?;
     set_deadline(testbed, DEADLINE_MS).await?;
     testbed.watch(QUIET).await
@@ -194,9 +180,7 @@ pub(super) async fn pause_the_holder(testbed: &mut Testbed) -> Result<(), Broken
         before.node,
         Grouped(before.epoch)
     ));
-    let (step, after) = takeover::fail_over(testbed, Cause::NodePaused, &before, paused_ns).await?;
-    testbed.observed.fail_overs.push(step);
-    testbed.observed.interesting.push(after.node.clone());
+    takeover::fail_over(testbed, Cause::NodePaused, &before, paused_ns).await?;
     write_stale(testbed, &before).await?;
     testbed.watch_until(ends).await?;
     testbed.resume(&before.node);
@@ -261,11 +245,7 @@ pub(super) async fn crash_the_holder(testbed: &mut Testbed) -> Result<(), Broken
             before.node
         ));
         let crashed_ns = testbed.crash(&before.node).await;
-        let (step, after) =
-            takeover::fail_over(testbed, Cause::ProcessKilled, &before, crashed_ns).await?;
-        testbed.observed.interesting.push(after.node.clone());
-        times.push(step.unavailable_ms);
-        testbed.observed.fail_overs.push(step);
+        times.push(takeover::fail_over(testbed, Cause::ProcessKilled, &before, crashed_ns).await?);
         testbed.start_node(&before.node)?;
         let is_back = |testbed: &Testbed| testbed.is_ready(&before.node);
         let what = format!("{} as a member of the cluster", before.node);

@@ -36,7 +36,7 @@ pub(crate) fn holder(testbed: &Testbed) -> Result<Holder, BrokenPromise> {
 }
 
 /// Waits for the first answer of the holder after `before`. Measures from the signal at
-/// `signal_ns`.
+/// `signal_ns`, adds the fail-over to the measurements, and returns its milliseconds.
 ///
 /// # Errors
 ///
@@ -46,12 +46,13 @@ pub(super) async fn fail_over(
     cause: Cause,
     before: &Holder,
     signal_ns: u64,
-) -> Result<(FailOver, Holder), BrokenPromise> {
+) -> Result<u64, BrokenPromise> {
     let (after, first_ns) = successor(testbed, cause.as_str(), before).await?;
+    let unavailable_ms = ms_between(signal_ns, first_ns);
     let step = FailOver {
         cause,
         killed_at_ms: testbed.timeline.ms(signal_ns),
-        unavailable_ms: ms_between(signal_ns, first_ns),
+        unavailable_ms,
         epoch_before: before.epoch,
         epoch_after: after.epoch,
         region_before: before.region.clone(),
@@ -59,11 +60,13 @@ pub(super) async fn fail_over(
         calls_failed: testbed.reported.calls.failed_between(signal_ns, first_ns),
     };
     tell(testbed, &after, step.unavailable_ms, step.calls_failed);
-    Ok((step, after))
+    testbed.observed.fail_overs.push(step);
+    testbed.observed.interesting.push(after.node);
+    Ok(unavailable_ms)
 }
 
 /// Waits for the first answer of the holder after `before`. Measures from the last answer of
-/// `before`.
+/// `before`, and adds the hand-off to the measurements.
 ///
 /// # Errors
 ///
@@ -72,7 +75,7 @@ pub(super) async fn hand_off(
     testbed: &mut Testbed,
     before: &Holder,
     asked_ns: u64,
-) -> Result<(HandOff, Holder), BrokenPromise> {
+) -> Result<(), BrokenPromise> {
     let (after, first_ns) = successor(testbed, "hand-off", before).await?;
     let last_ns = testbed
         .reported
@@ -88,7 +91,9 @@ pub(super) async fn hand_off(
         calls_failed: testbed.reported.calls.failed_between(asked_ns, first_ns),
     };
     tell(testbed, &after, step.unavailable_ms, step.calls_failed);
-    Ok((step, after))
+    testbed.observed.hand_offs.push(step);
+    testbed.observed.interesting.push(after.node);
+    Ok(())
 }
 
 /// Waits until every call made so far has ended.

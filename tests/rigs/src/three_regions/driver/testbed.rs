@@ -123,11 +123,6 @@ impl Testbed {
         self.processes.get(name).map(Process::node)
     }
 
-    /// The processes that run now.
-    pub(super) fn running(&self) -> Vec<String> {
-        self.processes.keys().cloned().collect()
-    }
-
     /// The nodes of a region that run now.
     pub(crate) fn running_in(&self, region: &str) -> Vec<String> {
         let runs = |name: &&str| self.processes.contains_key(*name);
@@ -319,7 +314,7 @@ impl Testbed {
 
     /// Kills all processes that still run.
     pub(crate) async fn kill_all(&mut self) {
-        let running = self.running();
+        let running: Vec<String> = self.processes.keys().cloned().collect();
         self.kill(&running).await;
     }
 }
