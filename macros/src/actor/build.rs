@@ -11,12 +11,12 @@ use syn::{Attribute, FnArg, Visibility};
 
 use super::model::{Actor, Hook, Hooks, Message, Options, with_names};
 use super::parse::{ImplInput, ItemInput, MethodInput};
-use super::policy;
+use super::policy_keys;
 use super::self_type::SelfType;
 use crate::attr;
 use crate::diag::Problems;
 
-const KEYS: &[&str] = &["local", "remote", "name"];
+pub(super) const KEYS: &[&str] = &["local", "remote", "name"];
 
 const HOOKS: &[&str] = &[
     "init",
@@ -51,7 +51,7 @@ pub(crate) fn options(args: TokenStream, problems: &mut Problems) -> Options {
                     );
                 }
             }
-            key if policy::KEYS.contains(&key) => {
+            key if policy_keys::names().contains(&key) => {
                 problems.at(
                     arg.key_tokens(),
                     format!(

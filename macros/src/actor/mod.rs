@@ -1,7 +1,7 @@
 //! `#[actor]`: on a struct or an enum the policy, on its impl the messages.
 //!
 //! ```text
-//! policy: tokens -> policy -> tokens
+//! policy: tokens -> policy_keys -> policy -> tokens
 //! impl:   tokens -> parse -> build (model) -> validate -> expand -> tokens
 //! ```
 
@@ -10,7 +10,8 @@ mod expand;
 mod model;
 mod names;
 mod parse;
-pub(crate) mod policy;
+mod policy;
+pub(crate) mod policy_keys;
 mod self_type;
 mod validate;
 

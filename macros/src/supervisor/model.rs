@@ -5,7 +5,7 @@ use std::time::Duration;
 use syn::{Attribute, Expr, Field, Ident, ItemStruct, Path, Type, Visibility};
 
 use super::parse::{FieldInput, StrategyInput};
-use crate::actor::policy::Policy;
+use crate::actor::policy_keys::Policy;
 use crate::actor::{last_segment, with_names};
 
 /// The annotated struct.

@@ -6,7 +6,7 @@ use proc_macro2::TokenStream;
 use syn::{Attribute, Expr, Field, Fields, Ident, ItemStruct};
 
 use super::model::{OWN, is_named};
-use crate::actor::policy::Policy;
+use crate::actor::policy_keys::{self, Policy};
 use crate::actor::with_names;
 use crate::attr;
 use crate::diag::Problems;
@@ -17,28 +17,13 @@ const STRATEGIES: &[&str] = &["one_for_one", "rest_for_one", "one_for_all"];
 
 const AUTO_SHUTDOWNS: &[&str] = &["never", "any_significant", "all_significant"];
 
+/// The keys of `#[child]` beside those of a policy.
 const CHILD_KEYS: &[&str] = &[
-    "restart",
-    "shutdown",
-    "mailbox",
-    "inline_calls",
-    "hibernate_after",
-    "stop_after_idle",
-    "backoff",
-    "jitter",
     "significant",
     "max_children",
     "intensity",
     "period",
     "default",
-];
-
-/// The keys that have no effect on a child without messages.
-const MESSAGE_KEYS: &[&str] = &[
-    "mailbox",
-    "inline_calls",
-    "hibernate_after",
-    "stop_after_idle",
 ];
 
 /// The arguments of the annotation.
@@ -154,7 +139,7 @@ fn field_input(field: &mut Field, problems: &mut Problems) -> FieldInput {
     };
     let (mut intensity, mut period) = (None, None);
     for arg in attr::split_attribute(attribute, problems) {
-        if is_named(&field.ty, OWN) && MESSAGE_KEYS.contains(&arg.key().as_str()) {
+        if is_named(&field.ty, OWN) && policy_keys::needs_messages(&arg.key()) {
             problems.warn(arg.key_tokens(), "a supervisor has no messages, and its children do not inherit this key: write it in their `#[actor(...)]`");
         }
         match arg.key().as_str() {
@@ -174,7 +159,10 @@ fn field_input(field: &mut Field, problems: &mut Problems) -> FieldInput {
             "intensity" => intensity = Some(arg),
             "period" => period = Some(arg),
             _ if input.policy.take(&arg, problems) => {}
-            _ => arg.unknown("`#[child]`", CHILD_KEYS, problems),
+            _ => {
+                let keys = [&policy_keys::names(), CHILD_KEYS].concat();
+                arg.unknown("`#[child]`", &keys, problems);
+            }
         }
     }
     match (intensity, period) {

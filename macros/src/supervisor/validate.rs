@@ -51,8 +51,7 @@ fn check(child: &Child, problems: &mut Problems) {
 
 fn check_keys(child: &Child, can_be_significant: bool, problems: &mut Problems) {
     if let Some(significant) = &child.significant {
-        let restart = child.policy.restart.as_ref().map(ToString::to_string);
-        if restart.is_some_and(|restart| restart.ends_with("Permanent")) {
+        if child.policy.is_permanent() {
             problems.at(
                 significant,
                 "a permanent child is always restarted, so it cannot end its supervisor: write `restart = transient` or `temporary`, or remove `significant`",
