@@ -79,7 +79,7 @@ impl<A: Actor, T: IntoStart<A>, E: fmt::Display> IntoStart<A> for Result<T, E> {
 /// How an actor is started, restarted and stopped.
 ///
 /// `#[actor]` generates `Counter::spec()`, which has the policy of the annotation. The methods here
-/// override it. The tables of [`supervision`](crate::supervision) explain each setting.
+/// override it. The page of [`actor`](macro@crate::actor) explains each setting.
 #[must_use = "a spec does nothing until it is spawned or given to a supervisor"]
 pub struct ChildSpec<A: Actor> {
     start: StartFn<A>,

@@ -94,7 +94,7 @@ impl Backoff {
 
 /// The settings of an actor, as `#[actor(...)]` on the struct writes them.
 ///
-/// The tables of [`supervision`](crate::supervision) explain each key.
+/// The page of [`actor`](macro@crate::actor) explains each key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which ends are followed by a restart.

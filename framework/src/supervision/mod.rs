@@ -63,19 +63,12 @@
 //!
 //! # The keys of a child
 //!
-//! They are written in the actor's own `#[actor(...)]`, or in the field's `#[child(...)]`, which
-//! wins.
+//! The keys of the policy, such as `restart`, `shutdown` and `backoff`, are on the page of
+//! [`actor`](macro@crate::actor). They are written in the actor's own `#[actor(...)]`, or in the
+//! field's `#[child(...)]`, which wins. These keys are for `#[child(...)]` only:
 //!
 //! | Key | Default | Meaning |
 //! | --- | --- | --- |
-//! | `restart` | `permanent` | `permanent` restarts the child after every exit. `transient` restarts it after failures only. `temporary` never restarts it, not even with its group, and its spec is forgotten. |
-//! | `shutdown` | `"5s"`, for supervisors `infinity` | The timeout between the request to stop and the kill. `kill` kills the child at once, and its `#[stopped]` does not run. `infinity` has no timeout: a child that never stops blocks the shutdown of the whole system. |
-//! | `mailbox` | 1024 | The greatest number of waiting messages. When the mailbox is full, a call waits for room within its deadline, and a cast returns the error `Full`. With a limit above 64, messages that a busy actor has handled may still count: up to 31 with a limit below 132, up to 255 from 1024 on. |
-//! | `inline_calls` | `auto` | Whether a caller on the same runtime may run a method on its own thread while the actor is idle: see [`InlineCalls`](crate::InlineCalls). With `auto` it may, as long as the handlers take 20 µs at most. Use `off` for actors that need thread-locals, or whose methods block. |
-//! | `hibernate_after` | never | The time after which an idle actor gives cached memory back to the allocator. The next message is slower, so this is not for short pauses. |
-//! | `stop_after_idle` | never | The time without a message after which the actor ends with `Shutdown`. This counts as no restart, and restarts no sibling. A permanent actor is then dormant, and starts again at its next message. A transient or temporary one is gone. Ticks and delayed casts are lost. |
-//! | `backoff` | none | The wait before a restart. It doubles from the first value to the second with each restart within the period. Messages that are sent during the wait stay in the mailbox. In a group restart the wait is between the last stop and the first start. |
-//! | `jitter` | 0 | The greatest part of each back-off that is cut at random, in percent. It keeps children that failed together from restarting together. |
 //! | `significant` | no | Whether the end of the child counts for `auto_shutdown`. Refused for permanent children, and without `auto_shutdown`. |
 //! | `max_children` | no limit | For a [`DynamicSupervisor`] only: the greatest number of children, including those that are being restarted. |
 //! | `intensity`, `period` | those of the child's spec | For a child that is a supervisor or a pool: its limit for the restarts of its own children. Write both. |
