@@ -15,26 +15,8 @@ use std::fs;
 
 use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, names_other_modules, read, root, sources};
 
-/// No file is longer, but for these.
+/// No file is longer.
 const LINES_MAX: usize = 500;
-/// Longer files, up to how many lines, and why they are one.
-const LONGER: [(&str, usize, &str); 3] = [
-    (
-        "tests/tests/regions/config.rs",
-        800,
-        "one table: every mistake in a file and what is said about it",
-    ),
-    (
-        "tests/tests/regions/lease_sim/rules/holders.rs",
-        700,
-        "a test for each rule of a holder",
-    ),
-    (
-        "tests/tests/regions/lease_sim/rules/regions.rs",
-        900,
-        "a test for each rule of a region",
-    ),
-];
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
 const PURE: [&str; 18] = [
@@ -365,27 +347,16 @@ fn comments_are_narrow_and_begin_with_a_verb_or_a_noun() {
 #[test]
 fn no_file_is_long() {
     let rule: Rule = |source| {
-        let longer = LONGER.iter().find(|(path, ..)| *path == source.path);
-        let lines_max = longer.map_or(LINES_MAX, |(_, lines_max, _)| *lines_max);
         let lines = source.text.lines().count();
-        if lines > lines_max {
+        if lines > LINES_MAX {
             vec![lines]
         } else {
             Vec::new()
         }
     };
-    let (long, longest) = ("//\n".repeat(LINES_MAX + 1), "//\n".repeat(LONGER[0].1 + 1));
-    keeps(
-        rule,
-        &[("regions/src/x.rs", &long), (LONGER[0].0, &longest)],
-    );
-    allows(
-        rule,
-        &[
-            ("regions/src/x.rs", &"//\n".repeat(LINES_MAX)),
-            (LONGER[0].0, &long),
-        ],
-    );
+    let path = "regions/src/x.rs";
+    keeps(rule, &[(path, &"//\n".repeat(LINES_MAX + 1))]);
+    allows(rule, &[(path, &"//\n".repeat(LINES_MAX))]);
 }
 
 #[test]

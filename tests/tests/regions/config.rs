@@ -1,19 +1,18 @@
 //! `regions.toml`: what is accepted, and which message each mistake gets.
-//!
-//! The file is long because it is one table of all mistakes and their messages.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use proptest::prelude::*;
 use quorate_regions::config::{
     Config, ConfigError, DiscoveryConfig, Failback, HostPort, NodeName, Overrun, RegionName,
     SingletonScope, Timings, TlsConfig,
 };
 
+mod environment;
 mod lost_group;
 mod networks;
+mod random_input;
 mod survival;
+mod syntax;
 
 const GOOD: &str = r#"
 [cluster]
@@ -176,131 +175,6 @@ fn one_region_alone_is_accepted() {
         node = { region = 'a', listen = '[::1]:1', data_dir = 'd' }
         regions.a = { voters = 1, discovery = { method = 'fixed', nodes = ['localhost:1'] } }";
     Config::parse(text, "regions.toml").expect("one region needs no witness");
-}
-
-#[test]
-fn a_mistyped_key_is_shown_with_the_key_that_was_meant() {
-    assert_eq!(
-        problems_with("region = \"us-east\"", "regoin = \"us-east\""),
-        "regions.toml:5:2: node.region: missing; write instead: region = \"us-east\" in [node]\n\
-         regions.toml:7:1: node.regoin: no such key; did you mean `region`? write instead: region"
-    );
-}
-
-#[test]
-fn an_unknown_key_is_shown_with_the_keys_that_there_are() {
-    assert_eq!(
-        problems_with("lock_delay = \"10s\"", "colour = \"red\""),
-        "regions.toml:28:1: singletons.billing.colour: no such key; write instead: \
-         one of scope, home, failback, lock_delay, overrun"
-    );
-    assert_eq!(
-        problems_with("[cluster]", "[clutser]\nx = 1\n[cluster]"),
-        "regions.toml:2:2: clutser: no such key; did you mean `cluster`? write instead: cluster"
-    );
-}
-
-#[test]
-fn a_missing_key_is_shown_at_its_section() {
-    assert_eq!(
-        problems_with("data_dir = \"/var/lib/shop\"", ""),
-        "regions.toml:5:2: node.data_dir: missing; write instead: data_dir = \"/var/lib/shop\" in [node]"
-    );
-    assert_eq!(
-        problems_with("voters = 1", ""),
-        "regions.toml:20:10: regions.eu-central.voters: missing; write instead: voters = 3"
-    );
-}
-
-#[test]
-fn an_empty_file_lacks_everything_that_has_no_default() {
-    assert_eq!(
-        problems_of(""),
-        "regions.toml:1:1: cluster.name: missing; write instead: name = \"shop\" in [cluster]\n\
-         regions.toml:1:1: regions: missing; write instead: [regions.us-east]\n\
-         regions.toml:1:1: node.region: missing; write instead: region = \"us-east\" in [node]\n\
-         regions.toml:1:1: node.listen: missing; write instead: listen = \"127.0.0.1:7400\" in [node]\n\
-         regions.toml:1:1: node.data_dir: missing; write instead: data_dir = \"/var/lib/shop\" in [node]"
-    );
-}
-
-#[test]
-fn text_that_is_not_toml_is_shown_where_it_stops_being_toml() {
-    assert_eq!(
-        problems_with("name = \"shop\"", "name = shop"),
-        "regions.toml:3:8: not TOML: string values must be quoted, expected literal string; \
-         write instead: TOML, as described at toml.io"
-    );
-    let twice = problems_with("[singletons.per_region]", "[singletons.billing]");
-    assert_eq!(
-        twice,
-        "regions.toml:31:13: not TOML: duplicate key; write instead: each section and each key once"
-    );
-    let region_twice = problems_with("[regions.us-west]", "[regions.us-east]");
-    assert_eq!(
-        region_twice
-            .matches("each section and each key once")
-            .count(),
-        1,
-        "not once for each of its keys: {region_twice}"
-    );
-    let in_a_list = problems_with("[regions.us-west]", "[[regions]]");
-    assert!(in_a_list.contains("[regions.us-east]"), "{in_a_list}");
-    let not_ascii = problems_with("[regions.us-west]", "[regions.münchen]");
-    assert!(not_ascii.contains("letters a to z"), "{not_ascii}");
-}
-
-#[test]
-fn a_wrong_type_is_shown_with_the_right_one() {
-    assert_eq!(
-        problems_with("voters = 1", "voters = \"three\""),
-        "regions.toml:21:10: regions.eu-central.voters: an integer is needed, this is a string; write instead: 3"
-    );
-    assert_eq!(
-        problems_with("witness = true", "witness = 1"),
-        "regions.toml:22:11: regions.eu-central.witness: a boolean is needed, this is an integer; write instead: true"
-    );
-    assert_eq!(
-        problems_with("lock_delay = \"10s\"", "lock_delay = 10"),
-        "regions.toml:28:14: singletons.billing.lock_delay: a string is needed, this is an integer; \
-         write instead: \"10s\""
-    );
-    assert_eq!(
-        problems_with("home = [\"us-west\", \"us-east\"]", "home = \"us-west\""),
-        "regions.toml:26:8: singletons.billing.home: a list is needed, this is a string; \
-         write instead: [\"us-east\", \"us-west\"]"
-    );
-    assert_eq!(
-        problems_of(&format!("timings = 4\n{GOOD}")),
-        "regions.toml:1:11: timings: a table is needed, this is an integer; write instead: a [section]"
-    );
-}
-
-#[test]
-fn a_duration_has_a_number_and_a_unit() {
-    assert_eq!(
-        problems_with("lock_delay = \"10s\"", "lock_delay = \"10\""),
-        "regions.toml:28:14: singletons.billing.lock_delay: \"10\" is not a duration; \
-         write instead: a number and ms, s, m or h, such as \"10s\""
-    );
-    assert_eq!(
-        problems_with("lock_delay = \"10s\"", "lock_delay = \"2m\""),
-        "regions.toml:28:14: singletons.billing.lock_delay: 2m is not between 0s and 1m; write instead: \"1m\""
-    );
-}
-
-#[test]
-fn a_name_is_a_dns_label() {
-    assert_eq!(
-        problems_with("name = \"shop\"", "name = \"my shop\""),
-        "regions.toml:3:8: cluster.name: \"my shop\" is not a name; write instead: \
-         1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last"
-    );
-    assert_eq!(
-        problems_with("[regions.eu-central]", "[regions.eu_central]"),
-        "regions.toml:20:10: regions.eu_central: \"eu_central\" is not a name; write instead: \
-         1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last"
-    );
 }
 
 #[test]
@@ -591,155 +465,6 @@ fn automatic_fail_back_is_refused_and_not_ignored() {
 }
 
 #[test]
-fn all_problems_are_shown_at_once_in_the_order_of_the_file() {
-    let text = GOOD
-        .replace("name = \"shop\"", "nmae = \"shop\"")
-        .replace("listen = \"127.0.0.1:7400\"", "listen = 7400")
-        .replace("voters = 1", "voters = 2")
-        .replace("\"us-west\", \"us-east\"]", "\"us-wets\", \"eu-central\"]")
-        .replace("failback = \"manual\"", "failback = \"always\"");
-    assert_eq!(
-        problems_of(&text),
-        "regions.toml:2:2: cluster.name: missing; write instead: name = \"shop\" in [cluster]\n\
-         regions.toml:3:1: cluster.nmae: no such key; did you mean `name`? write instead: name\n\
-         regions.toml:8:10: node.listen: a string is needed, this is an integer; write instead: \"127.0.0.1:7400\"\n\
-         regions.toml:21:10: regions.eu-central.voters: 2 is even, and survives no more failures than 1; \
-         write instead: 1 or 3\n\
-         regions.toml:26:9: singletons.billing.home[0]: there is no region \"us-wets\"; did you mean \"us-west\"? \
-         write instead: \"us-west\"\n\
-         regions.toml:26:20: singletons.billing.home[1]: \"eu-central\" is a witness, which votes but runs no singletons; \
-         write instead: \"us-east\" or \"us-west\"\n\
-         regions.toml:27:12: singletons.billing.failback: \"always\" is not allowed here; \
-         write instead: \"manual\""
-    );
-}
-
-#[test]
-fn columns_count_characters() {
-    assert_eq!(
-        problems_of(&format!(
-            "'ü' = 1\nregions = {{ 'ä' = {{}} }}\n{}",
-            GOOD.replace("[regions.", "[singletons.r-")
-        ))
-        .lines()
-        .take(2)
-        .collect::<Vec<_>>(),
-        [
-            "regions.toml:1:1: ü: no such key; write instead: one of cluster, node, timings, formation, tls, admin, \
-             regions, singletons",
-            "regions.toml:2:13: regions.ä: \"ä\" is not a name; write instead: \
-             1 to 63 of a-z, 0-9 and '-', with a letter or digit first and last"
-        ]
-    );
-}
-
-#[test]
-fn the_environment_overrides_the_file() {
-    let config = with_env(&[
-        ("PATH", "/bin"),
-        ("QUORATE_CLUSTER_NAME", "other"),
-        ("QUORATE_NODE_REGION", "us-west"),
-        ("QUORATE_NODE_ADVERTISE", "web3:1"),
-        ("QUORATE_TIMINGS_LEASE", "6s"),
-        ("QUORATE_TIMINGS_CLOCK_DRIFT_PPM", "500"),
-        ("QUORATE_FORMATION_STABLE_MARGIN", "1s"),
-        ("QUORATE_REGIONS_US_EAST_INITIAL_VOTERS", "a, b,c"),
-        ("QUORATE_REGIONS_US_WEST_WITNESS", "false"),
-        ("QUORATE_REGIONS_US_WEST_VOTERS", "5"),
-        (
-            "QUORATE_REGIONS_US_EAST_DISCOVERY_RESOLVERS",
-            "127.0.0.1:53,127.0.0.1:54",
-        ),
-        ("QUORATE_SINGLETONS_PER_REGION_HOME", "us-west"),
-    ])
-    .expect("every one of these is a key");
-    assert_eq!(config.cluster.name.as_str(), "other");
-    assert_eq!(config.node.region, region("us-west"));
-    assert_eq!(config.node.advertise.to_string(), "web3:1");
-    assert_eq!(config.timings.lease, Duration::from_secs(6));
-    assert_eq!(config.timings.clock_drift_ppm, 500);
-    assert_eq!(config.formation.stable_margin, Duration::from_secs(1));
-    assert_eq!(config.regions["us-west"].voters, 5);
-    let east = &config.regions["us-east"];
-    assert_eq!(
-        east.initial_voters
-            .iter()
-            .flatten()
-            .map(NodeName::as_str)
-            .collect::<Vec<_>>(),
-        ["a", "b", "c"]
-    );
-    assert!(
-        matches!(&east.discovery[..], [DiscoveryConfig::DnsSrv { resolvers, .. }] if resolvers.len() == 2)
-    );
-    assert_eq!(config.singletons["per_region"].home, [region("us-west")]);
-}
-
-#[test]
-fn the_environment_may_set_everything_except_the_names_of_regions() {
-    let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    std::fs::write(file.path(), "[regions.us-east]").expect("the temporary file can be written");
-    let vars = [
-        ("QUORATE_CLUSTER_NAME", "shop"),
-        ("QUORATE_NODE_REGION", "us-east"),
-        ("QUORATE_NODE_LISTEN", "127.0.0.1:7400"),
-        ("QUORATE_NODE_DATA_DIR", "data"),
-        ("QUORATE_REGIONS_US_EAST_VOTERS", "1"),
-        ("QUORATE_REGIONS_US_EAST_DISCOVERY_METHOD", "fixed"),
-        ("QUORATE_REGIONS_US_EAST_DISCOVERY_NODES", "127.0.0.1:7400"),
-    ];
-    let vars = vars
-        .into_iter()
-        .map(|(name, value)| (name.to_owned(), value.to_owned()));
-    let config = Config::load_with_env(file.path(), vars).expect("nothing is missing");
-    assert_eq!(config.own_region().map(|own| own.voters), Some(1));
-}
-
-#[test]
-fn a_problem_in_a_variable_names_the_variable() {
-    let error = with_env(&[
-        ("QUORATE_NODE_REGOIN", "us-west"),
-        ("QUORATE_COLOUR", "red"),
-        ("QUORATE_TIMINGS_LEASE", "soon"),
-        ("QUORATE_REGIONS_EU_CENTRAL_VOTERS", "many"),
-        ("QUORATE_REGIONS_MARS_VOTERS", "3"),
-        ("QUORATE_TLS_CA", "ca.pem"),
-    ])
-    .expect_err("none of these is right");
-    assert_eq!(
-        error.to_string(),
-        "QUORATE_COLOUR: no such variable; names that begin with QUORATE_ override keys of the file; \
-         write instead: QUORATE_<SECTION>_<KEY>, for a section and a key that exist, or nothing\n\
-         QUORATE_NODE_REGOIN: no such variable; did you mean `QUORATE_NODE_REGION`? write instead: QUORATE_NODE_REGION\n\
-         QUORATE_REGIONS_EU_CENTRAL_VOTERS: regions.eu-central.voters: an integer is needed, \
-         this is a variable's text; write instead: 3\n\
-         QUORATE_REGIONS_MARS_VOTERS: no such variable; names that begin with QUORATE_ override keys of the file; \
-         write instead: QUORATE_<SECTION>_<KEY>, for a section and a key that exist, or nothing\n\
-         QUORATE_TIMINGS_LEASE: timings.lease: \"soon\" is not a duration; \
-         write instead: a number and ms, s, m or h, such as \"4s\"\n\
-         QUORATE_TLS_CA: tls.cert: missing; write instead: cert = \"/etc/shop/node.pem\" in [tls]\n\
-         QUORATE_TLS_CA: tls.key: missing; write instead: key = \"/etc/shop/node.key\" in [tls]"
-    );
-}
-
-#[test]
-fn a_variable_that_matches_two_keys_is_refused() {
-    let file = tempfile::NamedTempFile::new().expect("a temporary file");
-    std::fs::write(file.path(), format!("{GOOD}\n[singletons.per-region]\n"))
-        .expect("the file can be written");
-    let vars = [(
-        "QUORATE_SINGLETONS_PER_REGION_SCOPE".to_owned(),
-        "global".to_owned(),
-    )];
-    let error = Config::load_with_env(file.path(), vars.into_iter()).expect_err("it is ambiguous");
-    assert_eq!(
-        error.to_string(),
-        "QUORATE_SINGLETONS_PER_REGION_SCOPE: it matches both `singletons.per-region.scope` and \
-         `singletons.per_region.scope`; write instead: the key, in the file"
-    );
-}
-
-#[test]
 fn a_missing_file_is_named() {
     let error = Config::load_with_env("/no/such/regions.toml", std::iter::empty())
         .expect_err("it is not there");
@@ -751,41 +476,4 @@ fn a_missing_file_is_named() {
         "{error}"
     );
     assert!(error.problems().is_empty());
-}
-
-/// Generates fragments of the valid file, so that random texts resemble a configuration.
-fn token() -> impl Strategy<Value = String> {
-    let words = GOOD
-        .split_inclusive([' ', '\n'])
-        .map(str::to_owned)
-        .collect::<Vec<_>>();
-    prop_oneof![8 => prop::sample::select(words), 1 => "\\PC{0,6}", 1 => "[\\[\\]{}=,.\"'\n0-9-]{1,4}"]
-}
-
-proptest! {
-    #[test]
-    fn no_text_makes_it_panic(text in "(?s).{0,400}") {
-        let _ = Config::parse(&text, "regions.toml").map_err(|error| error.to_string());
-    }
-
-    #[test]
-    fn no_text_that_looks_like_a_configuration_makes_it_panic(tokens in prop::collection::vec(token(), 0..120)) {
-        let _ = Config::parse(&tokens.concat(), "regions.toml").map_err(|error| error.to_string());
-    }
-
-    #[test]
-    fn a_damaged_file_gives_problems_or_a_configuration(at in 0..GOOD.len(), cut in 0..40_usize, put in "\\PC{0,8}") {
-        prop_assume!(GOOD.is_char_boundary(at));
-        let end = (at + cut).min(GOOD.len());
-        let text = format!("{}{put}{}", &GOOD[..at], &GOOD[end..]);
-        if let Err(error) = Config::parse(&text, "regions.toml") {
-            prop_assert!(!error.problems().is_empty());
-        }
-    }
-
-    #[test]
-    fn no_variable_makes_it_panic(vars in prop::collection::btree_map("QUORATE_[A-Z_]{0,40}", "\\PC{0,20}", 0..5)) {
-        let vars: BTreeMap<String, String> = vars;
-        let _ = Config::load_with_env("/dev/null", vars.into_iter()).map_err(|error| error.to_string());
-    }
 }

@@ -1,6 +1,8 @@
 //! Tests of the single rules. The prefix of a test's name is the number of its rule in
 //! [`lease_protocol`](quorate_regions::docs::lease_protocol): `l07_` is for L7.
 
+mod candidates;
+mod grants;
 mod holders;
 mod names;
 mod region;
