@@ -58,7 +58,7 @@ use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
 use crate::runtime::inline::{self, HandlerTime};
-use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Sent};
+use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
 use crate::runtime::scheduler::Scheduler;
 use crate::trace;
 
@@ -269,7 +269,7 @@ impl<A: Actor> ActorCell<A> {
     /// Wakes the loop for something else than a message. Does nothing between two incarnations.
     #[inline]
     pub(crate) fn notify(&self) {
-        if self.mailbox.notify() {
+        if self.mailbox.notify() == Schedule::Now {
             // SAFETY: `notify` has just taken the turn for the loop.
             unsafe { self.schedule() };
         }
@@ -313,8 +313,8 @@ impl<A: Actor> ActorCell<A> {
     }
 
     #[inline]
-    fn was_sent(&self, sent: Sent) {
-        if sent == Sent::Asleep {
+    fn was_sent(&self, schedule: Schedule) {
+        if schedule == Schedule::Now {
             // SAFETY: the message has just taken the turn for the loop.
             unsafe { self.schedule() };
         }

@@ -13,6 +13,7 @@ use crate::actor::Actor;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
 use crate::header::exit::ExitReason;
 use crate::header::{Begun, panics};
+use crate::runtime::mailbox::Schedule;
 use crate::runtime::scheduler::{Runnable, Schedulable, Scheduler, TurnEnd};
 
 /// Turns that a caller runs after an inline call, while messages come and come.
@@ -126,7 +127,7 @@ impl<A: Actor> Schedulable for ActorCell<A> {
         let (cell, waker) = (self.arc(), self.waker());
         let task = &mut Context::from_waker(&waker);
         let exit = match panics::caught(|| incarnation.poll(&cell, task)) {
-            Ok(Poll::Pending) if self.mailbox.end_turn() => return TurnEnd::Again,
+            Ok(Poll::Pending) if self.mailbox.end_turn() == Schedule::Now => return TurnEnd::Again,
             Ok(Poll::Pending) => return TurnEnd::Idle,
             Ok(Poll::Ready(exit)) => exit,
             // The actor's own code has a boundary of its own. This was a subscriber of the log, or

@@ -20,7 +20,7 @@ use crate::header::exit::ExitReason;
 use crate::header::{current, panics};
 use crate::lease::fencing::FencingToken;
 use crate::runtime::inline::budget;
-use crate::runtime::mailbox::RunGuard;
+use crate::runtime::mailbox::{RunGuard, Schedule};
 use crate::runtime::scheduler::Nesting;
 
 /// How often a caller tries to get the turn while another caller has it. Each try waits twice as
@@ -162,11 +162,11 @@ impl<'a, A: Actor> InlineCall<'a, A> {
         if self.next == Next::Fail {
             self.fail();
         }
-        let runs = match self.next {
+        let schedule = match self.next {
             Next::Resume => mailbox.leave_suspended(&mut self.guard),
             Next::Idle | Next::Fail | Next::Run => mailbox.leave(&mut self.guard, false),
         };
-        if runs {
+        if schedule == Schedule::Now {
             // SAFETY: this thread has just taken the turn for the loop, by leaving.
             unsafe { self.cell.schedule() };
         }
@@ -191,7 +191,7 @@ impl<A: Actor> Drop for InlineCall<'_, A> {
         if self.next != Next::Idle {
             return self.leave_busy();
         }
-        if self.cell.mailbox().leave(&mut self.guard, true) {
+        if self.cell.mailbox().leave(&mut self.guard, true) == Schedule::Now {
             // Messages have come meanwhile. Handled here, they leave the actor idle for the next
             // caller.
             // SAFETY: this thread has just taken the turn for the loop, by leaving.

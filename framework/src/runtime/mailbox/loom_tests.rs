@@ -25,7 +25,7 @@ fn model(run: impl Fn() + Send + Sync + 'static) {
     builder.check(run);
 }
 
-fn try_send<T>(mailbox: &Mailbox<T>, message: T) -> Result<Sent, T> {
+fn try_send<T>(mailbox: &Mailbox<T>, message: T) -> Result<Schedule, T> {
     mailbox
         .try_send(MessageNode::new(message))
         .map_err(MessageNode::into_inner)
@@ -36,7 +36,7 @@ fn next_or_idle(mailbox: &Mailbox<u64>, taken: &mut Batch<u64>) -> Option<u64> {
     loop {
         mailbox.begin_turn();
         let next = mailbox.next_or_idle(taken).map(MessageNode::into_inner);
-        if next.is_some() || !mailbox.end_turn() {
+        if next.is_some() || mailbox.end_turn() == Schedule::No {
             return next;
         }
     }
@@ -90,7 +90,7 @@ fn receive(
 }
 
 fn send(mailbox: &Mailbox<u64>, run_queue: &RunQueue, message: u64) -> Result<(), u64> {
-    if try_send(mailbox, message)? == Sent::Asleep {
+    if try_send(mailbox, message)? == Schedule::Now {
         run_queue.put();
     }
     Ok(())
@@ -168,7 +168,7 @@ fn loom_room_goes_to_a_sender_that_waits() {
         let _ = sender.join().unwrap();
         assert_eq!(mailbox.try_next(&mut taken), Some(2));
         assert_eq!(mailbox.filled().0, 0);
-        assert_eq!(try_send(&mailbox, 3), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, 3), Ok(Schedule::No));
     });
 }
 
@@ -189,7 +189,7 @@ fn loom_a_sender_that_gives_up_waiting_leaves_no_room_taken() {
         assert_eq!(mailbox.try_next(&mut taken), Some(1));
         fickle.join().unwrap();
         assert_eq!(mailbox.filled().0, 0);
-        assert_eq!(try_send(&mailbox, 3), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, 3), Ok(Schedule::No));
         assert_eq!(try_send(&mailbox, 4), Err(4));
     });
 }
@@ -247,7 +247,7 @@ fn call(mailbox: &Mailbox<u64>, state: &State, run_queue: &RunQueue, n: u64) {
         Some(mut entered) => {
             state.add(n);
             // The last caller leaves something to do, as a handler that stops the actor does.
-            if mailbox.leave(&mut entered, false) {
+            if mailbox.leave(&mut entered, false) == Schedule::Now {
                 run_queue.put();
             }
         }
@@ -297,7 +297,7 @@ fn loom_after_an_inline_call_the_loop_is_idle_or_runs_for_a_new_message() {
             thread::spawn(move || send(&mailbox, &run_queue, 1).unwrap())
         };
         if let Some(mut entered) = mailbox.enter(1)
-            && mailbox.leave(&mut entered, true)
+            && mailbox.leave(&mut entered, true) == Schedule::Now
         {
             run_queue.put();
         }
@@ -324,7 +324,7 @@ fn loom_the_loop_sees_a_stop_that_was_sent_during_an_inline_call() {
             );
             thread::spawn(move || {
                 stopped.store(true, Ordering::Release);
-                if mailbox.notify() {
+                if mailbox.notify() == Schedule::Now {
                     run_queue.put();
                 }
             })
@@ -333,7 +333,7 @@ fn loom_the_loop_sees_a_stop_that_was_sent_during_an_inline_call() {
             let (mailbox, run_queue) = (Arc::clone(&mailbox), Arc::clone(&run_queue));
             thread::spawn(move || {
                 if let Some(mut entered) = mailbox.enter(1)
-                    && mailbox.leave(&mut entered, true)
+                    && mailbox.leave(&mut entered, true) == Schedule::Now
                 {
                     run_queue.put();
                 }
@@ -359,15 +359,15 @@ fn loom_a_notification_wakes_a_suspended_loop_and_a_message_does_not() {
                 let (mailbox, run_queue) = (Arc::clone(&mailbox), Arc::clone(&run_queue));
                 thread::spawn(move || {
                     if !notifies {
-                        assert_eq!(try_send(&mailbox, 1), Ok(Sent::Seen));
-                    } else if mailbox.notify() {
+                        assert_eq!(try_send(&mailbox, 1), Ok(Schedule::No));
+                    } else if mailbox.notify() == Schedule::Now {
                         run_queue.put();
                     }
                 })
             })
             .collect();
         mailbox.begin_turn();
-        if !mailbox.end_turn() {
+        if mailbox.end_turn() == Schedule::No {
             run_queue.take();
         }
         for other in others {
@@ -381,7 +381,7 @@ fn loom_a_notification_wakes_a_suspended_loop_and_a_message_does_not() {
                 .map(MessageNode::into_inner),
             Some(1)
         );
-        assert!(!mailbox.end_turn(), "the flag is cleared");
+        assert_eq!(mailbox.end_turn(), Schedule::No, "the flag is cleared");
     });
 }
 
@@ -404,7 +404,7 @@ fn loom_the_loop_goes_on_once_with_a_handler_that_an_inline_call_has_suspended()
             );
             thread::spawn(move || {
                 is_due.store(true, Ordering::Release);
-                if mailbox.notify() {
+                if mailbox.notify() == Schedule::Now {
                     run_queue.put();
                 }
             })
@@ -414,7 +414,7 @@ fn loom_the_loop_goes_on_once_with_a_handler_that_an_inline_call_has_suspended()
             // No message wakes it.
             thread::spawn(move || send(&mailbox, &run_queue, 7).unwrap())
         };
-        if mailbox.leave_suspended(&mut entered) {
+        if mailbox.leave_suspended(&mut entered) == Schedule::Now {
             run_queue.put();
         }
         run_queue.take();

@@ -28,9 +28,9 @@ mod loom_tests;
 mod tests;
 
 pub(crate) use self::node::MessageNode;
-pub(crate) use self::queue::{Batch, Mailbox, Sent};
+pub(crate) use self::queue::{Batch, Mailbox};
 pub(crate) use self::room::{HasMailbox, Permit, Reserve};
-pub(crate) use self::turn::RunGuard;
+pub(crate) use self::turn::{RunGuard, Schedule};
 
 /// The highest bound of a mailbox, in messages. A higher one is lowered to this.
 pub const MAILBOX_MAX: usize = word::BOUND_MAX;

@@ -13,7 +13,7 @@ use std::marker::PhantomData;
 
 use super::node::{MessageNode, NodeList};
 use super::room::Room;
-use super::turn::Intent;
+use super::turn::{Intent, Schedule};
 use super::word::{BOUND_MAX, Word};
 use crate::runtime::sync::{AtomicBool, AtomicU64, Ordering};
 
@@ -64,16 +64,6 @@ impl<T> Batch<T> {
     pub(crate) fn is_empty(&self) -> bool {
         self.messages.is_empty()
     }
-}
-
-/// Tells the sender of a message whether it has to wake the loop.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[must_use = "an idle loop does not run until it is scheduled"]
-pub(crate) enum Sent {
-    /// Nothing: the loop will see the message.
-    Seen,
-    /// Schedule the loop: it was idle, and the sender has taken its turn for it.
-    Asleep,
 }
 
 impl<T> Mailbox<T> {
@@ -134,7 +124,7 @@ impl<T> Mailbox<T> {
 
     /// Sends a message. Gives it back when there is no room.
     #[inline]
-    pub(crate) fn try_send(&self, mut message: MessageNode<T>) -> Result<Sent, MessageNode<T>> {
+    pub(crate) fn try_send(&self, mut message: MessageNode<T>) -> Result<Schedule, MessageNode<T>> {
         let mut word = self.word();
         while word.count() < self.bound() {
             match self.push(message, word, word.plus(1)) {
@@ -149,7 +139,7 @@ impl<T> Mailbox<T> {
     }
 
     /// Sends a message whose room is counted already.
-    pub(super) fn send_granted(&self, mut message: MessageNode<T>) -> Sent {
+    pub(super) fn send_granted(&self, mut message: MessageNode<T>) -> Schedule {
         let mut word = self.word();
         loop {
             match self.push(message, word, word) {
@@ -166,16 +156,12 @@ impl<T> Mailbox<T> {
         mut message: MessageNode<T>,
         word: Word,
         next: Word,
-    ) -> Result<Sent, (MessageNode<T>, Word)> {
+    ) -> Result<Schedule, (MessageNode<T>, Word)> {
         message.set_next(word.newest());
         match self.change(word, next.push(message.address())) {
             Ok(()) => {
                 message.publish();
-                Ok(if word.is_idle() {
-                    Sent::Asleep
-                } else {
-                    Sent::Seen
-                })
+                Ok(Schedule::now_if(word.is_idle()))
             }
             Err(now) => Err((message, now)),
         }

@@ -10,7 +10,8 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
 use super::node::MessageNode;
-use super::queue::{Mailbox, Sent};
+use super::queue::Mailbox;
+use super::turn::Schedule;
 use crate::runtime::sync::{Arc, Mutex, lock};
 
 /// The senders that wait for room in one mailbox, in the order of their arrival.
@@ -47,7 +48,7 @@ impl<T, O: HasMailbox<T>> Permit<T, O> {
     }
 
     /// Sends a message. Never fails.
-    pub(crate) fn send(mut self, message: MessageNode<T>) -> (O, Sent) {
+    pub(crate) fn send(mut self, message: MessageNode<T>) -> (O, Schedule) {
         let owner = self.owner.take().expect("a permit is used once");
         let sent = owner.mailbox().send_granted(message);
         (owner, sent)
@@ -123,7 +124,7 @@ impl<T> Mailbox<T> {
     ///
     /// The message then gets the next room that becomes free, and counts only from then on. So the
     /// count never exceeds the bound, and cannot overflow its bits.
-    pub(crate) fn send_beyond(&self, message: T) -> Sent {
+    pub(crate) fn send_beyond(&self, message: T) -> Schedule {
         self.try_send(MessageNode::new(message))
             .unwrap_or_else(|message| {
                 self.acquire_or_wait(Waker::noop(), VecDeque::push_front);

@@ -17,7 +17,7 @@ impl<T> HasMailbox<T> for Arc<Mailbox<T>> {
     }
 }
 
-fn try_send<T>(mailbox: &Mailbox<T>, message: T) -> Result<Sent, T> {
+fn try_send<T>(mailbox: &Mailbox<T>, message: T) -> Result<Schedule, T> {
     mailbox
         .try_send(MessageNode::new(message))
         .map_err(MessageNode::into_inner)
@@ -32,7 +32,7 @@ fn next_or_idle(mailbox: &Mailbox<u64>, taken: &mut Batch<u64>) -> Option<u64> {
     loop {
         mailbox.begin_turn();
         let next = mailbox.next_or_idle(taken).map(MessageNode::into_inner);
-        if next.is_some() || !mailbox.end_turn() {
+        if next.is_some() || mailbox.end_turn() == Schedule::No {
             return next;
         }
     }
@@ -56,7 +56,7 @@ fn poll<F: Future + Unpin>(future: &mut F, waker: &Arc<Woken>) -> Poll<F::Output
 fn messages_come_in_order_and_the_count_is_exact_after_release_capacity() {
     let (mailbox, mut taken) = (Mailbox::new(100), Batch::NONE);
     for n in 0..100 {
-        assert_eq!(try_send(&mailbox, n), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, n), Ok(Schedule::No));
     }
     assert_eq!(try_send(&mailbox, 100), Err(100), "the message comes back");
     assert_eq!(mailbox.filled(), (100, 100));
@@ -66,7 +66,7 @@ fn messages_come_in_order_and_the_count_is_exact_after_release_capacity() {
     mailbox.release_capacity(&mut taken);
     assert_eq!(mailbox.filled(), (90, 100));
     for n in 100..110 {
-        assert_eq!(try_send(&mailbox, n), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, n), Ok(Schedule::No));
     }
     assert!(!mailbox.has_room());
     assert_eq!(all(&mailbox, &mut taken), (10..110).collect::<Vec<_>>());
@@ -77,7 +77,7 @@ fn messages_come_in_order_and_the_count_is_exact_after_release_capacity() {
 fn the_count_of_a_small_mailbox_is_always_exact() {
     let (mailbox, mut taken) = (Mailbox::new(1), Batch::NONE);
     for n in 0..10 {
-        assert_eq!(try_send(&mailbox, n), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, n), Ok(Schedule::No));
         assert_eq!(try_send(&mailbox, 99), Err(99));
         assert_eq!(mailbox.try_next(&mut taken), Some(n));
         assert!(mailbox.has_room());
@@ -89,32 +89,37 @@ fn the_first_message_to_an_idle_loop_asks_its_sender_to_schedule_the_loop() {
     let (mailbox, mut taken) = (Mailbox::new(8), Batch::NONE);
     assert_eq!(
         try_send(&mailbox, 1),
-        Ok(Sent::Seen),
+        Ok(Schedule::No),
         "a new loop has the turn"
     );
     assert_eq!(next_or_idle(&mailbox, &mut taken), Some(1));
     assert_eq!(next_or_idle(&mailbox, &mut taken), None);
-    assert_eq!(try_send(&mailbox, 2), Ok(Sent::Asleep));
-    assert_eq!(try_send(&mailbox, 3), Ok(Sent::Seen));
+    assert_eq!(try_send(&mailbox, 2), Ok(Schedule::Now));
+    assert_eq!(try_send(&mailbox, 3), Ok(Schedule::No));
     assert_eq!(next_or_idle(&mailbox, &mut taken), Some(2));
-    assert_eq!(try_send(&mailbox, 4), Ok(Sent::Seen));
+    assert_eq!(try_send(&mailbox, 4), Ok(Schedule::No));
     assert_eq!(all(&mailbox, &mut taken), [3, 4]);
     assert_eq!(next_or_idle(&mailbox, &mut taken), None);
-    assert!(
+    assert_eq!(
         mailbox.notify(),
+        Schedule::Now,
         "the caller has taken the turn for the loop"
     );
-    assert!(!mailbox.notify());
-    assert_eq!(try_send(&mailbox, 5), Ok(Sent::Seen));
-    assert!(mailbox.end_turn(), "it was notified while it ran");
+    assert_eq!(mailbox.notify(), Schedule::No);
+    assert_eq!(try_send(&mailbox, 5), Ok(Schedule::No));
+    assert_eq!(
+        mailbox.end_turn(),
+        Schedule::Now,
+        "it was notified while it ran"
+    );
     mailbox.begin_turn();
-    assert!(!mailbox.end_turn());
+    assert_eq!(mailbox.end_turn(), Schedule::No);
     assert_eq!(
         try_send(&mailbox, 6),
-        Ok(Sent::Seen),
+        Ok(Schedule::No),
         "no message wakes a suspended loop"
     );
-    assert!(mailbox.notify());
+    assert_eq!(mailbox.notify(), Schedule::Now);
 }
 
 #[test]
@@ -122,7 +127,7 @@ fn senders_that_wait_for_room_get_it_in_order_and_are_not_overtaken() {
     let (mailbox, mut taken): (Shared, _) = (Arc::new(Mailbox::new(2)), Batch::NONE);
     let wakers: Vec<_> = (0..3).map(|_| Arc::new(Woken::default())).collect();
     for n in 0..2 {
-        assert_eq!(try_send(&mailbox, n), Ok(Sent::Seen));
+        assert_eq!(try_send(&mailbox, n), Ok(Schedule::No));
     }
     let mut waits: Vec<_> = wakers
         .iter()
@@ -146,7 +151,7 @@ fn senders_that_wait_for_room_get_it_in_order_and_are_not_overtaken() {
     let Poll::Ready(permit) = poll(&mut waits[0], &wakers[0]) else {
         panic!("its room was granted")
     };
-    assert_eq!(permit.send(MessageNode::new(2)).1, Sent::Seen);
+    assert_eq!(permit.send(MessageNode::new(2)).1, Schedule::No);
 
     // The second sender gives up while it waits. The third gives up when its room is granted. The
     // fourth takes a permit and drops it.
@@ -167,7 +172,7 @@ fn senders_that_wait_for_room_get_it_in_order_and_are_not_overtaken() {
     };
     assert_eq!(try_send(&mailbox, 99), Err(99));
     drop(permit);
-    assert_eq!(try_send(&mailbox, 3), Ok(Sent::Seen));
+    assert_eq!(try_send(&mailbox, 3), Ok(Schedule::No));
     assert_eq!(all(&mailbox, &mut taken), [2, 3]);
     assert_eq!(mailbox.filled(), (0, 2));
 }
@@ -175,14 +180,14 @@ fn senders_that_wait_for_room_get_it_in_order_and_are_not_overtaken() {
 #[test]
 fn a_message_beyond_the_bound_makes_no_room_when_it_is_taken() {
     let (mailbox, mut taken): (Shared, _) = (Arc::new(Mailbox::new(1)), Batch::NONE);
-    assert_eq!(try_send(&mailbox, 0), Ok(Sent::Seen));
+    assert_eq!(try_send(&mailbox, 0), Ok(Schedule::No));
     let waker = Arc::new(Woken::default());
     let mut waits: Vec<_> = (0..20)
         .map(|_| Reserve::new(Arc::clone(&mailbox)))
         .collect();
     assert!(waits.iter_mut().all(|wait| poll(wait, &waker).is_pending()));
     for n in 1..10 {
-        assert_eq!(mailbox.send_beyond(n), Sent::Seen);
+        assert_eq!(mailbox.send_beyond(n), Schedule::No);
         assert!(mailbox.try_next(&mut taken).is_some());
         assert_eq!(mailbox.filled(), (1, 1), "{n}");
     }

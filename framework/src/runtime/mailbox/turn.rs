@@ -19,11 +19,28 @@
 //! step that sees both, so it overtakes no message that was sent before. The turn is suspended
 //! while a handler waits for something else than a message.
 //!
-//! Exactly one thread takes the turn for the loop, and that thread schedules the loop.
+//! Exactly one thread takes the turn for the loop, and that thread gets [`Schedule::Now`].
 
 use super::queue::Mailbox;
 use super::word::Word;
 use crate::runtime::sync::{AtomicU32, Ordering};
+
+/// Says whether a step has left the loop's turn with this thread.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[must_use = "a loop that has the turn does not run until it is scheduled"]
+pub(crate) enum Schedule {
+    /// This thread must queue or run the loop, once. No other thread will.
+    Now,
+    /// Nothing is to do. Another thread may have the turn already.
+    No,
+}
+
+impl Schedule {
+    #[inline]
+    pub(super) fn now_if(has_turn: bool) -> Self {
+        if has_turn { Self::Now } else { Self::No }
+    }
+}
 
 /// The turn of a caller that runs the actor inline. It must be left: until then nobody else can run
 /// the actor.
@@ -73,21 +90,18 @@ impl<T> Mailbox<T> {
         self.intent.set_idle(0);
     }
 
-    /// Ends a turn of the loop. True when the caller is to run or schedule the loop again: it has
-    /// more to do, or something has come. When this is false, another thread may have the turn
-    /// already.
+    /// Ends a turn of the loop. The loop runs again if it has more to do, or something has come.
     #[inline]
-    #[must_use = "the loop keeps the turn, and does not run until it is scheduled"]
-    pub(crate) fn end_turn(&self) -> bool {
+    pub(crate) fn end_turn(&self) -> Schedule {
         let intent = self.intent.0.load(Ordering::Relaxed);
         let begun = intent.saturating_sub(IDLE) as usize;
         let mut word = self.word();
         if intent == RUN_AGAIN {
-            return true;
+            return Schedule::Now;
         }
         if begun > 0 && word.is_awaited() {
             self.free(begun);
-            return true;
+            return Schedule::Now;
         }
         loop {
             let runs_again = word.is_notified() || (intent >= IDLE && word.newest() != 0);
@@ -97,21 +111,19 @@ impl<T> Mailbox<T> {
                 _ => word.set_idle(),
             };
             match self.change(word, next.minus(begun)) {
-                Ok(()) => return runs_again,
+                Ok(()) => return Schedule::now_if(runs_again),
                 Err(now) if begun > 0 && now.is_awaited() => {
                     self.free(begun);
-                    return true;
+                    return Schedule::Now;
                 }
                 Err(now) => word = now,
             }
         }
     }
 
-    /// Wakes the loop for something else than a message. True when the caller has taken the turn
-    /// for the loop, and is to schedule it.
-    #[must_use = "the loop has the turn, and does not run until it is scheduled"]
+    /// Wakes the loop for something else than a message.
     #[inline]
-    pub(crate) fn notify(&self) -> bool {
+    pub(crate) fn notify(&self) -> Schedule {
         let mut word = self.word();
         loop {
             let is_waiting = word.is_idle() || word.is_suspended();
@@ -123,7 +135,7 @@ impl<T> Mailbox<T> {
                 word.set_notified()
             };
             match self.change(word, next) {
-                Ok(()) => return is_waiting,
+                Ok(()) => return Schedule::now_if(is_waiting),
                 Err(now) => word = now,
             }
         }
@@ -152,28 +164,25 @@ impl<T> Mailbox<T> {
         None
     }
 
-    /// Gives the turn of a caller back. True when the caller is to run or schedule the loop:
-    /// something has come, or something is left to do.
-    #[must_use = "the loop has the turn, and does not run until it is scheduled"]
+    /// Gives the turn of a caller back. The loop gets it if something has come, or is left to do.
     #[inline]
-    pub(crate) fn leave(&self, turn: &mut RunGuard, is_done: bool) -> bool {
+    pub(crate) fn leave(&self, turn: &mut RunGuard, is_done: bool) -> Schedule {
         self.leave_as(turn, |word| word.leave(is_done))
     }
 
     /// Gives the turn of a caller back in the middle of a message: the loop goes on with that when
-    /// it is notified. True when it was notified already, and the caller is to schedule it.
-    #[must_use = "the loop has the turn, and does not run until it is scheduled"]
-    pub(crate) fn leave_suspended(&self, turn: &mut RunGuard) -> bool {
+    /// it is notified. That may have happened already.
+    pub(crate) fn leave_suspended(&self, turn: &mut RunGuard) -> Schedule {
         self.leave_as(turn, Word::leave_suspended)
     }
 
     #[inline]
-    fn leave_as(&self, _: &mut RunGuard, left: impl Fn(Word) -> Word) -> bool {
+    fn leave_as(&self, _: &mut RunGuard, left: impl Fn(Word) -> Word) -> Schedule {
         let mut word = self.word();
         loop {
             let next = left(word);
             match self.change(word, next) {
-                Ok(()) => return !next.is_idle() && !next.is_suspended(),
+                Ok(()) => return Schedule::now_if(!next.is_idle() && !next.is_suspended()),
                 Err(now) => word = now,
             }
         }
