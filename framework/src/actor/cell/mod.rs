@@ -19,6 +19,25 @@
 //! ```
 //! The cell outlives its incarnations, so a ref stays good across restarts. Messages that come
 //! between two incarnations wait for the next one. When none is coming, they are answered `Gone`.
+//!
+//! # Access to the fields
+//!
+//! | Field | Used by | When | Guarded by |
+//! | --- | --- | --- | --- |
+//! | `self_ptr`, `system`, `custom_policy` | any thread | always | never written |
+//! | `supervisor` | any thread | always | written once, before the first ref exists |
+//! | `header` | any thread | always | its atomics and locks; see [`life`](crate::header::life) |
+//! | `handler_time` | any thread | always | atomics; the values are hints |
+//! | `mailbox`, to send | any thread | always | compare-and-swap on its word |
+//! | `mailbox`, to take | the owner of the inbox | see [`handover`] | there is one inbox |
+//! | `handover` | any thread | at starts and ends, and while the cell is gone | its lock |
+//! | `incarnation` | the thread that begins it | until it queues the first turn | `Begun` |
+//! | `incarnation` | the loop, never an inline call | in its turn | the `Runnable` |
+//! | `end_marks` | the loop or an inline call | in its turn | the mailbox's word |
+//! | `state` | the loop or an inline call | in its turn | [`Turn`](state::Turn) |
+//!
+//! After `Header::end`, the last turn must not touch the last three fields: another thread may have
+//! begun the next incarnation.
 
 mod endpoint;
 pub(crate) mod envelope;
@@ -100,18 +119,18 @@ pub(crate) struct ActorCell<A: Actor> {
     pub(crate) header: Header,
     handler_time: HandlerTime,
     handover: Handover<Item<A>, StartFn<A>>,
-    /// The number of the last [`Item::End`]. Written by the holder of the turn.
+    /// The number of the last [`Item::End`].
     end_marks: AtomicU32,
-    /// The present incarnation. For the thread that begins it, and then for the loop in its turn.
     incarnation: UnsafeCell<Option<Incarnation<A>>>,
     state: StateCell<A>,
 }
 
 // SAFETY: an incarnation is `Send`, and so are all other fields.
 unsafe impl<A: Actor> Send for ActorCell<A> {}
-// SAFETY: `incarnation` is used by one thread at a time, as its doc says, and an atomic operation
-// orders two of them: `Life::begin` after `Life::vacate`, and those on the mailbox's word between
-// two turns. So the incarnation, which is `Send`, is never shared. All other fields are `Sync`.
+// SAFETY: `incarnation` is used by one thread at a time, as the module's table says, and an atomic
+// operation orders two of them: `Life::begin` after `Life::vacate`, and those on the mailbox's word
+// between two turns. So the incarnation, which is `Send`, is never shared. All other fields are
+// `Sync`.
 unsafe impl<A: Actor> Sync for ActorCell<A> {}
 
 /// The times after which an idle actor hibernates, and ends.
@@ -184,10 +203,6 @@ impl<A: Actor> ActorCell<A> {
 
     pub(crate) fn mailbox(&self) -> &Mailbox<Item<A>> {
         &self.mailbox
-    }
-
-    pub(crate) fn state(&self) -> &StateCell<A> {
-        &self.state
     }
 
     pub(crate) fn handler_time(&self) -> &HandlerTime {

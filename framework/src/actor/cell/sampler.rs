@@ -110,23 +110,15 @@ impl<A: Actor> ActorCell<A> {
         }
     }
 
-    /// Keeps the measurement of a message whose handler begins to wait.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn.
+    /// Returns the measurement to keep for a message whose handler begins to wait.
     #[inline]
-    pub(crate) unsafe fn suspend_sample(&self, sample: Option<Sample>) {
-        let sample = match sample {
-            Some(sample) => {
-                self.note_turn(&sample);
-                WaitingSample::Chosen(sample)
-            }
-            None if self.handler_time().is_measured() => WaitingSample::Since(RoughStart::now()),
-            None => return,
-        };
-        // SAFETY: the caller has the turn.
-        unsafe { self.state().keep_sample(sample) };
+    pub(crate) fn suspend_sample(&self, sample: Option<Sample>) -> Option<WaitingSample> {
+        if let Some(sample) = sample {
+            self.note_turn(&sample);
+            return Some(WaitingSample::Chosen(sample));
+        }
+        let is_measured = self.handler_time().is_measured();
+        is_measured.then(|| WaitingSample::Since(RoughStart::now()))
     }
 
     /// Ends the measurement of a message whose handler has waited, and has returned.

@@ -1,14 +1,19 @@
-//! The actor's state and its suspended handler, in the cell from start to end of an incarnation.
+//! The actor's state in its cell, and [`Turn`], the only access to it.
 //!
-//! The holder of the [turn](crate::runtime::mailbox) may use them, and nobody else: the loop, or a
-//! caller that runs the actor inline.
+//! The holder of the [turn](crate::runtime::mailbox) makes a `Turn`: the loop, or a caller that
+//! runs the actor inline. That step is unsafe, and all uses of the `Turn` are safe.
+//!
+//! An async handler borrows the state, and outlives the turn when it waits. The borrow checker
+//! cannot follow that, so [`StateGuard`] withholds the state while there is a handler.
 
 use std::cell::UnsafeCell;
+use std::pin::Pin;
 use std::sync::Arc;
 
 use tracing::Span;
 
 use crate::actor::Actor;
+use crate::actor::cell::ActorCell;
 use crate::actor::cell::incarnation::Timers;
 use crate::actor::cell::sampler::WaitingSample;
 use crate::actor::context::Context;
@@ -16,149 +21,154 @@ use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
-/// The state of a running incarnation.
+/// The state of a running incarnation, which its handlers borrow.
 pub(crate) struct ActorState<A: Actor> {
     pub(crate) actor: A,
     pub(crate) cx: Context<A>,
+}
+
+/// The data that one turn leaves for the next. No handler borrows it.
+#[derive(Default)]
+pub(crate) struct TurnNotes {
     /// The tracing span of the incarnation, if it is enabled.
     pub(crate) span: Option<Arc<Span>>,
+    /// The span of the message that is handled, if it was sent within a trace.
+    pub(crate) message_span: Option<Box<Span>>,
+    /// The measurement of the message whose handler waits.
+    pub(crate) sample: Option<WaitingSample>,
     /// Why the incarnation ends, when its code has panicked in an inline call.
     pub(crate) crash: Option<Box<ExitReason>>,
     pub(crate) timers: Option<Box<Timers>>,
 }
 
-/// The place for an [`ActorState`] and for a handler that borrows it.
+/// The part of a cell that belongs to the holder of the turn.
 pub(crate) struct StateCell<A: Actor> {
-    /// The handler that waits, if one does. It borrows `state`, and is dropped before `state` is
-    /// used otherwise.
-    suspended_handler: UnsafeCell<Option<PooledFuture<'static, ()>>>,
-    /// The measurement of the message that the suspended handler handles.
-    sample: UnsafeCell<Option<WaitingSample>>,
-    /// The span of the message that is handled, if it was sent within a trace.
-    message_span: UnsafeCell<Option<Box<Span>>>,
+    /// The async handler that runs or waits. It borrows `state`, so it is dropped first.
+    handler: UnsafeCell<Option<PooledFuture<'static, ()>>>,
+    /// `None` before the start and after the end of an incarnation.
     state: UnsafeCell<Option<ActorState<A>>>,
+    notes: UnsafeCell<TurnNotes>,
 }
 
 // SAFETY: the actor's state and its handlers are `Send`.
 unsafe impl<A: Actor> Send for StateCell<A> {}
-// SAFETY: the contents are reached through unsafe methods only, whose callers have the turn. One
-// thread has the turn at a time, and an atomic operation on the mailbox's word orders two turns. So
-// the contents, which are `Send`, are never shared.
+// SAFETY: the contents are reached through a `Turn` only. One thread has the turn at a time, and an
+// atomic operation on the mailbox's word orders two turns. So the contents, which are `Send`, are
+// never shared.
 unsafe impl<A: Actor> Sync for StateCell<A> {}
 
 impl<A: Actor> StateCell<A> {
     #[inline]
-    pub(crate) const fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
-            suspended_handler: UnsafeCell::new(None),
-            sample: UnsafeCell::new(None),
-            message_span: UnsafeCell::new(None),
+            handler: UnsafeCell::new(None),
             state: UnsafeCell::new(None),
+            notes: UnsafeCell::default(),
+        }
+    }
+}
+
+/// Exclusive access to a [`StateCell`]. Its two fields can be borrowed at the same time.
+pub(crate) struct Turn<'a, A: Actor> {
+    pub(crate) state: StateGuard<'a, A>,
+    pub(crate) notes: &'a mut TurnNotes,
+}
+
+impl<'a, A: Actor> Turn<'a, A> {
+    /// Opens the state of a cell.
+    ///
+    /// # Safety
+    ///
+    /// Until the last use of the result, the caller has the turn and no other `Turn` of this cell.
+    #[inline]
+    pub(crate) unsafe fn new(cell: &'a ActorCell<A>) -> Self {
+        Self {
+            state: StateGuard(&cell.state),
+            // SAFETY: only a `Turn` refers to the notes, and the caller has the only one.
+            notes: unsafe { &mut *cell.state.notes.get() },
         }
     }
 
-    /// Returns the state. `None` before the start and after the end of an incarnation.
+    /// Takes the state out, and leaves nothing of the incarnation in the cell.
+    pub(crate) fn take_state(&mut self) -> Option<ActorState<A>> {
+        self.state.abort_handler();
+        *self.notes = TurnNotes::default();
+        let mut state = self.state.slot().take();
+        if let Some(state) = &mut state {
+            state.cx.sampler.end::<A>();
+        }
+        state
+    }
+}
+
+/// Gives access either to the actor's state, or to the handler that borrows the state.
+pub(crate) struct StateGuard<'a, A: Actor>(&'a StateCell<A>);
+
+/// The future of an async handler or hook.
+type HandlerFuture = dyn Future<Output = ()> + Send;
+
+impl<A: Actor> StateGuard<'_, A> {
+    /// Returns the place of the state.
     ///
-    /// # Safety
-    ///
-    /// The caller has the turn until it has used the reference for the last time, and has no other
-    /// reference to the state, not even in a suspended handler.
-    #[allow(clippy::mut_from_ref, reason = "the turn makes the access exclusive")]
+    /// # Panics
+    /// While there is a handler.
     #[inline]
-    pub(crate) unsafe fn get(&self) -> &mut Option<ActorState<A>> {
-        // SAFETY: the caller answers for it that this is the only reference.
-        unsafe { &mut *self.state.get() }
+    pub(crate) fn slot(&mut self) -> &mut Option<ActorState<A>> {
+        assert!(self.handler_slot().is_none(), "a handler borrows the state");
+        // SAFETY: this is the only guard, the result borrows it, and there is no handler.
+        unsafe { &mut *self.0.state.get() }
     }
 
-    /// Returns the suspended handler.
+    /// Returns the state.
     ///
-    /// # Safety
-    ///
-    /// The caller has the turn until it has used the reference for the last time, and has no other
-    /// reference to the handler.
-    #[allow(clippy::mut_from_ref, reason = "the turn makes the access exclusive")]
+    /// # Panics
+    /// While there is a handler, and when the actor has not started or has ended.
     #[inline]
-    pub(crate) unsafe fn suspended_handler(&self) -> &mut Option<PooledFuture<'static, ()>> {
-        // SAFETY: the caller answers for it that this is the only reference.
-        unsafe { &mut *self.suspended_handler.get() }
+    pub(crate) fn get(&mut self) -> &mut ActorState<A> {
+        self.slot().as_mut().expect("a running actor has a state")
     }
 
-    /// Keeps the measurement of a message until its handler, which waits now, has returned.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn.
+    /// Lends the [state](Self::get) to a handler. The handler stays in the cell, also after a wait
+    /// or a panic, until it is [ended](Self::end_handler) or [aborted](Self::abort_handler).
     #[inline]
-    pub(crate) unsafe fn keep_sample(&self, sample: WaitingSample) {
-        // SAFETY: the caller has the turn, and no method returns a reference to the sample.
-        unsafe { *self.sample.get() = Some(sample) };
+    pub(crate) fn begin_handler(
+        &mut self,
+        make: impl for<'s> FnOnce(&'s mut A, &'s mut Context<A>) -> PooledFuture<'s, ()>,
+    ) -> Pin<&mut HandlerFuture> {
+        let ActorState { actor, cx } = self.get();
+        let handler = make(actor, cx);
+        // SAFETY: `make` works for any lifetime, so the handler borrows only the state. The state
+        // does not move in the cell's `Arc`, and `slot` withholds it until the handler is dropped.
+        let handler = unsafe { handler.unbound() };
+        self.handler_slot().insert(handler).as_mut()
     }
 
-    /// Takes the measurement of the message whose handler was suspended.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn.
+    /// Returns the handler, if there is one.
     #[inline]
-    pub(crate) unsafe fn take_sample(&self) -> Option<WaitingSample> {
-        // SAFETY: the caller has the turn, and no method returns a reference to the sample.
-        unsafe { (*self.sample.get()).take() }
+    pub(crate) fn handler(&mut self) -> Option<Pin<&mut HandlerFuture>> {
+        self.handler_slot().as_mut().map(PooledFuture::as_mut)
     }
 
-    /// Sets the span of the message that is handled next; `None` when its handler has returned.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn, and no reference to the last span.
-    pub(crate) unsafe fn set_message_span(&self, span: Option<Box<Span>>) {
-        // SAFETY: the caller answers for it that this is the only reference.
-        unsafe { *self.message_span.get() = span };
+    /// Drops a handler that has returned.
+    #[inline]
+    pub(crate) fn end_handler(&mut self) {
+        *self.handler_slot() = None;
     }
 
-    /// Returns the span of the message that is handled.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn until it has used the reference for the last time.
+    /// Drops a handler that may still have local variables. A panic of theirs is logged.
     #[inline]
-    pub(crate) unsafe fn message_span(&self) -> Option<&Span> {
-        // SAFETY: the span changes only in the turn of the caller, who then has no reference to it.
-        unsafe { (*self.message_span.get()).as_deref() }
-    }
-
-    /// Drops the suspended handler, if there is one.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn, and no reference to the handler.
-    #[inline]
-    pub(crate) unsafe fn drop_suspended_handler(&self) {
-        // SAFETY: the caller answers for the conditions, which are the same.
-        let handler = unsafe { self.suspended_handler() }.take();
-        if let Some(handler) = handler
+    pub(crate) fn abort_handler(&mut self) {
+        if let Some(handler) = self.handler_slot().take()
             && panics::caught(move || drop(handler)).is_err()
         {
             log_handler_drop_panic::<A>();
         }
     }
 
-    /// Takes the state out, after dropping the handler that borrows it.
-    ///
-    /// # Safety
-    ///
-    /// The caller has the turn, and no reference to the handler or the state.
-    pub(crate) unsafe fn take(&self) -> Option<ActorState<A>> {
-        // SAFETY: the caller answers for the conditions, which are the same.
-        let mut state = unsafe {
-            self.drop_suspended_handler();
-            self.take_sample();
-            self.set_message_span(None);
-            self.get().take()
-        };
-        if let Some(state) = &mut state {
-            state.cx.sampler.end::<A>();
-        }
-        state
+    #[inline]
+    fn handler_slot(&mut self) -> &mut Option<PooledFuture<'static, ()>> {
+        // SAFETY: this is the only guard, and the result borrows it.
+        unsafe { &mut *self.0.handler.get() }
     }
 }
 

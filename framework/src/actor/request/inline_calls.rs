@@ -15,7 +15,7 @@ use tracing::Span;
 use super::{CallError, Method};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
-use crate::actor::cell::state::ActorState;
+use crate::actor::cell::state::{ActorState, Turn};
 use crate::header::exit::ExitReason;
 use crate::header::{current, panics};
 use crate::lease::fencing::FencingToken;
@@ -74,14 +74,13 @@ impl<'a, A: Actor> InlineCall<'a, A> {
             return None;
         }
         let tries = if cost < SHORT { TRIES_IF_SHORT } else { TRIES };
-        let call = Self {
+        let mut call = Self {
             cell,
             next: Next::Run,
             guard: cell.mailbox().enter(tries)?,
             _nesting: nesting,
         };
-        // SAFETY: this caller has the turn, and holds no other reference to the state.
-        let is_alive = unsafe { cell.state().get() }.is_some();
+        let is_alive = call.turn().state.slot().is_some();
         let may_run = is_alive
             && cell.header.signals.signal().is_none()
             && (incarnation == 0 || incarnation == cell.header.incarnation());
@@ -96,19 +95,14 @@ impl<'a, A: Actor> InlineCall<'a, A> {
         token: FencingToken,
     ) -> BoxedResult<M::Reply> {
         let cell = self.cell;
-        // SAFETY: this caller has the turn until `self` is dropped, and uses the state no more
-        // then.
-        let Some(state) = (unsafe { cell.state().get() }) else {
-            return Err(Box::new(CallError::Gone));
-        };
         if !self.admits(token) {
             // The turn ends first, as dropping the method runs code of users.
             drop(self);
             drop(method);
             return Err(Box::new(CallError::LeaseExpired));
         }
-        let result = run(cell, state, method, token);
-        self.finish(state);
+        let result = run(cell, self.turn(), method, token);
+        self.finish();
         result
     }
 
@@ -120,19 +114,14 @@ impl<'a, A: Actor> InlineCall<'a, A> {
         token: FencingToken,
     ) -> BoxedResult<()> {
         let cell = self.cell;
-        // SAFETY: this caller has the turn until `self` is dropped, and uses the state no more
-        // then.
-        let Some(state) = (unsafe { cell.state().get() }) else {
-            return Err(Box::new(CallError::Gone));
-        };
         if !self.admits(token) {
             // The turn ends first, as dropping the envelope runs code of users.
             drop(self);
             drop(envelope);
             return Err(Box::new(CallError::LeaseExpired));
         }
-        match run_until_wait(cell, state, envelope, token, &cell.waker()) {
-            Poll::Ready(()) => self.finish(state),
+        match run_until_wait(cell, self.turn(), envelope, token, &cell.waker()) {
+            Poll::Ready(()) => self.finish(),
             Poll::Pending => self.next = Next::Resume,
         }
         Ok(())
@@ -148,11 +137,18 @@ impl<'a, A: Actor> InlineCall<'a, A> {
     }
 
     #[inline]
-    fn finish(&mut self, state: &mut ActorState<A>) {
-        if let Some(timers) = &mut state.timers {
+    fn turn(&mut self) -> Turn<'_, A> {
+        // SAFETY: `guard` is the turn until `self` is dropped, and each `Turn` borrows `self`.
+        unsafe { Turn::new(self.cell) }
+    }
+
+    #[inline]
+    fn finish(&mut self) {
+        let Turn { mut state, notes } = self.turn();
+        if let Some(timers) = &mut notes.timers {
             timers.restart_idle();
         }
-        let is_idle = !state.cx.has_asked() && state.crash.is_none();
+        let is_idle = !state.get().cx.has_asked() && notes.crash.is_none();
         self.next = if is_idle { Next::Idle } else { Next::Run };
     }
 
@@ -173,15 +169,10 @@ impl<'a, A: Actor> InlineCall<'a, A> {
     }
 
     #[cold]
-    fn fail(&self) {
-        // SAFETY: this caller has the turn, and the panic has ended the use of the state.
-        let state = unsafe { self.cell.state().get() };
-        if let Some(state) = state {
-            self.cell.mark_end();
-            state.crash = Some(Box::new(ExitReason::error(
-                "an inline call was interrupted",
-            )));
-        }
+    fn fail(&mut self) {
+        self.cell.mark_end();
+        let reason = ExitReason::error("an inline call was interrupted");
+        self.turn().notes.crash = Some(Box::new(reason));
     }
 }
 
@@ -204,22 +195,16 @@ impl<A: Actor> Drop for InlineCall<'_, A> {
 #[inline]
 fn run<M: Method>(
     cell: &ActorCell<M::Actor>,
-    state: &mut ActorState<M::Actor>,
+    Turn { mut state, notes }: Turn<'_, M::Actor>,
     method: M,
     token: FencingToken,
 ) -> BoxedResult<M::Reply> {
     cell.header.set_handling(M::INDEX);
-    let ActorState {
-        actor,
-        cx,
-        span,
-        crash,
-        ..
-    } = state;
+    let ActorState { actor, cx } = state.get();
     cx.set_caller(token);
     let sample = cx.sampler.begin::<M::Actor>();
     let result = {
-        let _in_span = span.as_deref().map(Span::enter);
+        let _in_span = notes.span.as_deref().map(Span::enter);
         let run = || {
             let result = method.run(actor, cx);
             cell.end_sample(sample);
@@ -234,7 +219,7 @@ fn run<M: Method>(
         Err(reason) => {
             // The caller hears of the end now. Its next call is for the next incarnation.
             cell.mark_end();
-            *crash = Some(reason.clone());
+            notes.crash = Some(reason.clone());
             Err(Box::new(CallError::Exited(*reason)))
         }
     }
@@ -245,59 +230,46 @@ fn run<M: Method>(
 #[inline]
 fn run_until_wait<A: Actor>(
     cell: &ActorCell<A>,
-    state: &mut ActorState<A>,
+    Turn { mut state, notes }: Turn<'_, A>,
     envelope: A::Envelope,
     token: FencingToken,
     waker: &Waker,
 ) -> Poll<()> {
     cell.header.set_handling(A::method_index(&envelope));
-    let ActorState {
-        actor,
-        cx,
-        span,
-        crash,
-        timers,
-    } = state;
+    let cx = &mut state.get().cx;
     cx.set_caller(token);
     let sample = cx.sampler.begin::<A>();
-    let _in_span = span.as_deref().map(Span::enter);
-    // SAFETY: this caller has the turn, and holds no other reference to the suspended handler.
-    let handler = unsafe { cell.state().suspended_handler() };
+    let _in_span = notes.span.as_deref().map(Span::enter);
     let poll = || {
         let polled = if A::is_async(&envelope) {
-            let future = actor.handle(envelope, cx).0;
-            // SAFETY: the future borrows the actor and its context, which lie in the cell. It is
-            // dropped before either is used again: below, or by the loop, which has the next turn
-            // and resumes the handler before anything else.
-            let handler = handler.insert(unsafe { future.unbound() });
-            handler.as_mut().poll(&mut Context::from_waker(waker))
+            let handler = state.begin_handler(|actor, cx| actor.handle(envelope, cx).0);
+            handler.poll(&mut Context::from_waker(waker))
         } else {
+            let ActorState { actor, cx } = state.get();
             actor.handle_now(envelope, cx);
             Poll::Ready(())
         };
         match polled {
             Poll::Ready(()) => cell.end_sample(sample),
-            // SAFETY: this caller has the turn.
-            Poll::Pending => unsafe { cell.suspend_sample(sample) },
+            Poll::Pending => notes.sample = cell.suspend_sample(sample),
         }
         polled
     };
     match current::enter(cell, || panics::caught(poll)) {
         Ok(Poll::Pending) => {
-            if let Some(timers) = timers {
+            if let Some(timers) = &mut notes.timers {
                 timers.end_idle();
             }
             return Poll::Pending;
         }
-        Ok(Poll::Ready(())) => *handler = None,
+        Ok(Poll::Ready(())) => state.end_handler(),
         Err(reason) => {
             // Reply ports that the handler still holds are dropped with it, and answer this reason.
             cell.header.set_ending(&reason);
             // The caller hears of the end now. Its next call is for the next incarnation.
             cell.mark_end();
-            // SAFETY: this caller has the turn, and `handler` is not used any more.
-            current::enter(cell, || unsafe { cell.state().drop_suspended_handler() });
-            *crash = Some(reason);
+            current::enter(cell, || state.abort_handler());
+            notes.crash = Some(reason);
         }
     }
     cell.header.end_handler();

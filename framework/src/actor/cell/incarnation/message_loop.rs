@@ -1,4 +1,28 @@
 //! The message loop: handles one message at a time, until something ends the actor.
+//!
+//! # The order of a turn
+//!
+//! The loop takes the first step that applies, and then begins again at the top.
+//!
+//! 1. **A handler that waits** goes on. It borrows the state, so nothing else can run. Only a kill
+//!    or an expired lease interrupts it.
+//! 2. **A panic in an inline call** ends the actor, before any handler sees the broken state.
+//! 3. **An end that the actor has asked for** comes before signals, so that its reason is kept.
+//!    Without one, an end mark stems from a panic that the actor has caught, and is taken back.
+//! 4. **A signal or an expired lease** ends the actor. All later steps run the actor's code, and
+//!    could put off a stop for ever.
+//! 5. **A state that was not saved** is made anew, before a hook or a message can act on it.
+//! 6. **`#[continued]`** finishes the work of the last handler, so no tick or message comes
+//!    between.
+//! 7. **[Timers](super::timers)** come before messages, or a backlog would starve the ticks. They
+//!    are also polled before the loop becomes idle, or nothing would wake it for them.
+//! 8. **The turn ends after its share of messages**, so that other actors run. This is checked
+//!    before a message is taken, as a message cannot be put back.
+//! 9. **The next item of the mailbox** is handled. `Down`s and exit signals are items, so they
+//!    never overtake the messages of their actor. Without an item, the loop becomes idle.
+//!
+//! An inline call takes the place of step 9 for an idle actor. It checks step 4 before its method.
+//! Afterwards it wakes the loop if step 2, 3, 5 or 6 applies.
 
 use std::task::{Context, Poll, ready};
 
@@ -8,7 +32,7 @@ use super::timers::Due;
 use super::{Exit, Runner, start};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::ActorState;
+use crate::actor::cell::state::{StateGuard, Turn};
 use crate::actor::cell::{self, Inbox};
 use crate::header::exit::ExitReason;
 use crate::header::panics;
@@ -44,49 +68,38 @@ impl MessageLoop {
         }
     }
 
-    /// Handles messages. Ready when the actor is to end.
+    /// Handles messages. Ready when the actor is to end; no handler is left then.
     #[inline]
     pub(super) fn poll<A: Actor>(
         &mut self,
         runner: &Runner<'_, A>,
+        mut turn: Turn<'_, A>,
         inbox: &mut Inbox<A>,
         task: &mut Context<'_>,
     ) -> Poll<Exit> {
         let cell = runner.cell;
         loop {
-            // SAFETY: the loop has the turn while it is polled, and this is the only reference to
-            // the handler: the one of the last round is not used any more.
-            let suspended_handler = unsafe { cell.state().suspended_handler() };
-            if let Some(handler) = suspended_handler {
+            if let Some(handler) = turn.state.handler() {
                 let result = {
-                    // SAFETY: the loop has the turn, and the span changes below only.
-                    let span = unsafe { cell.state().message_span() };
-                    let _in_message = span.map(Span::enter);
-                    ready!(runner.poll(handler.as_mut(), Signal::LeaseExpired, task))
+                    let _in_message = turn.notes.message_span.as_deref().map(Span::enter);
+                    ready!(runner.poll(handler, Signal::LeaseExpired, task))
                 };
                 // Before `finish`: the report names the method.
-                // SAFETY: the loop has the turn.
-                cell.end_waiting(unsafe { cell.state().take_sample() });
+                cell.end_waiting(turn.notes.sample.take());
                 runner.finish(result.as_ref().err());
-                // SAFETY: the loop has the turn, and no reference to the span.
-                unsafe { cell.state().set_message_span(None) };
-                // SAFETY: the loop has the turn, and `handler` is not used any more.
-                unsafe { cell.state().drop_suspended_handler() };
+                turn.notes.message_span = None;
+                turn.state.abort_handler();
                 if let Err(reason) = result {
                     return Poll::Ready(Exit::Ended(reason));
                 }
             }
-            let next = ready!(self.poll_next(runner, inbox, task));
+            let next = ready!(self.poll_next(runner, &mut turn, inbox, task));
             // From here on a handler may wait.
             cell.mailbox().release_capacity(inbox);
-            // A handler that panicked or was interrupted is still there. It borrows the state, so
-            // it is dropped before the state is used. SAFETY: the loop has the turn, and
-            // `suspended_handler` is not used any more.
-            unsafe { cell.state().drop_suspended_handler() };
-            match handler_of(runner, next) {
-                // SAFETY: the loop has the turn, and this is the only reference to the handler.
-                Ok(handler) => *unsafe { cell.state().suspended_handler() } = handler,
-                Err(exit) => return Poll::Ready(exit),
+            // A handler that panicked or was interrupted is still there.
+            turn.state.abort_handler();
+            if let Err(exit) = begin_hook(runner, &mut turn.state, next) {
+                return Poll::Ready(exit);
             }
         }
     }
@@ -96,10 +109,11 @@ impl MessageLoop {
     fn poll_next<A: Actor>(
         &mut self,
         runner: &Runner<'_, A>,
+        turn: &mut Turn<'_, A>,
         inbox: &mut Inbox<A>,
         task: &mut Context<'_>,
     ) -> Poll<Next<A>> {
-        match panics::caught(|| self.handle_messages(runner, inbox, task)) {
+        match panics::caught(|| self.handle_messages(runner, turn, inbox, task)) {
             Ok(Some(next)) => Poll::Ready(next),
             Ok(None) => Poll::Pending,
             Err(reason) => {
@@ -113,19 +127,19 @@ impl MessageLoop {
     fn handle_messages<A: Actor>(
         &mut self,
         runner: &Runner<'_, A>,
+        turn: &mut Turn<'_, A>,
         inbox: &mut Inbox<A>,
         task: &mut Context<'_>,
     ) -> Option<Next<A>> {
         let cell = runner.cell;
         let (mailbox, time) = (cell.mailbox(), cell.handler_time());
-        // SAFETY: the loop has the turn while it is polled. No handler is suspended, and the
-        // handlers that this function begins are given parts of this very reference.
-        let state = unsafe { runner.state() };
+        let notes = &mut *turn.notes;
         // The actor has panicked in an inline call.
-        if let Some(reason) = state.crash.take() {
+        if let Some(reason) = notes.crash.take() {
             return Some(Next::End(reason));
         }
         loop {
+            let state = turn.state.get();
             if let Some(reason) = state.cx.take_exit() {
                 return Some(Next::End(reason));
             }
@@ -145,7 +159,7 @@ impl MessageLoop {
                 state.cx.take_go_on();
                 return Some(Next::Continue);
             }
-            if let Some(timers) = &mut state.timers {
+            if let Some(timers) = &mut notes.timers {
                 match timers.poll(!mailbox.is_empty(inbox), task) {
                     Some(Due::Tick(index)) => return Some(Next::Tick(index)),
                     Some(Due::Stop) => return Some(Next::Idle),
@@ -167,95 +181,91 @@ impl MessageLoop {
                 return None;
             };
             self.left -= 1;
-            if let Some(timers) = &mut state.timers {
+            if let Some(timers) = &mut notes.timers {
                 timers.end_idle();
             }
             let Item::Message { envelope, ext } = &mut *item else {
                 return Some(Next::Item(item));
             };
-            match runner.admit(&state.cx, envelope, ext.as_deref()) {
+            match runner.admit(&state.cx, envelope, ext.as_deref(), notes) {
                 Ok(token) => state.cx.set_caller(token),
                 Err(refusal) => {
                     cell::refuse(item.into_inner(), &refusal);
                     continue;
                 }
             }
-            let span = ext.take().and_then(|_| {
-                // SAFETY: the loop has the turn, and the span changes after its last use only.
-                unsafe { cell.state().message_span() }
-            });
+            let span = ext.take().and(notes.message_span.as_deref());
             let in_message = span.map(Span::enter);
             // Copied as a whole from the node to the handler: to take it apart and put it together
-            // again would stall on the partial writes. SAFETY: `envelope` is valid and initialised.
-            // It is moved out once: `forget` drops nothing of the item, whose other field is
-            // `None`.
+            // again would stall on the partial writes.
+            // SAFETY: `envelope` is valid and initialised. It is moved out once: `forget` drops
+            // nothing of the item, whose other field is `None`.
             let envelope = unsafe { std::ptr::read(envelope) };
             item.forget();
             let sample = state.cx.sampler.begin::<A>();
             if A::is_async(&envelope) {
-                // SAFETY: the handler borrows `state`. It is dropped below, or by `poll` before the
-                // state is used otherwise.
-                let handler = unsafe { state.actor.handle(envelope, &mut state.cx).0.unbound() };
-                // In its place before it is polled, so that it is found there after a panic.
-                // SAFETY: the loop has the turn, and this is the only reference to the handler.
-                let handler = unsafe { cell.state().suspended_handler() }.insert(handler);
-                if handler.as_mut().poll(task).is_pending() {
-                    // SAFETY: the loop has the turn.
-                    unsafe { cell.suspend_sample(sample) };
+                let handler = turn
+                    .state
+                    .begin_handler(|actor, cx| actor.handle(envelope, cx).0);
+                if handler.poll(task).is_pending() {
+                    notes.sample = cell.suspend_sample(sample);
                     mailbox.release_capacity(inbox);
                     // Sent while the handler ran: the wake-up for it may have come before.
                     let signal = runner.interruption(Signal::LeaseExpired)?;
                     runner.finish(Some(&signal.reason()));
                     return Some(Next::Interrupted(signal));
                 }
-                // SAFETY: the loop has the turn, and `handler` is not used any more.
-                unsafe { *cell.state().suspended_handler() = None };
+                turn.state.end_handler();
             } else {
                 state.actor.handle_now(envelope, &mut state.cx);
             }
             cell.end_sample(sample);
-            if let Some(in_message) = in_message {
-                drop(in_message);
-                // SAFETY: the loop has the turn, and uses `span` no more.
-                unsafe { cell.state().set_message_span(None) };
+            drop(in_message);
+            if span.is_some() {
+                notes.message_span = None;
             }
             runner.finish(None);
         }
     }
 }
 
-/// Returns the handler of what comes next. `None` when there is nothing to do.
+/// Begins the hook for the next step, if that step has one.
 ///
 /// # Errors
 /// The actor ends, for this reason.
-fn handler_of<A: Actor>(
+fn begin_hook<A: Actor>(
     runner: &Runner<'_, A>,
+    state: &mut StateGuard<'_, A>,
     next: Next<A>,
-) -> Result<Option<PooledFuture<'static, ()>>, Exit> {
-    // SAFETY: the loop has the turn while it is polled, and no handler is suspended.
-    let ActorState { actor, cx, .. } = unsafe { runner.state() };
-    let handler = match next {
+) -> Result<(), Exit> {
+    match next {
         Next::End(reason) => return Err(Exit::Ended(*reason)),
         Next::Idle => return Err(Exit::Idle),
         Next::Interrupted(signal) => return Err(Exit::Ended(signal.reason())),
-        Next::Anew => PooledFuture::new(start::start_anew(runner.cell.start_fn(false), actor, cx)),
-        Next::Continue => PooledFuture::new(actor.continued(cx)),
-        Next::Tick(index) => PooledFuture::new(actor.tick(index, cx)),
+        Next::Anew => {
+            let start = runner.cell.start_fn(false);
+            state.begin_handler(|actor, cx| PooledFuture::new(start::start_anew(start, actor, cx)));
+        }
+        Next::Continue => {
+            state.begin_handler(|actor, cx| PooledFuture::new(actor.continued(cx)));
+        }
+        Next::Tick(index) => {
+            state.begin_handler(|actor, cx| PooledFuture::new(actor.tick(index, cx)));
+        }
         Next::Item(item) => match item.into_inner() {
-            Item::Down(down) if cx.take_monitor(down.monitor) => {
-                PooledFuture::new(actor.down(*down, cx))
+            Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {
+                state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
             }
-            Item::Exit(signal) => match runner.exit_signal(*signal, cx).map_err(Exit::Ended)? {
-                None => return Ok(None),
-                Some(info) => PooledFuture::new(actor.info(info, cx)),
-            },
+            Item::Exit(signal) => {
+                let info = runner.exit_signal(*signal, &state.get().cx);
+                if let Some(info) = info.map_err(Exit::Ended)? {
+                    state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
+                }
+            }
             // An end mark is that of an earlier incarnation, or of an end that did not come.
             // Messages are handled above.
-            Item::Down(_) | Item::End(_) | Item::Message { .. } => return Ok(None),
+            Item::Down(_) | Item::End(_) | Item::Message { .. } => {}
         },
-    };
-    // SAFETY: the handler borrows the actor's state, which stays in the cell while this stage
-    // lasts. It is put into the cell's place for handlers, and dropped there before the state is
-    // used otherwise or dropped.
-    Ok(Some(unsafe { handler.unbound() }))
+    }
+    Ok(())
 }

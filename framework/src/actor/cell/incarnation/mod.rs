@@ -32,7 +32,7 @@ use self::message_loop::MessageLoop;
 use self::runner::Runner;
 pub(crate) use self::timers::Timers;
 use crate::actor::Actor;
-use crate::actor::cell::state::{ActorState, drop_state};
+use crate::actor::cell::state::{ActorState, Turn, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::child::Report;
 use crate::actor::request::Refusal;
@@ -137,7 +137,10 @@ impl<A: Actor> Incarnation<A> {
                 // First, as most turns are here.
                 Stage::Running(messages) => {
                     let inbox = self.inbox.as_mut().expect("`start` has taken it");
-                    let exit = ready!(messages.poll(&Runner::new(cell), inbox, task));
+                    // SAFETY: only the loop's turn reaches the incarnation, and each stage makes
+                    // its own `Turn`.
+                    let turn = unsafe { Turn::new(cell) };
+                    let exit = ready!(messages.poll(&Runner::new(cell), turn, inbox, task));
                     self.stop(cell, exit);
                 }
                 Stage::Dormant => {
@@ -190,8 +193,6 @@ impl<A: Actor> Incarnation<A> {
 
     /// Ends the message loop: answers for the messages that the actor will not handle any more.
     fn stop(&mut self, cell: &Arc<ActorCell<A>>, exit: Exit) {
-        // SAFETY: the loop has the turn while it is polled, and no reference to the handler.
-        unsafe { cell.state().drop_suspended_handler() };
         cell.header.set_ending(exit.reason());
         if matches!(exit, Exit::Idle) {
             // The mailbox was empty. A message that has come since is for the next incarnation.
@@ -221,9 +222,9 @@ impl<A: Actor> Incarnation<A> {
         current::enter(cell, || {
             // First, as it may borrow the state.
             drop_state::<A>(stage);
-            // SAFETY: this is called in the loop's last turn, and the references to the state and
-            // to its handler were in `stage`.
-            if let Some(state) = unsafe { cell.state().take() } {
+            // SAFETY: this is called in the loop's last turn, and no stage is left to have a
+            // `Turn`.
+            if let Some(state) = unsafe { Turn::new(cell) }.take_state() {
                 drop_state::<A>(state);
             }
             if let Some(mut inbox) = inbox {
@@ -243,14 +244,11 @@ impl<A: Actor> Incarnation<A> {
 
 /// Runs `#[stopped]`, drops the actor's state, and waits until its tasks have ended.
 async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
-    // SAFETY: the loop has the turn while this is polled. The suspended handler was dropped before,
-    // and nobody else has a reference to the state.
-    let Some(state) = (unsafe { cell.state().take() }) else {
+    // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
+    let Some(state) = unsafe { Turn::new(&cell) }.take_state() else {
         return exit;
     };
-    let ActorState {
-        mut actor, mut cx, ..
-    } = state;
+    let ActorState { mut actor, mut cx } = state;
     let runner = Runner::new(&cell);
     if A::STOPPED && runner.interruption(Signal::LeaseExpired).is_none() {
         let stopped = runner

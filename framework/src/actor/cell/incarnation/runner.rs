@@ -8,7 +8,7 @@ use std::task::Poll;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::{MessageExt, Stamp};
-use crate::actor::cell::state::{ActorState, log_handler_drop_panic};
+use crate::actor::cell::state::{TurnNotes, log_handler_drop_panic};
 use crate::actor::context::Context;
 use crate::actor::request::Refusal;
 use crate::actor::request::reply::Answerer;
@@ -34,24 +34,6 @@ impl<'a, A: Actor> Runner<'a, A> {
             cell,
             header: &cell.header,
         }
-    }
-
-    /// Returns the actor's state.
-    ///
-    /// # Safety
-    ///
-    /// As for [`StateCell::get`](crate::actor::cell::state::StateCell::get).
-    ///
-    /// # Panics
-    ///
-    /// When the actor has not started or has ended.
-    #[allow(clippy::mut_from_ref, reason = "the turn makes the access exclusive")]
-    #[inline]
-    pub(super) unsafe fn state(&self) -> &'a mut ActorState<A> {
-        // SAFETY: the caller answers for the conditions, which are the same.
-        unsafe { self.cell.state().get() }
-            .as_mut()
-            .expect("an actor that handles messages has a state")
     }
 
     /// Returns what an exit signal comes to: an `Info` for an actor that traps exits, nothing when
@@ -96,6 +78,7 @@ impl<'a, A: Actor> Runner<'a, A> {
         cx: &Context<A>,
         envelope: &mut A::Envelope,
         ext: Option<&MessageExt<A>>,
+        notes: &mut TurnNotes,
     ) -> Result<FencingToken, Refusal> {
         if A::port(envelope)
             .deadline()
@@ -106,7 +89,7 @@ impl<'a, A: Actor> Runner<'a, A> {
         }
         let token = match ext {
             None => FencingToken::NONE,
-            Some(ext) => self.admit_ext(cx, envelope, ext)?,
+            Some(ext) => self.admit_ext(cx, envelope, ext, notes)?,
         };
         self.header.set_handling(A::method_index(envelope));
         if self.header.lease().is_some() {
@@ -121,6 +104,7 @@ impl<'a, A: Actor> Runner<'a, A> {
         cx: &Context<A>,
         envelope: &A::Envelope,
         ext: &MessageExt<A>,
+        notes: &mut TurnNotes,
     ) -> Result<FencingToken, Refusal> {
         if ext.incarnation != 0 && ext.incarnation != self.header.incarnation() {
             return Err(Refusal::Gone);
@@ -129,7 +113,7 @@ impl<'a, A: Actor> Runner<'a, A> {
             return Err(Refusal::Superseded);
         }
         if let Some(stamp) = &ext.stamp {
-            self.read_stamp(envelope, stamp);
+            Self::read_stamp(envelope, stamp, notes);
         }
         Ok(ext.token)
     }
@@ -145,7 +129,7 @@ impl<'a, A: Actor> Runner<'a, A> {
     }
 
     /// Notes how long a message has waited, and makes its span if it was sent within a trace.
-    fn read_stamp(&self, envelope: &A::Envelope, stamp: &Stamp) {
+    fn read_stamp(envelope: &A::Envelope, stamp: &Stamp, notes: &mut TurnNotes) {
         if let Some(sent) = stamp.sent {
             metrics::waited(A::NAME, sent.elapsed());
         }
@@ -154,8 +138,7 @@ impl<'a, A: Actor> Runner<'a, A> {
             let method = method.copied().unwrap_or_default();
             let state = stamp.trace_state.as_deref();
             let span = Box::new(trace::message_span(A::NAME, method, parent, state));
-            // SAFETY: the caller has the turn, and no message is being handled.
-            unsafe { self.cell.state().set_message_span(Some(span)) };
+            notes.message_span = Some(span);
         }
     }
 

@@ -10,7 +10,7 @@ use super::timers::Timers;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::handover::drop_start;
-use crate::actor::cell::state::ActorState;
+use crate::actor::cell::state::{ActorState, Turn};
 use crate::actor::child::Report;
 use crate::actor::context::Context;
 use crate::actor::spec::Start;
@@ -39,15 +39,13 @@ pub(super) async fn start<A: Actor>(
     let exit = match started {
         Ok(Ok(Start::Ready(_))) if cx.starts_anew() => Exit::NotStarted(not_saved()),
         Ok(Ok(Start::Ready(actor))) => {
-            let state = ActorState {
-                actor,
-                cx,
-                span,
-                crash: None,
-                timers: Timers::new::<A>(cell.idle_times()),
-            };
-            // SAFETY: the loop has the turn while this is polled, and there was no state before.
-            *unsafe { cell.state().get() } = Some(state);
+            {
+                // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
+                let mut turn = unsafe { Turn::new(&cell) };
+                turn.notes.span = span;
+                turn.notes.timers = Timers::new::<A>(cell.idle_times());
+                *turn.state.slot() = Some(ActorState { actor, cx });
+            }
             report.started(&cell.header).await;
             return Ok(());
         }
