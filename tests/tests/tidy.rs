@@ -4,16 +4,20 @@
 //! at nothing. It reads text and knows no syntax: comments and the tests at the end of a file are
 //! left out where a rule is about code.
 
+#[path = "tidy/framework_layers.rs"]
+mod framework_layers;
 #[path = "tidy/layers.rs"]
 mod layers;
 #[path = "tidy/rules.rs"]
 mod rules;
 #[path = "tidy/sources.rs"]
 mod sources;
+#[path = "tidy/type_names.rs"]
+mod type_names;
 
 use std::fs;
 
-use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, names_other_modules, read, root, sources};
+use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 
 /// No file is longer.
 const LINES_MAX: usize = 500;
@@ -63,26 +67,6 @@ fn the_framework_never_mentions_a_region() {
             ("framework/src/x.rs", "//! Never mentions a region."),
             ("regions/src/x.rs", "struct Region;"),
         ],
-    );
-}
-
-#[test]
-fn the_runtime_knows_no_other_module_of_the_framework() {
-    let rule: Rule = |source| {
-        let is_runtime = source.is_in("framework/src/runtime");
-        source.lines_with(|line| is_runtime && names_other_modules(line, &["runtime"]))
-    };
-    let path = "framework/src/runtime/x.rs";
-    keeps(
-        rule,
-        &[
-            (path, "use crate::runtime::sync;\nuse crate::cell::current;"),
-            (path, "use crate::{id, runtime};"),
-        ],
-    );
-    allows(
-        rule,
-        &[("framework/src/actor/x.rs", "use crate::actor::Actor;")],
     );
 }
 
