@@ -76,23 +76,22 @@
 //!
 //! # Source map
 //!
+//! Each module uses only those below it.
+//!
 //! ```text
-//! what programs use      actor/        Actor, ActorRef, Context, ChildSpec, monitors, links
-//!                        request/      calls, casts, reply ports, deadlock detection
-//!                        supervision/  supervisors, pools, the tree of a system
-//!                        registry/     names and keys
-//!                        remote/       sessions between nodes
-//!                        message/      archives of messages
-//!                        singleton/    leases, fencing tokens, redirected refs
-//!                        trace/        traces that follow requests through actors and nodes
-//!                        testing/      tools for tests (feature `test-util`)
-//!                             |
-//! one actor in memory    cell/         mailbox, life and state behind an ActorRef
-//!                             |
-//! execution              runtime/      run queues, inline runs, pooled memory
-//! numbers                metrics       for the program's metrics recorder
-//!                             |
-//!                        tokio
+//! testing/        tools for tests (feature `test-util`)
+//! system, error   the start and the shutdown of a system; the error that holds any other
+//! remote/         sessions between nodes
+//! supervision/    supervisors, pools, the tree of a system
+//! registry/       keys of actors
+//! actor/          one actor with its type: Actor, ActorRef, Context, ChildSpec
+//!   request/        the sender's side: calls, casts, reply ports
+//!   cell/           the receiver's side: state, message loop, incarnations
+//! header/         one actor without its type: life, signals, monitors, links, deadlocks
+//! lease/          leases and fencing tokens of singletons
+//! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
+//! message/, id    archives and shapes of messages; ids
+//! runtime/        mailboxes, run queues, pooled memory: knows nothing of actors
 //! ```
 //!
 //! The `mod.rs` of each folder lists its files.
@@ -103,20 +102,21 @@
 //!
 //! 1. `add` is a method of `CounterHandle`, to which the ref dereferences. `#[actor]` generates it
 //!    (`macros/src/actor/expand/public.rs`). It returns a [`Request`] with the arguments; nothing
-//!    is sent yet (`request/mod.rs`).
+//!    is sent yet (`actor/request/mod.rs`).
 //! 2. `.await` makes the request a [`Call`]. If the actor is idle and fast, has no lease and
 //!    belongs to the caller's runtime, the caller takes its turn and runs the method itself. An
 //!    async method runs to its first wait; the call then waits for the reply
-//!    (`request/inline_calls.rs`).
+//!    (`call.rs` and `inline_calls.rs` in `actor/request/`).
 //! 3. Otherwise the call is `Queued`. It packs the arguments and a [`ReplyPort`] into an envelope,
 //!    and puts that into the mailbox of the `ActorCell`. If the mailbox is full, the call waits for
-//!    room (`request/queued.rs`, `cell/mailbox/`).
+//!    room (`actor/request/queued.rs`, `send` in `actor/cell/mod.rs`, `runtime/mailbox/queue.rs`).
 //! 4. The first message for an idle actor also puts the actor into a run queue. A dispatcher takes
-//!    it out and gives it a turn (`runtime/scheduler/`).
+//!    it out and gives it a turn (`actor/cell/schedule.rs`, `runtime/scheduler/dispatcher.rs`).
 //! 5. In its turn, the actor takes one envelope after another. It drops those whose deadline has
-//!    passed, and runs the method for the others (`cell/incarnation/`).
-//! 6. The result goes through the reply port to the caller, and wakes it (`request/reply.rs`,
-//!    `request/oneshot/`).
+//!    passed, and runs the method for the others (`actor/cell/incarnation/message_loop.rs`, with
+//!    the order of a turn).
+//! 6. The result goes through the reply port to the caller, and wakes it (`actor/request/reply.rs`,
+//!    `runtime/oneshot/`).
 //!
 //! If the actor ends meanwhile, the messages that were in its mailbox fail with
 //! [`CallError::Exited`]. Later ones wait for the next incarnation, and fail with `Gone` if there
@@ -126,12 +126,12 @@
 //!
 //! 1. The call appends a frame to the outgoing batch of the session: the archived arguments behind
 //!    a header. The header has the id of the method, its shape and the time left
-//!    (`send_remote` in `request/queued.rs`, then `remote/open_session.rs`).
+//!    (`send_remote` in `actor/request/queued.rs`, then `remote/open_session.rs`).
 //! 2. The other node reads the frame, and finds the actor by its number (`remote/driver.rs`,
 //!    `remote/node_table.rs`).
 //! 3. The actor's cell looks up the method and compares the shape. It validates the archive, and
-//!    puts an envelope into the mailbox (`cell/endpoint.rs`). If the mailbox stays full for about
-//!    100 ms, the call fails with `Full`. A version without this method answers
+//!    puts an envelope into the mailbox (`actor/cell/endpoint.rs`). If the mailbox stays full for
+//!    about 100 ms, the call fails with `Full`. A version without this method answers
 //!    [`CallError::UnknownMessage`], and one with other types [`CallError::SchemaMismatch`].
 //! 4. The actor handles the message like any other. Its reply port archives the reply, and the
 //!    session returns it to the caller.
@@ -142,12 +142,12 @@
 //!
 //! 1. A method panics. The panic is caught and becomes [`ExitReason::Panic`]. A mark in the mailbox
 //!    divides the messages: those before it belong to the incarnation that ends, and those behind
-//!    it to the next (`cell/handover.rs`).
+//!    it to the next (`actor/cell/handover.rs`).
 //! 2. The caller of the method gets [`CallError::Exited`] with the reason, and so do the callers
 //!    before the mark. Casts before the mark are given to [`Actor::undelivered`].
-//! 3. The `#[stopped]` hook runs, and the state is dropped (`cell/incarnation/`).
-//! 4. `cell/schedule.rs` ends the incarnation: monitors get a [`Down`] and linked actors an exit
-//!    signal (`cell/header/`). Then the supervisor gets a report (`supervision/child.rs`).
+//! 3. The `#[stopped]` hook runs, and the state is dropped (`actor/cell/incarnation/`).
+//! 4. `actor/cell/schedule.rs` ends the incarnation: monitors get a [`Down`] and linked actors an
+//!    exit signal (`header/`). Then the supervisor gets a report (`actor/child.rs`).
 //! 5. The supervisor's state machine decides by the child's [`Policy`], the strategy and the number
 //!    of recent restarts. The result is a command: to start the child, perhaps after a back-off, or
 //!    to give it up (`supervision/state/restart.rs`).
@@ -157,12 +157,32 @@
 //! 7. If the child is given up, its cell is closed: the messages behind the mark and all later ones
 //!    are answered `Gone`.
 //!
+//! # The way of a shutdown
+//!
+//! The steps of [`System::shutdown`]:
+//!
+//! 1. The root supervisor gets the signal `Shutdown` (`supervision/root.rs`). A signal is a flag,
+//!    so no full mailbox delays it (`header/signals.rs`).
+//! 2. The root's state machine restarts no child any more. It asks the last child to stop, and sets
+//!    a deadline by that child's [`Shutdown`] (`supervision/state/stop.rs`).
+//! 3. A child that is a supervisor does the same with its own children. A dynamic supervisor asks
+//!    all of them at once (`supervision/server.rs`).
+//! 4. An actor finishes its current handler, and sees the signal before the next message. It then
+//!    ends as in steps 2 to 4 of a restart, with [`ExitReason::Shutdown`].
+//! 5. At its deadline a child is killed: its handler is dropped at an await, and `#[stopped]` does
+//!    not run. A child that still runs 500 ms later is reported as stuck, and is left behind.
+//! 6. The supervisor closes the child's cell, so that messages are answered `Gone`, and goes on
+//!    with the child before it.
+//! 7. After the first child the root ends. The sessions monitor the root, and close
+//!    (`remote/driver.rs`). `shutdown` returns, with [`Error::Stuck`] if an actor was left behind.
+//!
 //! # Architecture invariants
 //!
 //! Tests in `tests/tests/tidy.rs` of the repository check them:
 //!
 //! - This crate names nothing of the crates that are built on it.
-//! - `runtime/` uses no other folder of this crate.
+//! - A module uses only those below it in the source map.
+//! - No two files export types of the same name.
 //! - Code that decides is pure: it takes `now`, reads no clock and no socket, and returns commands.
 //!   This holds for `supervision/state/`, for the frames, the handshake and the session in
 //!   `remote/`, and for the queue of a pool. The drivers beside it decide nothing.

@@ -6,14 +6,16 @@
 //! [`Actor::Envelope`], whose variants also hold the typed reply ports.
 //!
 //! ```text
-//! actor_ref, raw_ref     typed addresses; how a request finds its actor
-//! context                what a handler may do on behalf of its actor
-//! spec, policy, start_fn how an actor is started, restarted and stopped
-//! exit, monitor, link    exit reasons, and how other actors learn of an end
-//! handler                the future of one async method
-//! label                  the name of an actor in reports
-//! saved                  state that outlives an instance, and the stores that keep it
+//! actor_ref, raw_ref           typed addresses; how a request finds its actor
+//! redirect, names              refs that follow a singleton; names that are unique in a system
+//! request/                     the sender's side: calls, casts, reply ports
+//! cell/                        the receiver's side: state, message loop, incarnations
+//! context, handler             the rights of a handler; the future of one async method
+//! spec, start_fn, start_error  how an actor is started
+//! child, system                the actor for its supervisor; the system for its actors
+//! saved                        state that outlives an instance, and the stores that keep it
 //! ```
+//! Code that need not know the type of an actor belongs in [`header`](crate::header).
 
 pub(crate) mod actor_ref;
 pub(crate) mod cell;
@@ -29,6 +31,7 @@ pub(crate) mod spec;
 pub(crate) mod start_error;
 pub(crate) mod start_fn;
 pub(crate) mod system;
+
 use std::future::Future;
 use std::time::Duration;
 

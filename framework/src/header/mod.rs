@@ -1,13 +1,14 @@
 //! The untyped half of an actor cell: identity, life, signals, observers.
 //!
 //! ```text
-//! life         where the actor is in its life: one atomic word, see `cell::life`
-//! signals      what the actor is asked to do at once: stop, shut down, be killed
-//! record       what changes at starts and ends only, under a lock: the supervisor, exit reasons
-//! rare         what few actors need, in a box: monitors, links, waiting calls
+//! life, signals        the phase of the actor, in one atomic word; stop, shut down, expire, kill
+//! exit, panics         exit reasons; panics as exit reasons
+//! monitor, link        how other actors learn of an end
+//! policy, parent       how the actor is restarted and stopped; its supervisor
+//! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
+//! label, header_ref    its name in reports; references to a header
+//! address, ref_name    its number and its name for other nodes
 //! ```
-//! The files beside this one: `header_ref` has references to a header, whatever it is part of, and
-//! `parent` has the actor's link to its supervisor. `address` has its number and name for peers.
 //!
 //! Supervisors, supervised tasks and the root of a system have a header, too, without a cell of
 //! their own or without its loop.

@@ -3,6 +3,11 @@
 //! The framework checks the lease before the start of its actor, before each message, and before
 //! each effect: a reply, a request, a timer, a monitor, a spawn. Granting, renewing and timing
 //! leases is the business of the code that provides the [`Validity`].
+//!
+//! ```text
+//! fencing      the token on each message of a holder, and the table that rejects earlier holders
+//! shared_log   few log lines for the many actors that share leases under one name
+//! ```
 
 pub(crate) mod fencing;
 pub(crate) mod shared_log;

@@ -43,15 +43,13 @@
 //! wire_format                      the specification: bytes, and the rules of a session
 //! connect, listener, tcp           connecting, accepting, and the exchange of hellos
 //! peer                             looking up actors on another node
-//! refs, ref_name, node_table       refs in messages, and the sessions that they lead through
+//! refs, node_table                 refs in messages, and the sessions that they lead through
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
 //! driver, writer, open_session     the tasks of an open session, and what refs share with them
 //! session, action, handshake       the protocol                                          (pure)
 //! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
 //! incoming, outgoing               the receive buffer and the send buffer                (pure)
-//! shape, fingerprint               hashes by which two versions of a program are told apart
-//! link                             the interface between actors and sessions
 //! ```
 //!
 //! The pure modules read no clock and no socket. They are public for tests and tools; programs need

@@ -1,18 +1,12 @@
 //! One actor in memory, from its first start to its last end: the object behind an `ActorRef`.
 //!
 //! ```text
-//! life         where the actor is in its life: the state machine, drawn there
-//! header/      the untyped half: identity, life, signals, observers
-//! mailbox/     the message queue, and the turn: the exclusive right to run the actor
 //! handover     from one incarnation to the next: which messages are for whom
 //! incarnation/ one run of the actor: start, messages, end
-//! state        the actor's state while it runs
+//! state        the actor's state while it runs, and the `Turn` that gives access to it
 //! sampler      which messages are measured
 //! schedule     the cell as the scheduler runs it
-//! current      the actor on whose behalf this thread runs
-//! signals      stop, shut down, expire, kill
 //! envelope     the content of the mailbox
-//! panics       panics of the actor's code as exit reasons
 //! refuse       answers for messages that nobody handles
 //! exit_hooks   callbacks at the end of an incarnation
 //! endpoint     the cell as other nodes reach it

@@ -3,9 +3,10 @@
 //! ```text
 //! call, inline_calls, queued  a call: run by its caller, or sent
 //! cast, delayed               a cast that waits for room; a cast after a delay
-//! reply, oneshot              the port that a handler answers through; its channel to the caller
+//! reply                       the port that a handler answers through
 //! forward                     passes a reply port on, so that another actor answers the call
-//! deadlock, probe, call_timer find calls that wait for one another: here, on other nodes, and when
+//! call_timer, probe           the deadline of a call; the search for a deadlock on other nodes
+//! node_link                   the interface between actors and sessions
 //! error, method               errors; traits of generated code
 //! ```
 
