@@ -231,7 +231,7 @@ pub use crate::actor::saved::{
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start_error::StartError;
-pub use crate::actor::system::System;
+pub use crate::actor::system::{Starting, System};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::error::Error;
 pub use crate::header::deadlock::WaitStep;
@@ -249,4 +249,4 @@ pub use crate::supervision::pool::{
     POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
 };
 pub use crate::supervision::tree::{MailboxLevel, Tree, TreeNode};
-pub use crate::system::{Starting, SystemBuilder};
+pub use crate::system::SystemBuilder;

@@ -1,22 +1,17 @@
-//! Starts a [`System`], spawns actors under its root supervisor, and shuts it down.
+//! Starts a [`System`], stops its actors, and shuts it down.
 //!
 //! A process may have several systems, which share nothing but the runtime they run on.
 
-use std::fmt;
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
-use tokio::task::coop;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::child::Child;
-use crate::actor::spec::Spec;
-use crate::actor::start_error::StartError;
 use crate::actor::system::System;
 use crate::error::Error;
+use crate::header::panics;
 use crate::header::signals::Signal;
-use crate::header::{current, panics};
 use crate::id::{NodeId, random};
 use crate::metrics;
 use crate::remote::node_table::NodeTable;
@@ -24,7 +19,6 @@ use crate::runtime::inline::{self, InlinePolicy};
 use crate::supervision::root::Root;
 use crate::supervision::tree::Tree;
 use crate::supervision::{ChildError, GivenUpWatch, ShutdownReport};
-use crate::trace;
 
 /// The settings of a new [`System`].
 #[derive(Clone, Debug)]
@@ -66,48 +60,6 @@ impl SystemBuilder {
     }
 }
 
-/// The start of an actor that [`System::begin_spawn`] has begun. It goes on when this is dropped.
-#[must_use = "only this says whether the actor has started"]
-pub struct Starting {
-    system: System,
-    child: Arc<dyn Child>,
-    answer: oneshot::Receiver<Result<(), StartError>>,
-}
-
-impl Starting {
-    /// Waits until the actor has started.
-    ///
-    /// # Errors
-    /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
-    ///
-    /// # Cancel safety
-    /// When this future is dropped, the actor may start nevertheless.
-    pub async fn finished(self) -> Result<(), StartError> {
-        let Self {
-            system,
-            child,
-            answer,
-        } = self;
-        // Another actor must not run within the trace of this task.
-        if !trace::is_traced() {
-            inline::run_queued_before_wait(system.scheduler(), || !answer.is_empty()).await;
-        }
-        let error = match answer.await {
-            Ok(Ok(())) => return Ok(()),
-            Ok(Err(error)) => error,
-            Err(_) => StartError::SystemDown,
-        };
-        child.discard().await;
-        Err(error)
-    }
-}
-
-impl fmt::Debug for Starting {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Starting")
-    }
-}
-
 impl System {
     /// Starts a system with default settings on the current tokio runtime.
     ///
@@ -124,49 +76,6 @@ impl System {
             node: None,
             inline_calls: inline::default_policy(),
         }
-    }
-
-    /// Starts an actor, or a supervisor with its children, under the root supervisor. Waits until
-    /// it has started.
-    ///
-    /// There is no timeout: an `#[init]` that never ends is waited for without end, even when the
-    /// system is shut down meanwhile.
-    ///
-    /// # Errors
-    /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
-    ///
-    /// # Cancel safety
-    /// When this future is dropped, the actor may start nevertheless.
-    pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
-        // A loop of spawns lets other tasks run.
-        coop::consume_budget().await;
-        let (actor, starting) = self.begin_spawn(spec)?;
-        starting.finished().await?;
-        Ok(actor)
-    }
-
-    /// Like [`spawn`](Self::spawn), but returns the ref before the actor has started. Messages wait
-    /// in its mailbox until then.
-    ///
-    /// # Errors
-    /// As for [`spawn`](Self::spawn). [`Starting::finished`] has those of the start itself.
-    pub fn begin_spawn<S: Spec>(
-        &self,
-        spec: S,
-    ) -> Result<(ActorRef<S::Actor>, Starting), StartError> {
-        if !current::may_act() {
-            return Err(StartError::LeaseExpired);
-        }
-        let (actor, child) = spec.build(self, None)?.into_parts();
-        let (reply, answer) = oneshot::channel();
-        Root::of(self).add(Arc::clone(&child), reply);
-        let system = self.clone();
-        let starting = Starting {
-            system,
-            child,
-            answer,
-        };
-        Ok((actor, starting))
     }
 
     /// Stops an actor or supervisor that [`spawn`](Self::spawn) has started, within its shutdown

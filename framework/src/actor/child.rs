@@ -7,12 +7,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, oneshot};
 
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
+use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;
@@ -97,6 +98,10 @@ pub(crate) trait RootSupervisor: Any + Send + Sync {
     fn runtime(&self) -> &Handle;
 
     fn has_ended(&self) -> bool;
+
+    /// Starts a child. `reply` receives the result of the start, or is dropped when the root has
+    /// ended.
+    fn add(&self, child: Arc<dyn Child>, reply: oneshot::Sender<Result<(), StartError>>);
 
     /// Handles the report of a child.
     fn handle_event(&self, event: Event);

@@ -1,4 +1,4 @@
-//! [`System`] as its actors see it: the runtime, the names, the fencing table and the root.
+//! [`System`] as its actors see it: it spawns them, and has their runtime, names and root.
 //!
 //! The methods that need a higher layer are there: [`crate::system`] starts and stops a system, and
 //! [`crate::remote`] connects it.
@@ -8,15 +8,21 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use tokio::sync::oneshot;
+use tokio::task::coop;
+
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::child::RootSupervisor;
+use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::raw_ref::RawRef;
+use crate::actor::spec::Spec;
+use crate::actor::start_error::StartError;
+use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
 use crate::message::form::Form;
-use crate::runtime::inline::{HandlerTime, InlineCalls, InlinePolicy};
+use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy};
 use crate::runtime::scheduler::Scheduler;
 use crate::trace;
 
@@ -67,6 +73,49 @@ impl System {
             node_table,
             has_peers: AtomicBool::new(false),
         }))
+    }
+
+    /// Starts an actor, or a supervisor with its children, under the root supervisor. Waits until
+    /// it has started.
+    ///
+    /// There is no timeout: an `#[init]` that never ends is waited for without end, even when the
+    /// system is shut down meanwhile.
+    ///
+    /// # Errors
+    /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
+    ///
+    /// # Cancel safety
+    /// When this future is dropped, the actor may start nevertheless.
+    pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
+        // A loop of spawns lets other tasks run.
+        coop::consume_budget().await;
+        let (actor, starting) = self.begin_spawn(spec)?;
+        starting.finished().await?;
+        Ok(actor)
+    }
+
+    /// Like [`spawn`](Self::spawn), but returns the ref before the actor has started. Messages wait
+    /// in its mailbox until then.
+    ///
+    /// # Errors
+    /// As for [`spawn`](Self::spawn). [`Starting::finished`] has those of the start itself.
+    pub fn begin_spawn<S: Spec>(
+        &self,
+        spec: S,
+    ) -> Result<(ActorRef<S::Actor>, Starting), StartError> {
+        if !current::may_act() {
+            return Err(StartError::LeaseExpired);
+        }
+        let (actor, child) = spec.build(self, None)?.into_parts();
+        let (reply, answer) = oneshot::channel();
+        self.root().add(Arc::clone(&child), reply);
+        let system = self.clone();
+        let starting = Starting {
+            system,
+            child,
+            answer,
+        };
+        Ok((actor, starting))
     }
 
     /// Finds an actor of this system by its name. The actor may be between two incarnations.
@@ -160,5 +209,47 @@ impl fmt::Debug for System {
             .field("name", &self.0.name)
             .field("node", &self.0.node)
             .finish()
+    }
+}
+
+/// The start of an actor that [`System::begin_spawn`] has begun. It goes on when this is dropped.
+#[must_use = "only this says whether the actor has started"]
+pub struct Starting {
+    system: System,
+    child: Arc<dyn Child>,
+    answer: oneshot::Receiver<Result<(), StartError>>,
+}
+
+impl Starting {
+    /// Waits until the actor has started.
+    ///
+    /// # Errors
+    /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
+    ///
+    /// # Cancel safety
+    /// When this future is dropped, the actor may start nevertheless.
+    pub async fn finished(self) -> Result<(), StartError> {
+        let Self {
+            system,
+            child,
+            answer,
+        } = self;
+        // Another actor must not run within the trace of this task.
+        if !trace::is_traced() {
+            inline::run_queued_before_wait(system.scheduler(), || !answer.is_empty()).await;
+        }
+        let error = match answer.await {
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(error)) => error,
+            Err(_) => StartError::SystemDown,
+        };
+        child.discard().await;
+        Err(error)
+    }
+}
+
+impl fmt::Debug for Starting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Starting")
     }
 }

@@ -145,12 +145,6 @@ impl Root {
         }
     }
 
-    /// Starts a child. `reply` receives the result of the start, or is dropped when the root has
-    /// ended.
-    pub(crate) fn add(&self, child: Arc<dyn Child>, reply: StartReply) {
-        self.update(|driver| driver.add(None, child, false, Some(reply)));
-    }
-
     /// Stops a child. `reply` receives a message when the child has ended, or is dropped when the
     /// root has.
     pub(crate) fn terminate(&self, header: HeaderRef, reply: ChildReply) {
@@ -204,6 +198,10 @@ impl Root {
 impl RootSupervisor for Root {
     fn header(&self) -> &Header {
         &self.header
+    }
+
+    fn add(&self, child: Arc<dyn Child>, reply: StartReply) {
+        self.update(|driver| driver.add(None, child, false, Some(reply)));
     }
 
     fn handle_event(&self, event: Event) {
