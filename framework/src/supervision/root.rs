@@ -17,7 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, broadcast, oneshot, watch};
+use tokio::sync::{Notify, broadcast, watch};
 use tokio::time::Instant;
 
 use super::Flags;
@@ -51,10 +51,8 @@ pub(crate) struct Root {
     changed: Notify,
     pub(super) given_up: broadcast::Sender<Box<GivenUp>>,
     pub(super) unclean_exits: Arc<UncleanExits>,
-    /// Receives a message when the root has ended. The first shutdown takes it.
-    ended: Mutex<Option<oneshot::Receiver<()>>>,
-    /// The result of the shutdown, for all callers that wait for it.
-    result: watch::Sender<Option<ShutdownReport>>,
+    /// Changes once, when the root has ended.
+    report: watch::Receiver<ShutdownReport>,
 }
 
 #[derive(Default)]
@@ -68,7 +66,7 @@ struct GuardedDriver {
 impl Root {
     /// Starts a root on the runtime.
     pub(crate) fn start(runtime: &Handle) -> Arc<Self> {
-        let (end, ended) = oneshot::channel();
+        let (ended, report) = watch::channel(ShutdownReport::default());
         let header = HeaderRef::new(Arc::new(Header::new(ROOT, Some(Label::Name("root")), None)));
         let _begun = header.begin(0);
         header.life.run();
@@ -82,8 +80,7 @@ impl Root {
             changed: Notify::new(),
             given_up: broadcast::Sender::new(GIVEN_UP_MAX),
             unclean_exits: Arc::default(),
-            ended: Mutex::new(Some(ended)),
-            result: watch::Sender::new(None),
+            report,
         });
         let mut driver = Driver::new(
             parent,
@@ -104,7 +101,7 @@ impl Root {
             for actor in &stuck {
                 task.0.unclean_exits.add_stuck(actor);
             }
-            let _ = end.send(());
+            ended.send_replace(task.0.unclean_exits.report());
         });
         root
     }
@@ -119,29 +116,14 @@ impl Root {
     pub(crate) async fn shut_down(&self) -> ShutdownReport {
         self.unclean_exits.start_recording();
         self.header.signal(Signal::Shutdown);
-        let ended = self
-            .ended
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        if let Some(ended) = ended {
-            // A task of its own, so that dropping this future does not lose the result for other
-            // callers.
-            let (unclean_exits, result) = (Arc::clone(&self.unclean_exits), self.result.clone());
-            self.runtime.spawn(async move {
-                // An error means that the root was dropped with its runtime, so it has ended, too.
-                let _ = ended.await;
-                let report = unclean_exits.report();
-                result.send_replace(Some(report));
-            });
-        }
         if let Some(actor) = self.current_actor() {
             return ShutdownReport::of_caller(&actor);
         }
-        let mut result = self.result.subscribe();
-        match result.wait_for(Option::is_some).await {
-            Ok(report) => report.clone().unwrap_or_default(),
-            Err(_) => ShutdownReport::default(),
+        let mut report = self.report.clone();
+        match report.changed().await {
+            Ok(()) => report.borrow().clone(),
+            // The root was dropped with its runtime, so it has ended, too.
+            Err(_) => self.unclean_exits.report(),
         }
     }
 

@@ -123,6 +123,13 @@ fn a_queued_message_with_a_ref_to_its_own_actor_does_not_leak() {
 }
 
 #[test]
+fn the_shutdown_of_a_system_whose_runtime_was_dropped_returns() {
+    let system = runtime(0).block_on(async { System::new("test") });
+    let shutdown = async { tokio::time::timeout(PATIENCE, system.shutdown()).await };
+    assert_eq!(runtime(0).block_on(shutdown), Ok(Ok(())));
+}
+
+#[test]
 fn a_call_from_another_runtime_fails_when_the_actors_runtime_shuts_down() {
     let argument = Arc::new(());
     let (one, other) = (runtime(2), runtime(0));
