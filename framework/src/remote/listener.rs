@@ -350,33 +350,28 @@ async fn make_room(handshakes: &mut VecDeque<(Instant, AbortHandle)>, shared: &S
     }
 }
 
-/// Does the handshake of one connection, and reports a refusal.
+/// Does the handshake of one connection, and logs its failure.
 async fn serve(shared: Arc<Shared>, stream: TcpStream, from: SocketAddr) {
     let limit = shared.options.hello_timeout;
-    let why = match tokio::time::timeout(limit, open_session(&shared, stream)).await {
+    let why = match tokio::time::timeout(limit, open_session(&shared, stream, from)).await {
         Ok(Ok(())) => return,
-        Ok(Err(refused)) => refused,
-        Err(_) => AcceptError::Silent(limit),
+        Ok(Err(error)) => error.to_string(),
+        Err(_) => format!("the other end sent no hello within {limit:?}"),
     };
-    match &why {
-        // Discovery shows a node its own address too, and only a connection tells that it is.
-        AcceptError::Hello(HelloError::SameNode { .. }, _) => {
-            tracing::debug!(target: "quorate::remote", %from, %why, "a connection was refused");
-        }
-        AcceptError::Hello(_, node) => shared.refusals.log(from, node.as_deref(), &why.to_string()),
-        AcceptError::Silent(_) | AcceptError::Io(_) => {
-            shared.refusals.log(from, None, &why.to_string());
-        }
-    }
+    shared.refusals.log(from, None, &why);
 }
 
-/// Reads the hello, answers it, and opens the session on the system's runtime.
-async fn open_session(shared: &Shared, stream: TcpStream) -> Result<(), AcceptError> {
+/// Reads the hello, answers it, and opens the session on the system's runtime or logs the refusal.
+async fn open_session(
+    shared: &Shared,
+    stream: TcpStream,
+    from: SocketAddr,
+) -> Result<(), HelloIoError> {
     let accepted = Connection::accept(stream, &shared.options.tls).await;
     let mut connection = accepted.map_err(HelloIoError::Io)?;
     let (theirs, ref_form) = match tcp::read_hello(&mut connection).await? {
         (Kind::Hello, body) => (Hello::from_bytes(&body), handshake::ref_form(&body)),
-        (kind, _) => return Err(HelloIoError::Unexpected(kind).into()),
+        (kind, _) => return Err(HelloIoError::Unexpected(kind)),
     };
     let node = theirs.as_ref().ok().map(|theirs| theirs.node.clone());
     let (ours, admitted) = shared.admit(theirs, connection.certificate_names());
@@ -398,16 +393,23 @@ async fn open_session(shared: &Shared, stream: TcpStream) -> Result<(), AcceptEr
             let session = SessionLink::new(session);
             let system = &admitted.system;
             system.nodes().add_accepted(system, session);
-            Ok(())
         }
         Err(error) => {
             let refusal = handshake::refusal(&ours, &error);
             tcp::send_hello(&mut connection, Kind::HelloRefused, refusal)
                 .await
                 .map_err(HelloIoError::Io)?;
-            Err(AcceptError::Hello(error, node))
+            if matches!(error, HelloError::SameNode { .. }) {
+                // Discovery shows a node its own address, and only a connection tells that it is.
+                tracing::debug!(target: "quorate::remote", %from, why = %error, "a connection was refused");
+            } else {
+                shared
+                    .refusals
+                    .log(from, node.as_deref(), &error.to_string());
+            }
         }
     }
+    Ok(())
 }
 
 /// A node that may talk to one of the systems here.
@@ -464,31 +466,5 @@ impl Shared {
             })
         });
         (ours, admitted)
-    }
-}
-
-/// A connection was closed before a session began.
-#[derive(Debug)]
-enum AcceptError {
-    /// The connection took longer than this for its hello.
-    Silent(Duration),
-    Io(HelloIoError),
-    /// The hello, with the name of its node if that could be read, was not accepted.
-    Hello(HelloError, Option<String>),
-}
-
-impl From<HelloIoError> for AcceptError {
-    fn from(error: HelloIoError) -> Self {
-        Self::Io(error)
-    }
-}
-
-impl fmt::Display for AcceptError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Silent(limit) => write!(f, "the other end sent no hello within {limit:?}"),
-            Self::Io(error) => error.fmt(f),
-            Self::Hello(error, _) => error.fmt(f),
-        }
     }
 }

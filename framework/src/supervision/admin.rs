@@ -5,7 +5,8 @@
 //! the retry of a failed restart, so a child can be stopped in the middle of a restart loop.
 
 use super::child_info::{ChildCounts, ChildInfo};
-use super::request::{ChildError, ChildSelector, RestartError, SupervisorRequest};
+use super::error::{ChildError, RestartError};
+use super::request::{ChildSelector, SupervisorRequest};
 use super::spec::Supervisor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::spec::Spec;

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use super::Flags;
 use super::child_info::ChildInfo;
-use super::request::{ChildError, ChildSelector, RequestSender, SupervisorRequest};
+use super::error::ChildError;
+use super::request::{ChildSelector, RequestSender, SupervisorRequest};
 use super::spec::check_child;
 use super::state::SupervisorKind;
 use crate::actor::Actor;

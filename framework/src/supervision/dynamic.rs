@@ -4,7 +4,8 @@ use std::marker::PhantomData;
 
 use super::builtin::builtin_supervisor;
 use super::child_info::{ChildCounts, ChildInfo};
-use super::request::{ChildError, ChildSelector};
+use super::error::ChildError;
+use super::request::ChildSelector;
 use super::spec::{Dynamic, SupervisorSpec};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;

@@ -125,6 +125,7 @@
 //! builtin, dynamic, partition the supervisors of this crate
 //! tasks, pool                 futures that run once; workers that are lent to callers
 //! client, request, admin      changes to the children of a running supervisor
+//! error                       the errors of these changes
 //! child_info, tree            reports: the children of a supervisor, the tree of a system
 //! unclean_exits, given_up     the actors that a shutdown had to kill; those with too many restarts
 //! rules.md                    the rules of OTP and Elixir, and where Quorate differs
@@ -139,6 +140,7 @@ mod child_info;
 pub(crate) mod client;
 pub(crate) mod driver;
 mod dynamic;
+mod error;
 mod given_up;
 mod intensity;
 mod partition;
@@ -160,9 +162,9 @@ use std::time::Duration;
 
 pub use self::child_info::{ChildCounts, ChildInfo, ChildStatus};
 pub use self::dynamic::{DynamicSupervisor, DynamicSupervisorHandle};
+pub use self::error::{ChildError, RestartError};
 pub use self::given_up::{GIVEN_UP_MAX, GivenUp, GivenUpWatch};
 pub use self::partition::{PartitionSupervisor, PartitionSupervisorHandle};
-pub use self::request::{ChildError, RestartError};
 pub use self::spec::{Children, Dynamic, Supervisor, SupervisorMessage, SupervisorSpec};
 pub use self::tasks::{
     LinkedTask, Task, TaskError, TaskStream, TaskSupervisor, TaskSupervisorHandle,

@@ -4,8 +4,8 @@ use super::ActorCell;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::request::node_link::{Endpoint, MessageHead};
-use crate::actor::request::reply::{RemotePort, Unhandled};
-use crate::actor::request::{Failure, IncomingMethod, Refusal};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{IncomingMethod, Refusal};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::Body;
@@ -70,7 +70,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         if let Item::Message { mut envelope, .. } = item.into_inner()
             && A::port(&mut envelope).is_call()
         {
-            A::port(&mut envelope).refuse(&Unhandled(Failure::Refused(refusal)));
+            A::port(&mut envelope).refuse(refusal);
             return Ok(());
         }
         Err(refusal)

@@ -2,7 +2,6 @@
 
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::request::reply::Unhandled;
 use crate::actor::request::{Failure, Refusal};
 use crate::header::panics;
 use crate::metrics;
@@ -20,16 +19,15 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
     let Item::Message { mut envelope, ext } = item else {
         return;
     };
-    let failure = Failure::Refused(refusal.clone());
     if let Some(bounce) = ext.and_then(|ext| ext.into_inner().bounce)
-        && failure.may_redirect()
+        && Failure::Refused(refusal.clone()).may_redirect()
     {
         bounce.send(envelope);
         return;
     }
     let port = A::port(&mut envelope);
     if port.is_call() {
-        port.refuse(&Unhandled(failure));
+        port.refuse(refusal.clone());
     } else {
         metrics::lost(A::NAME, refusal.label());
         A::undelivered(A::into_message(envelope));

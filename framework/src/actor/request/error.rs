@@ -307,7 +307,7 @@ impl<T> std::error::Error for CastError<T> {}
 
 /// Why a request was certainly not handled. A redirected ref may send it to the next location.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub enum Refusal {
     /// The actor is gone.
     Gone,
     /// The actor ended while the message was in its mailbox.

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use crate::actor::request::node_link::{Answer, RequestId};
-use crate::actor::request::{CallError, Failure};
+use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -256,7 +256,7 @@ pub trait Port {
     /// Notes that an incarnation with a lease handles the message.
     fn bind(&mut self, answerer: &Answerer);
     /// Answers that the message was not handled.
-    fn refuse(&mut self, refusal: &Unhandled);
+    fn refuse(&mut self, refusal: Refusal);
 }
 
 /// An incarnation with a lease. After the lease has expired, ports answer nothing in its name.
@@ -268,11 +268,6 @@ impl fmt::Debug for Answerer {
         write!(f, "Answerer({})", self.0.id)
     }
 }
-
-/// The failure that the framework answers for an actor that has not handled a message.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct Unhandled(pub(crate) Failure);
 
 impl<T> Port for ReplyPort<T> {
     fn is_call(&self) -> bool {
@@ -313,8 +308,8 @@ impl<T> Port for ReplyPort<T> {
         };
     }
 
-    fn refuse(&mut self, refusal: &Unhandled) {
-        self.answer_failure(refusal.0.clone());
+    fn refuse(&mut self, refusal: Refusal) {
+        self.answer_failure(Failure::Refused(refusal));
     }
 }
 

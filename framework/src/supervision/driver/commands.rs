@@ -10,7 +10,7 @@ use crate::header::policy::Shutdown;
 use crate::header::signals::Signal;
 use crate::metrics;
 use crate::runtime::log_limiter::log_limited;
-use crate::supervision::request::ChildError;
+use crate::supervision::error::ChildError;
 use crate::supervision::state::{ChildState, Command, Key};
 use crate::supervision::{DEFAULT_INTENSITY, DEFAULT_PERIOD};
 

@@ -9,7 +9,8 @@ use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::start_error::StartError;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
-use crate::supervision::request::{ChildError, ChildReply, StartReply};
+use crate::supervision::error::ChildError;
+use crate::supervision::request::{ChildReply, StartReply};
 
 #[derive(Default)]
 #[must_use = "deferred actions must be run"]

@@ -10,9 +10,8 @@ use crate::actor::child::{Child, ReportTo};
 use crate::actor::start_error::StartError;
 use crate::header::{Header, HeaderRef};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
-use crate::supervision::request::{
-    ChildError, ChildReply, ChildSelector, StartReply, SupervisorRequest,
-};
+use crate::supervision::error::ChildError;
+use crate::supervision::request::{ChildReply, ChildSelector, StartReply, SupervisorRequest};
 use crate::supervision::state::Key;
 
 impl Driver {
@@ -132,7 +131,7 @@ impl Driver {
 
     fn delete(&mut self, child: &ChildSelector) -> Result<(), ChildError> {
         let key = self.find(child).ok_or(ChildError::NotFound)?;
-        Ok(self.state.delete(key)?)
+        self.state.delete(key)
     }
 
     fn find(&self, child: &ChildSelector) -> Option<Key> {

@@ -4,17 +4,11 @@ use tokio::time::Instant;
 
 use super::{Cause, ChildRecord, ChildState, Key, Phase, StateMachine, SupervisorKind};
 use crate::header::policy::SharedPolicy;
+use crate::supervision::error::ChildError;
 
 /// The dynamic supervisor has reached `max_children`. Nothing was started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TooManyChildren;
-
-/// The reason why a child can be neither started again nor deleted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ChildBusy {
-    Running,
-    Restarting,
-}
 
 impl<E> StateMachine<E> {
     /// Returns whether a boot or a group restart is in progress. Requests wait until it is over, as
@@ -74,7 +68,7 @@ impl<E> StateMachine<E> {
     }
 
     /// Starts an idle child again, unless the supervisor is stopping.
-    pub(crate) fn start_again(&mut self, key: Key) -> Result<(), ChildBusy> {
+    pub(crate) fn start_again(&mut self, key: Key) -> Result<(), ChildError> {
         self.check_idle(key)?;
         if !self.is_ending() {
             self.start(key, Cause::Requested);
@@ -83,20 +77,20 @@ impl<E> StateMachine<E> {
     }
 
     /// Forgets an idle child.
-    pub(crate) fn delete(&mut self, key: Key) -> Result<(), ChildBusy> {
+    pub(crate) fn delete(&mut self, key: Key) -> Result<(), ChildError> {
         self.check_idle(key)?;
         self.discard(key);
         Ok(())
     }
 
     /// Returns an error when the child runs or is being restarted.
-    pub(crate) fn check_idle(&self, key: Key) -> Result<(), ChildBusy> {
+    pub(crate) fn check_idle(&self, key: Key) -> Result<(), ChildError> {
         match self.child_state(key) {
             Some(ChildState::Idle) | None => Ok(()),
             Some(ChildState::Waiting | ChildState::Starting(_) | ChildState::StuckThenStart(_)) => {
-                Err(ChildBusy::Restarting)
+                Err(ChildError::Restarting)
             }
-            Some(_) => Err(ChildBusy::Running),
+            Some(_) => Err(ChildError::Running),
         }
     }
 }

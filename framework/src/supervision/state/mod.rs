@@ -41,7 +41,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-pub(crate) use self::admin::ChildBusy;
 use self::group::GroupRestart;
 pub(crate) use self::model::{Cause, ChildState, Command, Ending, SupervisorKind};
 use self::record::ChildRecord;

@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::harness::{A, B, C, Harness, WORKER, crash, with};
 use crate::header::exit::ExitReason;
 use crate::header::policy::{Backoff, ChildPolicy, Restart, Shutdown};
-use crate::supervision::state::admin::{ChildBusy, TooManyChildren};
+use crate::supervision::ChildError;
+use crate::supervision::state::admin::TooManyChildren;
 use crate::supervision::state::{
     Cause, ChildState, Command, Ending, Key, STUCK_AFTER, SupervisorKind,
 };
@@ -414,12 +415,12 @@ fn r9_an_added_child_that_ignores_is_kept_unless_temporary_or_dynamic() {
 #[test]
 fn r21_restart_and_delete_need_an_idle_child() {
     let mut supervisor = Harness::running(SupervisorKind::Declared, &[WORKER; 2]);
-    assert_eq!(supervisor.state.start_again(A), Err(ChildBusy::Running));
-    assert_eq!(supervisor.state.delete(A), Err(ChildBusy::Running));
+    assert_eq!(supervisor.state.start_again(A), Err(ChildError::Running));
+    assert_eq!(supervisor.state.delete(A), Err(ChildError::Running));
     supervisor.exited(0.1, A, &crash());
     assert_eq!(supervisor.start_failed(0.1, A), [Retry(A)]);
-    assert_eq!(supervisor.state.start_again(A), Err(ChildBusy::Restarting));
-    assert_eq!(supervisor.state.delete(A), Err(ChildBusy::Restarting));
+    assert_eq!(supervisor.state.start_again(A), Err(ChildError::Restarting));
+    assert_eq!(supervisor.state.delete(A), Err(ChildError::Restarting));
 
     // R22: a child can be terminated in the middle of its restart loop.
     assert!(supervisor.state.terminate(supervisor.start, A));
