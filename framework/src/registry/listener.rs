@@ -11,6 +11,7 @@ use tokio::sync::Notify;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::runtime::sync::{read, write};
 
 /// The greatest number of events that wait for one listener. Further ones are dropped and counted.
 pub const LISTENER_MAX: usize = 1_024;
@@ -121,7 +122,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
             }),
             changed: Notify::new(),
         });
-        let mut listeners = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut listeners = write(&self.0);
         listeners.retain(|listener| listener.strong_count() > 0);
         listeners.push(Arc::downgrade(&queue));
         RegistryListener(queue)
@@ -130,7 +131,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
     /// Sends an event to all listeners. `event` is called once for each of them, and never when
     /// there is none.
     pub(super) fn send(&self, event: impl Fn() -> RegistryEvent<A, K, V>) {
-        let listeners = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let listeners = read(&self.0);
         for listener in listeners.iter().filter_map(Weak::upgrade) {
             listener.push(event());
         }

@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock};
 
 use super::Entry;
 use super::error::{RegisterError, UpdateError};
@@ -20,6 +20,7 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::{ExitHook, IncarnationId};
 use crate::actor::context::Context;
+use crate::runtime::sync::{read, write};
 
 struct Registration<A: Actor, V> {
     /// Grows with each registration. It orders the registrations of one key, and identifies them.
@@ -80,7 +81,7 @@ where
             return Err(RegisterError::LeaseExpired { key, value });
         }
         let (owner, actor) = (cx.incarnation(), ActorRef::pin(&cx.me()));
-        let mut partition = self.write(&key);
+        let mut partition = write(self.partition(&key));
         let mut stale = Vec::new();
         if is_unique && let Some(registrations) = partition.keys.get_mut(&key) {
             let mut actors = registrations.iter().map(|registration| &registration.actor);
@@ -95,7 +96,7 @@ where
         }
         cx.on_exit(Arc::clone(self) as Arc<dyn ExitHook>);
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        self.write_owner(owner)
+        write(self.owners(owner))
             .entry(owner)
             .or_default()
             .entry(key.clone())
@@ -120,7 +121,7 @@ where
 
     /// Removes the registrations of an incarnation under a key. Returns whether there were any.
     pub(super) fn remove(&self, owner: IncarnationId, key: &K) -> bool {
-        let mut owners = self.write_owner(owner);
+        let mut owners = write(self.owners(owner));
         let Some(keys) = owners.get_mut(&owner) else {
             return false;
         };
@@ -145,14 +146,14 @@ where
         }
         let owner = cx.incarnation();
         let old = {
-            let partition = self.read(key);
+            let partition = read(self.partition(key));
             let mut registrations = partition.keys.get(key).into_iter().flatten();
             let own = registrations.find(|registration| registration.owner == owner);
             own.ok_or(UpdateError::NotOwner)?.value.clone()
         };
         // This is code of users, so no lock is held.
         let new = update(old);
-        let mut partition = self.write(key);
+        let mut partition = write(self.partition(key));
         let mut registrations = partition.keys.get_mut(key).into_iter().flatten();
         let own = registrations.find(|registration| registration.owner == owner);
         let own = own.ok_or(UpdateError::NotOwner)?;
@@ -161,32 +162,26 @@ where
 
     /// Returns the registrations of a key whose actors run, in their order.
     pub(super) fn entries(&self, key: &K) -> Vec<Entry<A, V>> {
-        let partition = self.read(key);
+        let partition = read(self.partition(key));
         let registrations = partition.keys.get(key).into_iter().flatten();
         registrations.filter_map(Registration::entry).collect()
     }
 
     /// Returns the keys of an incarnation.
     pub(super) fn keys(&self, owner: IncarnationId) -> Vec<K> {
-        let owners = self
-            .owners(owner)
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
+        let owners = read(self.owners(owner));
         let keys = owners.get(&owner).into_iter().flatten();
         keys.map(|(key, _)| key.clone()).collect()
     }
 
     pub(super) fn count(&self) -> usize {
-        let len = |partition: &RwLock<Partition<A, K, V>>| {
-            partition.read().unwrap_or_else(PoisonError::into_inner).len
-        };
-        self.partitions.iter().map(len).sum()
+        self.partitions.iter().map(|one| read(one).len).sum()
     }
 
     pub(super) fn for_each(&self, mut each: impl FnMut(&K, &Entry<A, V>)) {
         for partition in &self.partitions {
             let copy: Vec<(K, Entry<A, V>)> = {
-                let partition = partition.read().unwrap_or_else(PoisonError::into_inner);
+                let partition = read(partition);
                 let all = partition.keys.iter().flat_map(|(key, registrations)| {
                     registrations.iter().map(move |one| (key, one))
                 });
@@ -205,7 +200,7 @@ where
 
     /// Removes the registrations with these numbers under a key, and returns how many there were.
     fn remove_numbers(&self, key: &K, numbers: &[u64]) -> usize {
-        let mut partition = self.write(key);
+        let mut partition = write(self.partition(key));
         let Some(registrations) = partition.keys.get_mut(key) else {
             return 0;
         };
@@ -242,24 +237,6 @@ where
         let hash = owner.cell.as_u64() as usize;
         &self.owners[hash % self.owners.len()]
     }
-
-    fn read(&self, key: &K) -> RwLockReadGuard<'_, Partition<A, K, V>> {
-        self.partition(key)
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn write(&self, key: &K) -> RwLockWriteGuard<'_, Partition<A, K, V>> {
-        self.partition(key)
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn write_owner(&self, owner: IncarnationId) -> RwLockWriteGuard<'_, OwnerKeys<K>> {
-        self.owners(owner)
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl<A: Actor, V: Clone> Registration<A, V> {
@@ -279,7 +256,7 @@ where
     V: Clone + Send + Sync + 'static,
 {
     fn ended(&self, owner: IncarnationId) {
-        let keys = self.write_owner(owner).remove(&owner).unwrap_or_default();
+        let keys = write(self.owners(owner)).remove(&owner).unwrap_or_default();
         for (key, numbers) in keys {
             self.remove_numbers(&key, &numbers);
         }

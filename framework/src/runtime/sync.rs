@@ -2,6 +2,7 @@
 //! when its tests explore the interleavings.
 
 use std::cell::Cell;
+use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::thread::LocalKey;
 
 #[cfg(not(quorate_loom))]
@@ -46,12 +47,20 @@ pub(crate) fn set<T>(cell: &'static LocalKey<Cell<T>>, value: T) {
 /// Locks a mutex, whether or not a thread has panicked with the lock held.
 #[cfg(not(quorate_loom))]
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex
-        .lock()
-        .unwrap_or_else(std::sync::PoisonError::into_inner)
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(quorate_loom)]
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("a model that panics has failed")
+}
+
+/// Locks for reading, whether or not a thread has panicked with the lock held.
+pub(crate) fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
+    lock.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Locks for writing, whether or not a thread has panicked with the lock held.
+pub(crate) fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
+    lock.write().unwrap_or_else(PoisonError::into_inner)
 }
