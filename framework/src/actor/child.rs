@@ -110,9 +110,6 @@ pub(crate) trait RootSupervisor: Any + Send + Sync {
     /// false, and the caller must [report](Self::handle_event) the exit.
     fn remove_exited(&self, key: Key, child: &Header, reason: &ExitReason) -> bool;
 
-    /// Tells the root that the lease of a child has expired.
-    fn notify_lease_expired(&self);
-
     /// Tells the watchers of the system that an actor is given up.
     fn notify_given_up(&self, actor: &Header);
 }

@@ -78,7 +78,7 @@ pub(crate) struct Header {
 /// The state that changes at starts and ends only.
 #[derive(Default)]
 struct Record {
-    /// The supervisor. `None` below a root that has nothing to hear from this actor.
+    /// The supervisor, once it has accepted the actor as a child.
     parent: Option<Arc<Parent>>,
     /// How often the supervisor has asked the actor to end.
     shutdown_requests: u32,
@@ -310,12 +310,13 @@ impl Header {
         self.rare.get_or_init(Box::default)
     }
 
-    /// Signals the present incarnation. True when the expiry of a lease is still to be told to the
-    /// root of the system.
+    /// Signals the present incarnation. The supervisor, too, hears of an expired lease.
     #[inline]
-    pub(crate) fn signal(&self, signal: Signal) -> bool {
+    pub(crate) fn signal(&self, signal: Signal) {
         self.signals.send(signal);
-        signal == Signal::LeaseExpired && !self.notify_parent()
+        if signal == Signal::LeaseExpired {
+            self.notify_parent();
+        }
     }
 
     /// Asks the actor to end, on behalf of its supervisor: the present incarnation, and a start
@@ -375,12 +376,6 @@ impl Header {
     #[inline]
     pub(crate) fn registered_name(&self) -> Option<&'static str> {
         self.label.as_ref()?.name()
-    }
-
-    /// Sets the number under which the supervisor knows the actor.
-    #[inline]
-    pub(crate) fn set_key(&self, key: u64) {
-        self.key.store(key, Ordering::Relaxed);
     }
 
     /// Returns the number under which the actor's own supervisor knows it. To any other supervisor

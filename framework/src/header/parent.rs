@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 use super::{Header, HeaderRef, WeakHeaderRef};
-use crate::runtime::sync::lock;
+use crate::runtime::sync::{Ordering, lock};
 
 /// A supervisor as its children know it.
 #[derive(Debug)]
@@ -29,19 +29,18 @@ impl Parent {
 }
 
 impl Header {
-    pub(crate) fn set_parent(&self, parent: &Arc<Parent>) {
+    /// Sets the supervisor, and the number under which it knows the actor.
+    pub(crate) fn set_parent(&self, parent: &Arc<Parent>, key: u64) {
+        self.key.store(key, Ordering::Relaxed);
         lock(&self.record).parent = Some(Arc::clone(parent));
     }
 
-    /// Tells the supervisor that a lease has expired. False when the supervisor is a root that this
-    /// actor does not know.
+    /// Tells the supervisor that a lease has expired.
     #[cold]
-    pub(super) fn notify_parent(&self) -> bool {
-        let record = lock(&self.record);
-        if let Some(parent) = &record.parent {
+    pub(super) fn notify_parent(&self) {
+        if let Some(parent) = &lock(&self.record).parent {
             parent.lease_expired.notify_one();
         }
-        record.parent.is_some()
     }
 
     /// Returns the supervisor, unless that is the root of the system.

@@ -205,10 +205,6 @@ impl RootSupervisor for Root {
             .is_some_and(|driver| driver.remove_exited(key, child, reason))
     }
 
-    fn notify_lease_expired(&self) {
-        self.parent.lease_expired.notify_one();
-    }
-
     fn notify_given_up(&self, actor: &Header) {
         // An error means that the program does not watch.
         let _ = self.given_up.send(Box::new(GivenUp::of(actor)));

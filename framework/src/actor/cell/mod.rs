@@ -269,9 +269,7 @@ impl<A: Actor> ActorCell<A> {
     /// Signals the present incarnation.
     #[inline]
     pub(crate) fn signal(&self, signal: Signal) {
-        if self.header.signal(signal) {
-            self.system.root().notify_lease_expired();
-        }
+        self.header.signal(signal);
         self.notify();
     }
 

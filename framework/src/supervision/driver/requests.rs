@@ -6,7 +6,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::{ChildEntry, Driver};
-use crate::actor::child::{Child, ReportTo};
+use crate::actor::child::Child;
 use crate::actor::start_error::StartError;
 use crate::header::{Header, HeaderRef};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
@@ -62,31 +62,20 @@ impl Driver {
         is_declared: bool,
         start_reply: Option<StartReply>,
     ) {
-        let (policy, header) = (child.policy(), child.header_ref());
-        let Ok(key) = self.state.add(policy, ChildEntry::new(child)) else {
+        let Ok(key) = self.state.add(child.policy(), ChildEntry::new(child)) else {
             if let Some(reply) = start_reply {
                 let _ = reply.send(Err(StartError::MaxChildren));
             }
             return;
         };
-        self.set_parent(&header, key);
         if let Some(id) = &id {
             self.ids.insert(Arc::clone(id), key);
         }
         if let Some(entry) = self.state.entry_mut(key) {
+            entry.child.header().set_parent(&self.parent, key.0);
             entry.with_ext(|ext| {
                 (ext.id, ext.is_declared, ext.start_reply) = (id, is_declared, start_reply);
             });
-        }
-    }
-
-    #[inline]
-    pub(super) fn set_parent(&self, header: &Header, key: Key) {
-        header.set_key(key.0);
-        // A child of the root needs its parent only to report an expired lease: the root is no part
-        // of its path.
-        if matches!(self.report_to, ReportTo::Queue(_)) || header.lease().is_some() {
-            header.set_parent(&self.parent);
         }
     }
 
