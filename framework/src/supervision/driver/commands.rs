@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{ChildEntry, Driver};
+use super::{ChildEntry, Deferred, Driver};
 use crate::actor::child::{ReportTo, StuckActor};
 use crate::header::exit::log_failure;
 use crate::header::policy::Shutdown;
@@ -51,7 +51,8 @@ impl Driver {
             Command::Retry(key) => self.retries.push_back(key),
             Command::Close(key) => {
                 if let Some(entry) = self.state.entry_mut(key) {
-                    self.deferred.close(&entry.child);
+                    self.deferred
+                        .push(Deferred::Close(Arc::clone(&entry.child)));
                     self.deferred
                         .reply_to_all(entry.take_terminate_replies(), Ok(()));
                 }
@@ -80,9 +81,9 @@ impl Driver {
             self.ids.remove(id);
         }
         if entry.is_declared() {
-            self.deferred.close(&entry.child);
+            self.deferred.push(Deferred::Close(entry.child));
         } else {
-            self.deferred.close_and_remove(entry.child);
+            self.deferred.push(Deferred::CloseAndRemove(entry.child));
         }
     }
 
@@ -105,7 +106,8 @@ impl Driver {
                 path = header.path(), actor = header.type_name(), last_exit,
                 intensity = DEFAULT_INTENSITY, period = ?DEFAULT_PERIOD
             );
-            self.deferred.notify_given_up(Arc::clone(root), header);
+            self.deferred
+                .push(Deferred::NotifyGivenUp(Arc::clone(root), header));
         }
     }
 
@@ -126,7 +128,8 @@ impl Driver {
             path: header.path(),
             handler: Arc::clone(&handler),
         };
-        self.deferred.give_up(&entry.child, handler);
+        self.deferred
+            .push(Deferred::GiveUp(entry.child.header_ref(), handler));
         self.deferred.reply_to_all(replies, Err(ChildError::Stuck));
         self.add_stuck(vec![stuck]);
     }

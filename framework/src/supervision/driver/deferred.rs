@@ -12,52 +12,27 @@ use crate::header::exit::ExitReason;
 use crate::supervision::error::ChildError;
 use crate::supervision::request::{ChildReply, StartReply};
 
-#[derive(Default)]
-#[must_use = "deferred actions must be run"]
-pub(in crate::supervision) struct DeferredActions {
-    actions: SmallVec<DeferredAction>,
-    start_replies: SmallVec<(StartReply, Result<(), StartError>)>,
-    child_replies: SmallVec<(ChildReply, Result<(), ChildError>)>,
-}
-
-enum DeferredAction {
+pub(super) enum Deferred {
+    /// Closes the child: its refs answer `Gone`.
     Close(Arc<dyn Child>),
+    /// Forgets the spec of a child that has never started.
     Remove(Arc<dyn Child>),
     CloseAndRemove(Arc<dyn Child>),
-    /// Tells the watchers of a stuck actor that it counts as ended.
-    GiveUp(Arc<dyn Child>, Arc<str>),
+    /// Tells the watchers of an actor that is stuck in this handler that it counts as ended.
+    GiveUp(HeaderRef, Arc<str>),
+    /// Tells the program of an actor with too many restarts, once earlier actions freed its name.
     NotifyGivenUp(Arc<dyn RootSupervisor>, HeaderRef),
+    ReplyToStart(StartReply, Result<(), StartError>),
+    Reply(ChildReply, Result<(), ChildError>),
 }
 
+#[derive(Default)]
+#[must_use = "deferred actions must be run"]
+pub(in crate::supervision) struct DeferredActions(Vec<Deferred>);
+
 impl DeferredActions {
-    /// Closes the child: its refs answer `Gone`.
-    pub(super) fn close(&mut self, child: &Arc<dyn Child>) {
-        self.actions.push(DeferredAction::Close(Arc::clone(child)));
-    }
-
-    /// Forgets the spec of a child that has never started.
-    pub(super) fn remove(&mut self, child: Arc<dyn Child>) {
-        self.actions.push(DeferredAction::Remove(child));
-    }
-
-    pub(super) fn close_and_remove(&mut self, child: Arc<dyn Child>) {
-        self.actions.push(DeferredAction::CloseAndRemove(child));
-    }
-
-    /// Gives up a child that is stuck in `handler`.
-    pub(super) fn give_up(&mut self, child: &Arc<dyn Child>, handler: Arc<str>) {
-        self.actions
-            .push(DeferredAction::GiveUp(Arc::clone(child), handler));
-    }
-
-    /// Tells the program of an actor with too many restarts, once earlier actions freed its name.
-    pub(super) fn notify_given_up(&mut self, root: Arc<dyn RootSupervisor>, actor: HeaderRef) {
-        self.actions
-            .push(DeferredAction::NotifyGivenUp(root, actor));
-    }
-
-    pub(super) fn reply_to_start(&mut self, reply: StartReply, answer: Result<(), StartError>) {
-        self.start_replies.push((reply, answer));
+    pub(super) fn push(&mut self, action: Deferred) {
+        self.0.push(action);
     }
 
     pub(super) fn reply_to_all(
@@ -66,62 +41,29 @@ impl DeferredActions {
         answer: Result<(), ChildError>,
     ) {
         for reply in replies {
-            self.child_replies.push((reply, answer));
+            self.push(Deferred::Reply(reply, answer));
         }
     }
 
-    pub(in crate::supervision) fn run(self) {
-        self.actions.for_each(|action| match action {
-            DeferredAction::Close(child) => child.close(),
-            DeferredAction::Remove(child) => child.remove(),
-            DeferredAction::CloseAndRemove(child) => {
-                // In this order: the name is free when `ActorRef::gone` returns.
-                child.remove();
-                child.close();
+    pub(in crate::supervision) fn run(mut self) {
+        self.0.sort_by_key(|action| {
+            matches!(action, Deferred::ReplyToStart(..) | Deferred::Reply(..))
+        });
+        for action in self.0 {
+            match action {
+                Deferred::Close(child) => child.close(),
+                Deferred::Remove(child) => child.remove(),
+                Deferred::CloseAndRemove(child) => {
+                    // In this order: the name is free when `ActorRef::gone` returns.
+                    child.remove();
+                    child.close();
+                }
+                Deferred::GiveUp(actor, handler) => actor.give_up(&ExitReason::Stuck { handler }),
+                Deferred::NotifyGivenUp(root, actor) => root.notify_given_up(&actor),
+                // An error means that the caller does not wait any more.
+                Deferred::ReplyToStart(reply, answer) => drop(reply.send(answer)),
+                Deferred::Reply(reply, answer) => drop(reply.send(answer)),
             }
-            DeferredAction::NotifyGivenUp(root, actor) => root.notify_given_up(&actor),
-            DeferredAction::GiveUp(child, handler) => {
-                child.header().give_up(&ExitReason::Stuck { handler });
-            }
-        });
-        // An error means that the caller does not wait any more.
-        self.start_replies.for_each(|(reply, answer)| {
-            let _ = reply.send(answer);
-        });
-        self.child_replies.for_each(|(reply, answer)| {
-            let _ = reply.send(answer);
-        });
-    }
-}
-
-/// A vector that allocates from its second element on. Most steps have one action at most.
-struct SmallVec<T> {
-    first: Option<T>,
-    others: Vec<T>,
-}
-
-impl<T> Default for SmallVec<T> {
-    fn default() -> Self {
-        Self {
-            first: None,
-            others: Vec::new(),
-        }
-    }
-}
-
-impl<T> SmallVec<T> {
-    fn push(&mut self, value: T) {
-        if self.first.is_none() {
-            self.first = Some(value);
-        } else {
-            self.others.push(value);
-        }
-    }
-
-    fn for_each(self, mut act: impl FnMut(T)) {
-        if let Some(first) = self.first {
-            act(first);
-            self.others.into_iter().for_each(act);
         }
     }
 }

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use self::deferred::DeferredActions;
+use self::deferred::{Deferred, DeferredActions};
 use self::entry::ChildEntry;
 use super::Flags;
 use super::state::{Command, Ending, Key, StateMachine, SupervisorKind};
@@ -188,7 +188,7 @@ impl Driver {
         };
         trace_report(key, report);
         if let Some(reply) = reply {
-            self.deferred.reply_to_start(reply, answer);
+            self.deferred.push(Deferred::ReplyToStart(reply, answer));
         }
     }
 

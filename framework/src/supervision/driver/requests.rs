@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::{ChildEntry, Driver};
+use super::{ChildEntry, Deferred, Driver};
 use crate::actor::child::Child;
 use crate::actor::start_error::StartError;
 use crate::header::{Header, HeaderRef};
@@ -19,7 +19,7 @@ impl Driver {
         match request {
             // The caller has gone away before anything was started.
             SupervisorRequest::Add { child, reply, .. } if reply.is_closed() => {
-                self.deferred.remove(child);
+                self.deferred.push(Deferred::Remove(child));
             }
             SupervisorRequest::Add { id, child, reply } => {
                 match id.as_ref().and_then(|id| self.id_conflict(id)) {
