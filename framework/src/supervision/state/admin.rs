@@ -31,20 +31,14 @@ impl<E> StateMachine<E> {
         {
             return Err(TooManyChildren);
         }
-        let policy = policy.into();
-        let key = self.push(|| ChildRecord::new(|| entry, policy, ChildState::Idle));
+        let key = Key(self.next_key);
+        self.next_key += 1;
+        self.children
+            .push(key, ChildRecord::new(entry, policy.into()));
         if self.phase == Phase::Running {
             self.start(key, Cause::Added);
         }
         Ok(key)
-    }
-
-    #[inline(always)]
-    pub(super) fn push(&mut self, child: impl FnOnce() -> ChildRecord<E>) -> Key {
-        let key = Key(self.next_key);
-        self.next_key += 1;
-        self.children.push(key, child);
-        key
     }
 
     /// Stops one child, also in the middle of its restarts.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildState};
+use super::ChildState;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::supervision::intensity::RestartWindow;
@@ -41,18 +41,17 @@ pub(super) struct RecordExt {
 }
 
 impl<E> ChildRecord<E> {
-    #[inline(always)]
-    pub(super) fn new(entry: impl FnOnce() -> E, policy: SharedPolicy, state: ChildState) -> Self {
+    pub(super) fn new(entry: E, policy: SharedPolicy) -> Self {
         let (type_policy, ext) = match policy {
             SharedPolicy::Type(policy) => (policy, None),
             SharedPolicy::Own(policy) => (UNUSED, Some(Box::new(RecordExt::with_policy(policy)))),
         };
         Self {
-            entry: entry(),
+            entry,
             type_policy,
             ext,
-            state,
-            is_new: state == ChildState::Starting(Cause::Added),
+            state: ChildState::Idle,
+            is_new: false,
             is_terminated: false,
         }
     }

@@ -31,10 +31,8 @@ impl<T> ChildTable<T> {
         self.len
     }
 
-    /// Adds an entry with the highest key. `value` is called last, so that the result is built in
-    /// the table without a copy.
-    #[inline(always)]
-    pub(crate) fn push(&mut self, key: Key, value: impl FnOnce() -> T) {
+    /// Adds an entry with the highest key.
+    pub(crate) fn push(&mut self, key: Key, value: T) {
         debug_assert!(
             self.entries.last().is_none_or(|(last, _)| *last < key),
             "keys grow"
@@ -42,7 +40,7 @@ impl<T> ChildTable<T> {
         if self.entries.len() == self.entries.capacity() {
             self.grow();
         }
-        self.entries.push((key, Some(value())));
+        self.entries.push((key, Some(value)));
         self.len += 1;
     }
 
@@ -75,13 +73,7 @@ impl<T> ChildTable<T> {
         }
         self.entries[at].1 = None;
         self.len -= 1;
-        if at == self.len && self.entries.len() == at + 1 {
-            // It was the last entry, and there are no holes. The popped value is `None` by now:
-            // `forget` saves the check for a value to drop.
-            std::mem::forget(self.entries.pop());
-        } else {
-            self.remove_holes();
-        }
+        self.remove_holes();
         true
     }
 
@@ -151,7 +143,7 @@ mod tests {
         let (mut table, mut map) = (ChildTable::new(), BTreeMap::new());
         let mut seed = 7_u64;
         for key in 0..2_000 {
-            table.push(Key(key), || key);
+            table.push(Key(key), key);
             map.insert(Key(key), key);
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             for other in [seed >> 33, seed >> 40] {
@@ -180,13 +172,13 @@ mod tests {
     #[test]
     fn frees_the_memory_of_removed_entries() {
         let mut table = ChildTable::new();
-        table.push(Key(0), || ());
+        table.push(Key(0), ());
         for key in 1..10_000 {
-            table.push(Key(key), || ());
+            table.push(Key(key), ());
             assert_eq!(table.remove(Key(key)), Some(()));
         }
         for key in 10_000..20_000 {
-            table.push(Key(key), || ());
+            table.push(Key(key), ());
         }
         for key in 10_000..20_000 {
             table.remove(Key(key));
