@@ -73,6 +73,7 @@
 //! - [`docs::partitions`]: how singletons and their callers behave in each kind of failure.
 //! - [`docs::guarantees`]: the guarantees and limits in full.
 //! - [`docs::lease_protocol`]: the specification. Code and tests cite its rules as `L1` to `L36`.
+//! - [`docs::way_of_a_key`]: how a keyed actor starts and moves, file by file.
 //! - [`docs::glossary`]: the words of this crate.
 //!
 //! # Layers
@@ -90,7 +91,9 @@
 //! os           clocks, random numbers, threads
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
-//! singleton    keeps the leases of this node, starts and stops its singletons
+//! report       status, problems, history, and what a loss would stop                  pure
+//! hosting      runs singletons, keyed actors and supervised children under a lease
+//! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! admin        answers operators over HTTP
 //! node         starts and stops all parts of a node; the types that a user holds
 //! cli          the command `quorate`
@@ -109,7 +112,7 @@
 //! 2 lease::Candidate wins the lease               Probe, Prepare, Accept
 //! 3 lease::Holder keeps it                        Renew
 //! 4 singleton::SingletonManager starts the actor
-//! 5 singleton::SingletonHost runs the actor
+//! 5 hosting::SingletonHost runs the actor
 //! 6 lease::Holder gives the lease back            Release
 //!
 //! each region, for every request
@@ -126,8 +129,8 @@
 //!    then a majority of grants.
 //! 3. The holder renews the lease every quarter of its term. The lease is valid for one term, less
 //!    the stop budget, from the instant at which a majority's requests were *sent*.
-//! 4. The manager starts the actor. It writes the end of the lease into the epoch's validity cell,
-//!    and moves that end with each renewal.
+//! 4. The manager starts the actor. Its driver writes the end of the lease into the epoch's
+//!    validity cell, and moves that end with each renewal.
 //! 5. The framework checks the cell before each message that the actor handles and each effect that
 //!    it has. The refs of all nodes lead to the actor.
 //! 6. A lease ends in one of three ways. It expires, and the actor is dropped; a hand-off shuts the
@@ -158,6 +161,7 @@ pub mod docs;
 pub mod format;
 #[doc(hidden)]
 pub mod formation;
+#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 mod hosting;
 #[doc(hidden)]
 pub mod id;
@@ -169,7 +173,12 @@ mod os;
 pub mod placement;
 mod report;
 mod rpc;
+#[cfg(not(feature = "mutations"))]
+#[allow(unreachable_pub, reason = "public only for the simulation")]
 mod singleton;
+#[cfg(feature = "mutations")]
+#[doc(hidden)]
+pub mod singleton;
 #[doc(hidden)]
 pub mod store;
 #[cfg(feature = "test-util")]

@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 18] = [
+const PURE: [&str; 20] = [
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -42,6 +42,8 @@ const PURE: [&str; 18] = [
     "regions/src/formation",
     "regions/src/lease",
     "regions/src/placement",
+    "regions/src/report",
+    "regions/src/singleton",
 ];
 
 #[test]
@@ -73,7 +75,9 @@ fn the_framework_never_mentions_a_region() {
 #[test]
 fn what_decides_reads_no_clock_and_does_nothing() {
     let rule: Rule = |source| {
-        let is_pure = PURE.iter().any(|place| source.is_in(place)) && source.is_published_code();
+        let is_pure = PURE.iter().any(|place| source.is_in(place))
+            && !source.is_in("regions/src/singleton/driver")
+            && source.is_published_code();
         let acts = [
             "Instant::now",
             "SystemTime",

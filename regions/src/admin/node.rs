@@ -160,10 +160,7 @@ impl AdminNode {
             return Err((CONFLICT, lines.join("\n")));
         }
         let absent_before = self.absent().await?;
-        let drain = |done| Event::Drain {
-            leaves: false,
-            done,
-        };
+        let drain = |done| Event::drain(false, done);
         self.ask(drain).await?;
         // A target may have failed to start an actor. Then the next node tries, as after a loss.
         let deadline = Instant::now() + 2 * self.parts()?.fail_over_max;
@@ -212,12 +209,7 @@ impl AdminNode {
         let Some(target) = HandOffTarget::from_wire(&region) else {
             return Err((NOT_FOUND, format!("there is no region {region:?}")));
         };
-        let event = |done| Event::HandOff {
-            resource,
-            target,
-            may_forward: true,
-            done,
-        };
+        let event = |done| Event::hand_off(resource, target, done);
         let answer = self.ask(event).await;
         match answer.unwrap_or(Err(HandOffError::Unconfirmed)) {
             Ok(moved) => Ok(format!("{}/{}", moved.region, moved.node)),

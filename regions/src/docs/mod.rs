@@ -52,5 +52,8 @@ pub mod guarantees {}
 #[doc = include_str!("lease_protocol.md")]
 pub mod lease_protocol {}
 
+#[doc = include_str!("way_of_a_key.md")]
+pub mod way_of_a_key {}
+
 #[doc = include_str!("glossary.md")]
 pub mod glossary {}

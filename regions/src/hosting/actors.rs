@@ -196,7 +196,7 @@ impl<A: Actor> ShardActors<A> {
         }
     }
 
-    /// Gives the shard up. Returns the actors that still run.
+    /// Lets no actor start any more. Returns the actors that still run.
     fn close(&self) -> Vec<ActorRef<A>> {
         let mut known = self.known();
         known.is_closed = true;
@@ -247,9 +247,7 @@ mod tests {
     use quorate::Lease;
 
     use super::*;
-    use crate::hosting::LeaseStore;
-    use crate::hosting::{Shapes, Shard};
-    use crate::id::Epoch;
+    use crate::hosting::{LeaseStore, Shapes, Shard};
     use crate::lease::{ClockRole, Drift};
     use crate::os::clock::{HostClock, ValidityCell};
 
@@ -260,12 +258,7 @@ mod tests {
             let granted = Lease::new("jobs", 1, Arc::clone(&cell) as _);
             let log = Arc::new(SharedLog::new("jobs"));
             let lease = ShardLease::new(&granted, Arc::clone(&cell), log);
-            let store = LeaseStore {
-                resource: "global/jobs".parse().expect("a name"),
-                epoch: Epoch(1),
-                cell: Arc::clone(&cell),
-                manager: tokio::sync::mpsc::channel(1).0,
-            };
+            let store = LeaseStore::new(Arc::clone(&cell), |_| Box::pin(async {}));
             let data = ShardData::new(Arc::new(store), Shapes::default());
             let actors = ShardActors::<Shard>::new(System::new("test"), lease, data);
             let mut is_closed = Box::pin(actors.is_closed());

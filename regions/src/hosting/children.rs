@@ -28,13 +28,13 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::actors::ShardActors;
-use super::host::Task;
 use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::shapes::Shapes;
 use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
 use super::states::{Removal, SavedStates, ShapedBytes};
+use super::store::Task;
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_secs(1);

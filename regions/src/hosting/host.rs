@@ -4,8 +4,6 @@
 //! The manager decides when. The actor runs in the user's system, on the user's runtime, and no
 //! other code spawns it.
 
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -17,13 +15,10 @@ use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
 use super::shapes::Shapes;
-use super::store::LeaseStore;
+use super::store::{LeaseStore, Task};
 
 /// Time limit for the start of an actor. After that, the node releases the lease for others.
 pub(crate) const START_MAX: Duration = Duration::from_mins(1);
-
-/// A boxed future. Boxing costs one allocation for each change of the holder, none for a message.
-pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 impl Validity for ValidityCell {
     fn is_valid(&self) -> bool {

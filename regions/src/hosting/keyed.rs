@@ -9,11 +9,11 @@ use quorate::prelude::*;
 use quorate::{StartError, System};
 
 use super::actors::ShardActors;
-use super::host::Task;
 use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::shapes::Shapes;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, ShardFactory};
+use super::store::Task;
 
 /// How long an actor lives without a message, if its spec does not say otherwise.
 const IDLE_DEFAULT: Duration = Duration::from_mins(10);

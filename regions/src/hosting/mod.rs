@@ -22,10 +22,9 @@ mod store;
 pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
 pub(crate) use host::{HostedSingleton, START_MAX, SingletonHost};
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
-pub(crate) use readers::ReaderRequest;
-pub(crate) use shapes::Shapes;
+pub use shapes::Shapes;
 pub(crate) use shard::{
     HostedShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory,
 };
 pub(crate) use states::ShapedBytes;
-pub(crate) use store::{Done, LeaseStore};
+pub(crate) use store::{LeaseStore, StoreRequest};

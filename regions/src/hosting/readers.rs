@@ -11,11 +11,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{Mutex, oneshot};
+use tokio::sync::Mutex;
 use tokio::time::Instant;
-
-use crate::id::Epoch;
-use crate::singleton::Event;
 
 use super::shapes::Shapes;
 use super::states::{SavedStates, ShardStates};
@@ -23,15 +20,6 @@ use super::store::LeaseStore;
 
 /// The time for which a shard reuses the result of a search, so that failing calls stay cheap.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
-
-/// A request to the manager about the readers of a shard.
-#[derive(Debug)]
-pub(crate) enum ReaderRequest {
-    /// Asks for the shapes that this node reads: none if the node cannot take the shard.
-    Shapes(oneshot::Sender<Shapes>),
-    /// Hands the shard of this epoch to a node that reads these shapes. Answers whether it moves.
-    Move(Epoch, Shapes, oneshot::Sender<bool>),
-}
 
 /// The saved data of a shard under one lease, with the shapes that this node reads.
 pub(crate) struct ShardData {
@@ -72,11 +60,7 @@ impl ShardData {
         }
         let saved = self.states.peek(SavedStates::shapes);
         let needed = wanted.clone().with_common(&saved, &self.readable);
-        let (event, answer) = Event::with_reply(|done| {
-            let request = ReaderRequest::Move(self.store.epoch, needed, done);
-            Event::Readers(self.store.resource.clone(), request)
-        });
-        let is_found = self.store.manager.send(event).await.is_ok() && answer.await == Ok(true);
+        let is_found = self.store.move_to_reader(needed).await;
         let ended = Instant::now();
         *last = Some(Search {
             wanted,

@@ -7,7 +7,7 @@ use quorate::{Actor, StoredState, message};
 /// The shapes that saved data has, or that a program reads.
 #[message]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Shapes {
+pub struct Shapes {
     /// The shapes of saved states. A program saves its first one.
     pub(super) states: Vec<u64>,
     /// The shapes of the arguments of children. A program saves its first one.
@@ -22,9 +22,9 @@ impl Shapes {
         Self { states, arguments }
     }
 
-    /// Returns the shapes of the one state of a singleton.
-    pub(crate) fn of_state(shape: Option<u64>) -> Self {
-        let (states, arguments) = (shape.into_iter().collect(), Vec::new());
+    /// Returns a set without arguments of children.
+    pub fn of_states(shapes: impl IntoIterator<Item = u64>) -> Self {
+        let (states, arguments) = (shapes.into_iter().collect(), Vec::new());
         Self { states, arguments }
     }
 

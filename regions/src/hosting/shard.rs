@@ -18,12 +18,12 @@ use tokio::task::JoinSet;
 use crate::id::Epoch;
 
 use super::children::ChildEntry;
-use super::host::{HostedSingleton, SingletonHost, Task};
+use super::host::{HostedSingleton, SingletonHost};
 use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::shapes::Shapes;
 use super::states::ShapedBytes;
-use super::store::LeaseStore;
+use super::store::{LeaseStore, Task};
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;

@@ -1,61 +1,68 @@
 //! The store in which an actor under a lease saves its state. It passes each request on.
 
+use std::pin::Pin;
 use std::sync::Arc;
 
 use quorate::{SaveError, StateStore, StoredState, Storing};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 
-use crate::id::{Epoch, ResourceId};
-use crate::lease::State;
 use crate::os::clock::ValidityCell;
-use crate::singleton::Event;
 
-/// The answer to an actor that loads or saves its state.
-pub(crate) type Done<T> = oneshot::Sender<Result<T, SaveError>>;
+use super::shapes::Shapes;
+
+/// A boxed future. Boxing costs one allocation for each save or start, none for a message.
+pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+/// A request to the keeper of the lease. If the request is dropped, the lease has ended.
+pub(crate) enum StoreRequest {
+    Load(oneshot::Sender<Result<Option<StoredState>, SaveError>>),
+    Save(Option<StoredState>, oneshot::Sender<Result<(), SaveError>>),
+    /// Hand the shard to a node that reads these shapes, and say whether there is one.
+    MoveToReader(Shapes, oneshot::Sender<bool>),
+}
 
 /// The store of one actor under one lease.
 pub(crate) struct LeaseStore {
-    pub(crate) resource: ResourceId,
-    pub(crate) epoch: Epoch,
-    pub(crate) cell: Arc<ValidityCell>,
-    pub(crate) manager: mpsc::Sender<Event>,
+    pub(super) cell: Arc<ValidityCell>,
+    send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
 impl LeaseStore {
+    pub(crate) fn new(
+        cell: Arc<ValidityCell>,
+        send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
+    ) -> Self {
+        let send = Box::new(send);
+        Self { cell, send }
+    }
+
+    /// Returns whether the shard moves to a node that reads these shapes.
+    pub(super) fn move_to_reader(&self, shapes: Shapes) -> Task<bool> {
+        self.ask(|done| StoreRequest::MoveToReader(shapes, done), false)
+    }
+
     fn ask<T: Send + 'static>(
         &self,
-        event: impl FnOnce(ResourceId, Epoch, Done<T>) -> Event,
-    ) -> Storing<T> {
+        request: impl FnOnce(oneshot::Sender<T>) -> StoreRequest,
+        if_dropped: T,
+    ) -> Task<T> {
         let (done, answer) = oneshot::channel();
-        let event = event(self.resource.clone(), self.epoch, done);
-        let manager = self.manager.clone();
+        let sent = (self.send)(request(done));
         Box::pin(async move {
-            // When the manager has dropped the request, the lease has ended.
-            manager.send(event).await.map_err(|_| SaveError::InDoubt)?;
-            answer.await.unwrap_or(Err(SaveError::InDoubt))
+            sent.await;
+            answer.await.unwrap_or(if_dropped)
         })
     }
 }
 
 impl StateStore for LeaseStore {
     fn load(&self) -> Storing<Option<StoredState>> {
-        self.ask(|resource, epoch, done| Event::LoadState {
-            resource,
-            epoch,
-            done,
-        })
+        self.ask(StoreRequest::Load, Err(SaveError::InDoubt))
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        self.ask(|resource, epoch, done| Event::SaveState {
-            resource,
-            epoch,
-            state: state.map(|StoredState { shape, bytes }| State {
-                shape,
-                bytes: bytes.into(),
-            }),
-            done,
-        })
+        let save = |done| StoreRequest::Save(state, done);
+        self.ask(save, Err(SaveError::InDoubt))
     }
 
     fn abandon(&self) {

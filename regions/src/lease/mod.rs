@@ -69,6 +69,8 @@ pub use message::{
 #[cfg(any(test, feature = "mutations"))]
 #[doc(hidden)]
 pub use mutations::{Mutation, Mutations};
+#[cfg(not(any(test, feature = "mutations")))]
+pub(crate) use mutations::{Mutation, Mutations};
 pub use op::{
     BALLOT_GAP_MAX, Binding, ExpiryEvidence, GrantTerms, LOCK_DELAY_MAX, MemberRecord, NAMES_MAX,
     NameScope, OPS_MAX, Op, OpIndex, OpKind, Outcome, RECORD_BYTES_MAX, RESOURCES_MAX, Refusal,

@@ -43,6 +43,26 @@ pub enum Mutation {
     SavesAfterLeaseEnd,
     /// The start state is the highest one of all regions but one (breaks L30).
     LoadsFromTooFew,
+    /// A singleton moves to a node that cannot read its saved data (breaks M1).
+    IgnoresShapes,
+    /// A search moves a singleton although its lease has ended or is moving (breaks M1).
+    MovesLate,
+    /// A lease is released when its actor is asked to stop (breaks M2).
+    ReleasesAtShutDown,
+    /// The requester of a hand-off hears the target's refusal after the actor's end (breaks M3).
+    PassesRefusalOn,
+    /// The target confirms a hand-off while its actor is still starting (breaks M4).
+    ConfirmsBeforeStart,
+    /// A node that drains starts the actor of a lease that it has just won (breaks M5).
+    StartsWhileDraining,
+    /// A drain ends while its targets have not answered (breaks M6).
+    EndsDrainEarly,
+    /// A late notice leads a ref back to an older holder (breaks M7).
+    FollowsOlderHolder,
+    /// A node spreads any number of shards at once (breaks M8).
+    SpreadsAllAtOnce,
+    /// A shard that once was on its best node never looks for a better one (breaks M9).
+    KeepsOldRanks,
 }
 
 /// The faults of one state machine: none, or one.
@@ -63,7 +83,7 @@ impl Mutations {
     }
 
     #[cfg(any(test, feature = "mutations"))]
-    pub(super) fn has(self, mutation: Mutation) -> bool {
+    pub(crate) fn has(self, mutation: Mutation) -> bool {
         self.mutation == Some(mutation)
     }
 
@@ -72,7 +92,7 @@ impl Mutations {
         clippy::unused_self,
         reason = "the same question as in a build with faults"
     )]
-    pub(super) const fn has(self, _: Mutation) -> bool {
+    pub(crate) const fn has(self, _: Mutation) -> bool {
         false
     }
 }

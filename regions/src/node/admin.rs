@@ -65,10 +65,6 @@ impl Admin {
         Ok(Self::default())
     }
 
-    #[expect(
-        clippy::unused_self,
-        clippy::unused_async,
-        reason = "it is used with the feature"
-    )]
+    #[expect(clippy::unused_async, reason = "it is used with the feature")]
     pub(super) async fn set(&mut self, _: &Config, _: &NodeRuntime, _: &Joined) {}
 }

@@ -302,7 +302,7 @@ impl ClusterBuilder {
         let finder = finder(&node.app_sessions, move || {
             let asked = asked.clone();
             async move {
-                let status = Event::ask_status(&asked).await;
+                let status = Event::ask(&asked, Event::Status).await;
                 status.map_or_else(Vec::new, |status| status.members)
             }
         });

@@ -235,7 +235,7 @@ impl Cluster {
 
     /// Returns this node's view of the cluster; `None` when the node has stopped.
     pub async fn status(&self) -> Option<Status> {
-        Event::ask_status(&self.joined.manager).await
+        Event::ask(&self.joined.manager, Event::Status).await
     }
 
     /// Hands a singleton to another node: its actor is shut down here or at its present holder, and
@@ -259,12 +259,7 @@ impl Cluster {
     ) -> Result<HandedOff, HandOffError> {
         let resource = self.resources.get(name).cloned();
         let resource = resource.ok_or_else(|| HandOffError::Unknown(name.to_owned()))?;
-        let (event, answer) = Event::with_reply(|done| Event::HandOff {
-            resource,
-            target,
-            may_forward: true,
-            done,
-        });
+        let (event, answer) = Event::with_reply(|done| Event::hand_off(resource, target, done));
         self.joined
             .manager
             .send(event)
@@ -288,11 +283,8 @@ impl Cluster {
     }
 
     async fn hand_over(&self, leaves: bool) {
-        let (event, done) = Event::with_reply(|done| Event::Drain { leaves, done });
-        if self.joined.manager.send(event).await.is_ok() {
-            // Without an answer, the manager has stopped, and the leases have ended.
-            let _ = done.await;
-        }
+        // Without an answer, the manager has stopped, and the leases have ended.
+        Event::ask(&self.joined.manager, |done| Event::drain(leaves, done)).await;
     }
 
     /// Leaves the cluster: hands its singletons to other nodes and releases all leases. Then it

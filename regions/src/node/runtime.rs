@@ -15,22 +15,21 @@ use crate::discovery::Discovery;
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::hosting::SingletonHost;
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
-use crate::lease::{
-    Binding, ClockRole, Drift, MemberRecord, RegionSet, Request, RequestKind, Seq, Timing,
-};
+use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq, Timing};
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
-use crate::report::{ClusterView, MemberNote};
+use crate::report::ClusterView;
 use crate::rpc::{
     AddressBook, FORMATION_CALLS_MAX, OwnNode, RegionClient, RemoteActors, Replica, Sessions,
     VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
-    DIRECTORY, Directory, EVENTS_MAX, Event, MANAGER_ENDPOINT, ManagerEndpoint, ManagerParts,
+    DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
+    ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches,
     SingletonManager,
 };
-use crate::store::{RaftTiming, StartError};
+use crate::store::{Freed, RaftTiming, StartError};
 
 use super::connections::{ACCEPTED, Connections, load_credentials};
 use super::data_dir;
@@ -283,39 +282,38 @@ impl NodeRuntime {
         let is_witness = config.own_region().is_some_and(|region| region.witness);
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
-        let manager = SingletonManager::new(ManagerParts {
-            clock: HostClock::start(ClockRole::Holder, drift),
-            timing,
-            call_timeout: config.timings.call_timeout,
+        let mut actors = HostedActors::new(Arc::clone(&self.app_sessions), sender.clone());
+        let own = NodeFacts {
             process: self.process,
-            region: config.node.region.clone(),
-            address: address.clone(),
-            record: MemberRecord {
+            name: MemberName {
+                region: config.node.region.clone(),
                 node: config.node.name.clone(),
-                addresses: vec![address.to_string()],
-                weight: if is_witness { 0 } else { WEIGHT },
-                draining: false,
-                opaque: Vec::new(),
             },
-            note: MemberNote::new(config.digests()),
-            survive: config.cluster.survive,
-            contacts,
+            address,
+            weight: if is_witness { 0 } else { WEIGHT },
+            timing,
+            regions: clients.keys().cloned().collect(),
+            settings: config.digests(),
+            singletons: singletons.into_iter().map(|it| actors.add(it)).collect(),
+        };
+        let watches = NodeWatches {
             replica: self.replica.clone(),
-            config: known,
-            clients,
-            state_clients,
-            endpoints,
-            sessions: Arc::clone(&self.app_sessions),
-            user: tokio::runtime::Handle::current(),
-            singletons,
-            events,
-            sender: sender.clone(),
+            contacts,
+            tls: self.connections.credentials.tls(),
             joined: joined_sender,
             view: view_sender,
-            tls: self.connections.credentials.tls(),
             rejection: self.rejection.clone(),
-        });
-        self.lease_thread.handle().spawn(manager.run());
+        };
+        let clock = HostClock::start(ClockRole::Holder, drift);
+        let (now, was_member) = (clock.now(), known.version >= ConfigVersion::FIRST);
+        let timeout = config.timings.call_timeout;
+        let driver = ManagerDriver::new(
+            SingletonManager::new(now, own, known, random::u64()),
+            actors,
+            NodeCalls::new(clients, state_clients, timeout, endpoints, sender.clone()),
+            Inspection::new(now, watches, timing, config.cluster.survive, was_member),
+        );
+        self.lease_thread.handle().spawn(driver.run(clock, events));
         Ok(Joined {
             manager: sender,
             is_member: joined,
@@ -378,7 +376,8 @@ async fn report_freed(mut replica: Replica, manager: mpsc::Sender<Event>) {
         };
         let mut freed = store.watch_freed();
         while freed.changed().await.is_ok() {
-            let event = Event::Freed(store.take_freed());
+            let Freed { resources, dead } = store.take_freed();
+            let event = Event::Input(ManagerInput::Freed(resources, dead));
             if manager.send(event).await.is_err() {
                 return;
             }

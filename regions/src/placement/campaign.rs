@@ -67,6 +67,12 @@ pub(crate) trait RankDelay {
     fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn>;
 }
 
+impl<F: Fn(&ResourceId, Option<ProcessId>) -> Option<Turn>> RankDelay for F {
+    fn delay(&self, resource: &ResourceId, last_holder: Option<ProcessId>) -> Option<Turn> {
+        self(resource, last_holder)
+    }
+}
+
 impl Campaign {
     pub(crate) fn new(timing: Timing) -> Self {
         Self {

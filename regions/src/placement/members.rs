@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::config::HostPort;
-use crate::id::{ProcessId, RegionName, Scope};
+use crate::id::{MemberName, ProcessId, RegionName, Scope};
 use crate::lease::{MemberRecord, MemberRow, Time};
+
+use super::rank::EligibleNode;
 
 /// The member tables of all regions.
 #[derive(Debug)]
@@ -140,6 +142,29 @@ impl MemberTables {
             .flat_map(|(region, table)| table.members.iter().map(move |member| (region, member)));
         all.into_iter()
             .find(|(_, member)| member.process == process)
+    }
+
+    /// Returns the name and the last known address of a process, if it has announced itself.
+    pub(crate) fn locate(&self, process: ProcessId) -> Option<(MemberName, HostPort)> {
+        let (region, member) = self.find(process)?;
+        let record = member.record.as_ref()?;
+        let (region, node) = (region.clone(), record.node.clone());
+        Some((MemberName { region, node }, address(record)?))
+    }
+
+    /// Returns the live nodes of `homes` that may host a singleton.
+    pub(crate) fn eligible(&self, now: Time, homes: &[RegionName]) -> Vec<EligibleNode> {
+        let members = self.all(now).filter(|(region, _)| homes.contains(region));
+        let nodes = members.filter_map(|(region, member)| {
+            let record = member.record.as_ref()?;
+            (!record.draining && record.weight > 0).then(|| EligibleNode {
+                process: member.process,
+                region: region.clone(),
+                name: record.node.clone(),
+                weight: record.weight,
+            })
+        });
+        nodes.collect()
     }
 
     /// Returns all live members, each with its region.

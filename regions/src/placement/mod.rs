@@ -14,5 +14,5 @@ mod watched_resource;
 
 pub(crate) use campaign::{Campaign, CampaignCommand, RankDelay};
 pub(crate) use members::{MemberTables, address};
+pub(crate) use rank::turn;
 pub use rank::{EligibleNode, rank, rank_delay};
-pub(crate) use rank::{Turn, turn};

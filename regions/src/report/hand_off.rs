@@ -1,17 +1,4 @@
 //! The public types of a hand-off, which moves a singleton to another node on purpose.
-//!
-//! ```text
-//!   holder                                                   target
-//!     | shuts the actor down, and waits until it has stopped   |
-//!     | Release ---------> all regions                         |
-//!     | yield_to_others -> the other members, as a hint        |
-//!     | a majority of regions has released the lease           |
-//!     | take_over -------------------------------------------> | tries at once, starts the actor
-//!     | <--------------------------------------- the new epoch |
-//! ```
-//!
-//! The hint only affects which node tries first. If the target fails, the next node in rank wins
-//! the lease in the usual way ([L15](crate::docs::lease_protocol)).
 
 use std::fmt;
 

@@ -118,6 +118,8 @@ pub(crate) struct NewHolder {
 #[derive(Default)]
 pub(crate) struct History {
     holders: BTreeMap<ResourceId, NewHolder>,
+    /// The last lease of each singleton that was released on purpose, and why.
+    released: BTreeMap<ResourceId, (Epoch, MoveCause)>,
     /// The moves by the name without the number of a shard, oldest first.
     moves: BTreeMap<String, VecDeque<Recorded>>,
 }
@@ -175,6 +177,27 @@ impl History {
         {
             known.moved.cause = cause;
         }
+    }
+
+    /// Notes why a holder has released its lease.
+    pub(crate) fn released(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
+        self.released.insert(resource.clone(), (epoch, cause));
+    }
+
+    /// Returns the cause of a move that no holder has asked for. `was_held` says whether any region
+    /// has ever named a holder.
+    pub(crate) fn next_cause(&self, resource: &ResourceId, was_held: bool) -> MoveCause {
+        match (self.holders.get(resource), self.released.get(resource)) {
+            (None, _) if !was_held => MoveCause::FirstStart,
+            (Some(last), Some((epoch, cause))) if last.epoch == *epoch => *cause,
+            _ => MoveCause::NotRenewed,
+        }
+    }
+
+    /// Returns the epoch of the last known holder, if the regions have named that holder.
+    pub(crate) fn confirmed(&self, resource: &ResourceId) -> Option<Epoch> {
+        let holder = self.holders.get(resource)?;
+        holder.process.map(|_| holder.epoch)
     }
 
     /// Returns the cause of the last move.

@@ -17,7 +17,7 @@ const MOVES: &str = "quorate_moves_total";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
 
 /// Gives the recorder a text for each metric.
-pub(crate) fn describe() {
+fn describe() {
     describe_histogram!(
         REQUEST,
         "Time until a region answers a request about leases."
@@ -39,6 +39,7 @@ pub(crate) fn register<'a>(
     regions: impl Iterator<Item = &'a RegionName>,
     resources: impl Iterator<Item = &'a ResourceId>,
 ) {
+    describe();
     for region in regions {
         counter!(SILENCE, "region" => region.to_string()).increment(0);
     }

@@ -1,7 +1,7 @@
 //! Tells operators and programs how the cluster is. Pure code: nothing here changes the cluster.
 //!
 //! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
-//! - `view`: the events between two views.
+//! - `view`: the events between two views; `trust`: problems with certificates.
 //! - `history`: the moves of each singleton, and why it moved; `hand_off` has the result of one.
 //! - `loss`, `may_stop`: the harm of losing a region, another node, or this node.
 //! - `metrics`, `shard_log`, `lateness`: numbers for the program's recorder, and lines for its log.
@@ -19,6 +19,7 @@ mod problems;
 mod regions;
 mod shard_log;
 mod status;
+mod trust;
 mod view;
 
 pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
@@ -34,5 +35,6 @@ pub(crate) use note::{MemberNote, other_settings};
 pub(crate) use regions::{RegionTable, RegionTables};
 pub(crate) use shard_log::{ShardEvent, ShardLog};
 pub use status::{HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};
+pub(crate) use trust::Trust;
 pub use view::ClusterEvent;
 pub(crate) use view::ClusterView;

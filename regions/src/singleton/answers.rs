@@ -1,53 +1,129 @@
-//! The status of this node.
+//! Answers for operators: the status, the singletons that do not run, and the harm of a loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::{MemberName, ResourceId};
+use crate::config::HostPort;
+use crate::hosting::START_MAX;
+use crate::id::{MemberName, RegionName, ResourceId, name_of};
 use crate::lease::Time;
-use crate::placement::address;
+use crate::placement::{Campaign, address};
 use crate::report::{
-    HolderStatus, MemberNote, MemberStatus, SingletonStatus, Status, other_settings,
+    ClusterView, History, HolderStatus, Loss, MemberNote, MemberStatus, Move, PlannedMove,
+    SingletonStatus, Status, other_settings,
 };
-use crate::store::RegionStore;
 
-use super::manager::SingletonManager;
+use super::context::ManagerContext;
+use super::leases::Leases;
+use super::refs::Refs;
+use super::saves::Saves;
+use super::search::{Need, TargetSearch};
+use super::surroundings::{SingletonFacts, Surroundings};
+use super::trying::Trying;
 
-impl SingletonManager {
-    /// Returns the holder of a singleton: this node, the one that a majority of regions named
-    /// lately, or a newer one that has announced itself and can be reached.
-    pub(super) fn holder_of(&self, now: Time, resource: &ResourceId) -> Option<HolderStatus> {
-        let singleton = self.singletons.get(resource)?;
-        let own = singleton.lease.as_ref();
-        let own = own.map(|lease| (self.process, lease.epoch));
-        let known = own.or_else(|| self.campaign.holder(now, resource, self.holder.config()));
-        let announced = self.history.holder(resource).filter(|(epoch, _)| {
-            singleton.is_reached(*epoch)
-                && known.is_none_or(|(_, known)| known < *epoch)
-                && !self.campaign.is_free(resource)
-        });
-        if let Some((epoch, node)) = announced {
-            return Some(HolderStatus {
-                epoch,
-                region: Some(node.region.clone()),
-                node: Some(node.node.clone()),
-                is_running: true,
-            });
-        }
-        let (process, epoch) = known?;
-        let member = self.members.find(process);
-        Some(HolderStatus {
-            epoch,
-            region: member.map(|(region, _)| region.clone()),
-            node: member.and_then(|(_, member)| member.membership.node()),
-            is_running: singleton.is_reached(epoch),
-        })
+/// The singletons that do not run, as this node sees them.
+#[derive(Default)]
+pub(super) struct Absences {
+    absent: BTreeMap<ResourceId, Absence>,
+    /// The singletons of which an operator has said that the cluster can do without them.
+    retired: BTreeSet<ResourceId>,
+}
+
+#[derive(Default)]
+struct Absence {
+    since: Option<Time>,
+    /// Whether it lasts longer than a fail-over and a start take.
+    is_overdue: bool,
+    /// The reason why the actor last failed on this node.
+    failure: Option<String>,
+}
+
+impl Absences {
+    pub(super) fn failed(&mut self, resource: &ResourceId, reason: String) {
+        self.absent.entry(resource.clone()).or_default().failure = Some(reason);
     }
 
-    pub(super) fn status(&self, now: Time) -> Status {
-        let config = self.holder.config();
-        let mut notes = BTreeMap::new();
-        let mut members = Vec::new();
-        for (region, member) in self.members.all(now) {
+    /// Notes that the cluster can do without a name. Its actors go on as long as a node has them.
+    pub(super) fn retire(&mut self, around: &Surroundings, name: &str) {
+        let all = around.own().singletons.keys();
+        self.retired
+            .extend(all.filter(|it| name_of(it) == name).cloned());
+        tracing::info!(name, "the name is retired: it may end with its last node");
+    }
+
+    /// Notes which singletons do not run now. Called once in a renew interval.
+    pub(super) fn review(
+        &mut self,
+        cx: &ManagerContext,
+        around: &Surroundings,
+        campaign: &Campaign,
+        leases: &Leases,
+        refs: &Refs,
+    ) {
+        let now = cx.now();
+        for (resource, singleton) in &around.own().singletons {
+            let lease = leases.get(resource);
+            let runs = match lease {
+                Some(lease) => lease.has_started(),
+                None => refs.reached(resource).is_some() && !campaign.is_free(resource),
+            };
+            if runs || self.retired.contains(resource) || singleton.homes.is_empty() {
+                self.absent.remove(resource);
+                continue;
+            }
+            let mut allowed = 2 * around.timing().term + singleton.lock_delay;
+            if lease.is_some() || campaign.holder(now, resource, cx.region_set()).is_some() {
+                allowed += START_MAX;
+            }
+            let absence = self.absent.entry(resource.clone()).or_default();
+            absence.is_overdue |= now.since(*absence.since.get_or_insert(now)) > allowed;
+        }
+    }
+}
+
+/// A view of the departments that changes none of them.
+pub(super) struct Answers<'a> {
+    cx: &'a ManagerContext,
+    around: &'a Surroundings,
+    campaign: &'a Campaign,
+    history: &'a History,
+    trying: &'a Trying,
+    leases: &'a Leases,
+    saves: &'a Saves,
+    refs: &'a Refs,
+    absences: &'a Absences,
+}
+
+impl<'a> Answers<'a> {
+    #[allow(clippy::too_many_arguments, reason = "one for each part that is read")]
+    pub(super) fn new(
+        cx: &'a ManagerContext,
+        around: &'a Surroundings,
+        campaign: &'a Campaign,
+        history: &'a History,
+        trying: &'a Trying,
+        leases: &'a Leases,
+        saves: &'a Saves,
+        refs: &'a Refs,
+        absences: &'a Absences,
+    ) -> Self {
+        Self {
+            cx,
+            around,
+            campaign,
+            history,
+            trying,
+            leases,
+            saves,
+            refs,
+            absences,
+        }
+    }
+
+    /// Returns the status, without the facts of the replica and the goal of survival.
+    pub(super) fn status(&self) -> Status {
+        let (now, own) = (self.cx.now(), self.around.own());
+        let (mut notes, mut members) = (BTreeMap::new(), Vec::new());
+        for (region, member) in self.around.members().all(now) {
             let Some(node) = member.membership.node() else {
                 continue;
             };
@@ -64,41 +140,172 @@ impl SingletonManager {
             let region = region.clone();
             notes.insert(MemberName { region, node }, note);
         }
-        let singletons = self.singletons.iter().filter_map(|(resource, singleton)| {
-            let holder = self.holder_of(now, resource);
-            if holder.is_none() && singleton.is_retired {
-                return None;
-            }
-            let runs = holder.as_ref().is_some_and(|holder| holder.is_running);
-            let scope_conflicts = match &holder {
-                None => singleton.scope_conflicts.clone(),
-                Some(_) => BTreeSet::new(),
-            };
-            Some(SingletonStatus {
-                resource: resource.clone(),
-                home: singleton.homes.clone(),
-                overdue: singleton.absence.is_overdue && !runs,
-                holder,
-                scope_conflicts,
-            })
-        });
-        let replica = self.replica.borrow();
+        let regions = self.cx.region_set().regions.keys();
+        let regions = regions.map(|it| self.around.regions().status(now, it));
+        let singletons = own.singletons.iter();
+        let singletons = singletons.filter_map(|(id, it)| self.singleton_status(id, it));
         Status {
-            node: self.node().clone(),
-            region: self.region.clone(),
-            config: config.version,
-            role: replica.as_ref().map(|replica| replica.status().role),
-            unapplied: replica.as_ref().map_or(0, RegionStore::unapplied),
-            format: replica.as_ref().map(RegionStore::format_version),
-            survive: self.survive,
-            regions: config
-                .regions
-                .keys()
-                .map(|region| self.regions.status(now, region))
-                .collect(),
+            node: own.name.node.clone(),
+            region: own.name.region.clone(),
+            config: self.cx.region_set().version,
+            role: None,
+            unapplied: 0,
+            format: None,
+            survive: None,
+            regions: regions.collect(),
             members,
             other_settings: other_settings(&notes),
             singletons: singletons.collect(),
         }
+    }
+
+    /// Returns a sentence for each name that is overdue, or whose saved state is nearly full.
+    pub(super) fn problems(&self) -> Vec<String> {
+        let mut overdue = BTreeMap::new();
+        for (resource, absence) in self.absences.absent.iter().filter(|it| it.1.is_overdue) {
+            overdue.entry(name_of(resource)).or_insert_with_key(|name| {
+                format!("{name} does not run: {}", self.cause_of(resource, absence))
+            });
+        }
+        let full = self.saves.nearly_full(self.around);
+        overdue.into_values().chain(full).collect()
+    }
+
+    /// Returns a search for each singleton that this node can run and that is not retired. If the
+    /// search finds no node, the singleton would end with this node.
+    pub(super) fn other_homes(&self) -> Vec<TargetSearch> {
+        let (around, mut searches) = (self.around, Vec::new());
+        for resource in around.own().singletons.keys() {
+            let is_retired = self.absences.retired.contains(resource);
+            if around.is_home(resource) && !around.is_draining() && !is_retired {
+                let nodes = around.other_nodes(self.cx.now(), resource);
+                searches.push(self.saves.search(around, resource, &nodes, Need::Saved));
+            }
+        }
+        searches
+    }
+
+    /// Returns a search for each singleton that `loss` would end, with the function that makes a
+    /// planned move of the search's result.
+    pub(super) fn plan(
+        &self,
+        loss: &Loss,
+    ) -> Vec<(
+        TargetSearch,
+        impl FnOnce(Option<HostPort>) -> PlannedMove + use<>,
+    )> {
+        let plan = |resource: &ResourceId| {
+            let holder = self.holder_of(resource)?;
+            let (region, node) = (holder.region?, holder.node?);
+            let from = Some(MemberName { region, node }).filter(|it| loss.ends(resource, it))?;
+            let mut nodes = self.around.ranked_nodes(self.cx.now(), resource);
+            nodes.retain(|(name, _)| loss.spares(name));
+            let search = self
+                .saves
+                .search(self.around, resource, &nodes, Need::Saved);
+            let resource = resource.clone();
+            Some((search, move |found: Option<HostPort>| {
+                let to = nodes.into_iter().find(|(_, at)| Some(at) == found.as_ref());
+                let to = to.map(|(name, _)| name);
+                PlannedMove { resource, from, to }
+            }))
+        };
+        self.around
+            .own()
+            .singletons
+            .keys()
+            .filter_map(plan)
+            .collect()
+    }
+
+    pub(super) fn names(&self) -> BTreeSet<String> {
+        self.around.own().singletons.keys().map(name_of).collect()
+    }
+
+    pub(super) fn moves(&self, name: Option<&str>) -> Vec<Move> {
+        self.history.moves(self.cx.now(), name)
+    }
+
+    pub(super) fn view(&self) -> ClusterView {
+        ClusterView::of(self.cx.now(), self.around.members(), self.cx.region_set())
+    }
+
+    pub(super) fn hears(&self, region: &RegionName) -> bool {
+        self.around.regions().answers(self.cx.now(), region)
+    }
+
+    pub(super) fn hears_majority(&self) -> bool {
+        self.around.hears_majority(self.cx)
+    }
+
+    fn singleton_status(
+        &self,
+        resource: &ResourceId,
+        singleton: &SingletonFacts,
+    ) -> Option<SingletonStatus> {
+        let holder = self.holder_of(resource);
+        if holder.is_none() && self.absences.retired.contains(resource) {
+            return None;
+        }
+        let runs = holder.as_ref().is_some_and(|holder| holder.is_running);
+        let absence = self.absences.absent.get(resource);
+        let conflicts = self.trying.scope_conflicts(resource);
+        let conflicts = conflicts.filter(|_| holder.is_none());
+        Some(SingletonStatus {
+            resource: resource.clone(),
+            home: singleton.homes.clone(),
+            overdue: !runs && absence.is_some_and(|it| it.is_overdue),
+            scope_conflicts: conflicts.cloned().unwrap_or_default(),
+            holder,
+        })
+    }
+
+    /// Returns the holder of a singleton: this node, the one that a majority of regions named
+    /// lately, or a newer one that has announced itself and can be reached.
+    fn holder_of(&self, resource: &ResourceId) -> Option<HolderStatus> {
+        let (cx, reached) = (self.cx, self.refs.reached(resource));
+        let own = self.leases.get(resource);
+        let own = own.map(|lease| (self.around.own().process, lease.epoch()));
+        let known = own.or_else(|| self.campaign.holder(cx.now(), resource, cx.region_set()));
+        if let Some((epoch, node)) = self.history.holder(resource)
+            && reached == Some(epoch)
+            && known.is_none_or(|(_, known)| known < epoch)
+            && !self.campaign.is_free(resource)
+        {
+            return Some(HolderStatus {
+                epoch,
+                region: Some(node.region.clone()),
+                node: Some(node.node.clone()),
+                is_running: true,
+            });
+        }
+        let (process, epoch) = known?;
+        let member = self.around.members().find(process);
+        Some(HolderStatus {
+            epoch,
+            region: member.map(|(region, _)| region.clone()),
+            node: member.and_then(|(_, member)| member.membership.node()),
+            is_running: reached == Some(epoch),
+        })
+    }
+
+    fn cause_of(&self, resource: &ResourceId, absence: &Absence) -> String {
+        let around = self.around;
+        let cause = if self.trying.scope_conflicts(resource).is_some() {
+            "the regions know its name under another scope"
+        } else if resource.scope.region().is_none() && !around.hears_majority(self.cx) {
+            "no majority of the regions answers"
+        } else if let Some(failure) = &absence.failure {
+            return format!("it failed on this node: {failure}");
+        } else if self.holder_of(resource).is_some() {
+            "its holder has not started it, or cannot be reached; see the holder's log"
+        } else if !around.is_home(resource) {
+            "this node only calls it, and no node of its home regions takes it; start one whose program runs it"
+        } else if around.is_draining() {
+            "this node is drained, and no other node takes it; start this node again, or another one"
+        } else {
+            "no node wins its lease; check the processor time of the nodes, and the network"
+        };
+        cause.to_owned()
     }
 }

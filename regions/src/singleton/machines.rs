@@ -26,25 +26,29 @@ pub(super) struct Machines<M> {
     changed: Vec<ResourceId>,
 }
 
-impl<M: Machine> Machines<M> {
-    pub(super) fn new() -> Self {
+impl<M> Default for Machines<M> {
+    fn default() -> Self {
         Self {
             all: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             changed: Vec::new(),
         }
     }
+}
 
+impl<M: Machine> Machines<M> {
     pub(super) fn insert(&mut self, resource: ResourceId, machine: M) {
         self.remove(&resource);
         self.changed.push(resource.clone());
         self.all.insert(resource, (machine, None));
     }
 
-    pub(super) fn remove(&mut self, resource: &ResourceId) {
-        if let Some((_, Some(at))) = self.all.remove(resource) {
+    pub(super) fn remove(&mut self, resource: &ResourceId) -> Option<M> {
+        let (machine, deadline) = self.all.remove(resource)?;
+        if let Some(at) = deadline {
             self.deadlines.remove(&(at, resource.clone()));
         }
+        Some(machine)
     }
 
     pub(super) fn get(&self, resource: &ResourceId) -> Option<&M> {

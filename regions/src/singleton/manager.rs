@@ -1,450 +1,493 @@
-//! The singleton manager: keeps the leases of this process, and starts and stops actors with them.
-//!
-//! Four state machines decide. [`Holder`] knows which leases this process holds and how long they
-//! are valid. Each [`Candidate`] tries to win one lease. [`Campaign`] says when to try.
-//! [`MemberTables`] and [`placement`](crate::placement) say which node tries first.
-//!
-//! The manager sends their requests, starts and stops actors, and copies the end of each lease into
-//! the validity cell of its epoch. It runs on a thread of its own: a starved runtime of the user
-//! neither stops renewals nor hides that a lease has expired ([L14](crate::docs::lease_protocol)).
+//! The singleton manager: routes each input to the departments that must hear of it.
 //!
 //! ```text
-//!   Campaign: Try --> Candidate: Won --> Holder: Acquired --> start the actor, redirect refs
-//!                                        Holder: Expired  --> drop the actor; then release
-//!   hand-off: shut the actor down; then release
-//!                                        Holder: Released --> the target takes over
+//!   Campaign: Try -> Candidate: Won -> Holder: Acquired -> start the actor -> tell other nodes
+//!                                      Holder: Expired  -> drop the actor  -> Release
+//!   moving: a target is found -----------------------> shut the actor down -> Release
+//!                                      Holder: Released -> the target takes over
 //! ```
+//!
+//! A driver passes one or more inputs to `handle`, calls `handle_timeout`, and then runs all
+//! commands. It calls `handle_timeout` at `next_deadline` as well.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::iter::from_fn;
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
-use tokio::time::Instant;
-
-use crate::config::{HostPort, SurvivalGoal};
-use crate::discovery::Contacts;
-use crate::id::{
-    ConfigVersion, Epoch, MemberName, NodeName, ProcessId, RegionName, ResourceId, name_of,
-};
+use crate::hosting::Shapes;
+use crate::id::{ConfigVersion, Epoch, RegionName, ResourceId, name_of};
 use crate::lease::{
-    Answer, Candidate, ClockReadings, Holder, HolderCommand, Outcome, Refusal, Reply, Time, Timing,
-    WonAttempt,
+    Answer, Holder, HolderCommand, Outcome, ProbeResult, Refusal, RegionSet, Reply, RequestKind,
+    Time, ValidityPeriod,
 };
-use crate::os::clock::HostClock;
-use crate::placement::{Campaign, MemberTables};
-use crate::report::{History, Lateness, NewHolder, RegionTables, ShardLog, metrics};
-use crate::rpc::{RegionClient, RemoteActors, Replica, Sessions};
+use crate::placement::Campaign;
+use crate::report::{HandOffError, HandOffTarget, History, NewHolder, metrics};
 
-use super::draining::Draining;
-use super::endpoint::ManagerEndpoint;
-use super::event::{Event, Requester};
-use super::leases::ManagedSingleton;
-use super::machines::Machines;
-use super::membership::Membership;
-use super::outbox::Outbox;
-use super::parts::ManagerParts;
-use super::ranking::Ranked;
-use super::saves::LeaseState;
-use super::take_over::IncomingHandOff;
-use super::transfer::Moves;
-use super::trust::Trust;
-
-/// The most events that the manager handles before it runs the state machines again.
-const EVENT_BATCH_MAX: usize = 1_024;
+use super::answers::{Absences, Answers};
+use super::context::ManagerContext;
+use super::handover::{Handover, YIELD_FOR};
+use super::leases::Leases;
+use super::membership::OwnMembership;
+use super::message::{HandOffResult, LeaseEvent, ManagerCommand, ManagerInput, Notice, Responder};
+use super::moving::Moving;
+use super::outbox::Requester;
+use super::refs::Refs;
+use super::saves::Saves;
+use super::surroundings::{NodeFacts, Surroundings};
+use super::trying::Trying;
 
 /// The manager of one process.
-pub(crate) struct SingletonManager {
-    pub(super) clock: HostClock,
-    pub(super) timing: Timing,
-    pub(super) call_timeout: Duration,
-    pub(super) process: ProcessId,
-    pub(super) region: RegionName,
-    pub(super) address: HostPort,
-    pub(super) survive: Option<SurvivalGoal>,
-    pub(super) contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
-    pub(super) replica: Replica,
-    pub(super) clients: BTreeMap<RegionName, Arc<RegionClient>>,
-    /// Clients for saved states.
-    pub(super) state_clients: BTreeMap<RegionName, Arc<RegionClient>>,
-    pub(super) endpoints: Arc<RemoteActors<ManagerEndpoint>>,
-    pub(super) sessions: Arc<Sessions>,
-    pub(super) user: tokio::runtime::Handle,
-    pub(super) events: mpsc::Receiver<Event>,
-    pub(super) sender: mpsc::Sender<Event>,
-    pub(super) outbox: Outbox,
-    pub(super) holder: Holder,
-    pub(super) campaign: Campaign,
-    pub(super) members: MemberTables,
-    pub(super) ranked: Ranked,
-    pub(super) regions: RegionTables,
-    pub(super) membership: Membership,
-    pub(super) candidates: Machines<Candidate>,
-    pub(super) singletons: BTreeMap<ResourceId, ManagedSingleton>,
-    pub(super) incoming_hand_offs: BTreeMap<ResourceId, IncomingHandOff>,
-    /// The attempt that was won last, until its lease begins.
-    pub(super) won: Option<WonAttempt>,
-    /// Saved states of the singletons that this node runs.
-    pub(super) states: Machines<LeaseState>,
-    pub(super) draining: Option<Draining>,
-    pub(super) moves: Moves,
-    pub(super) history: History,
-    pub(super) lateness: Lateness,
-    /// The clock readings behind the current `now`. Validity cells count from these readings.
-    pub(super) readings: ClockReadings,
-    /// The revision of the holder whose validities the cells have.
-    pub(super) published: u64,
-    /// The ends of the stop budgets of expired leases, earliest first.
-    pub(super) stop_deadlines: VecDeque<(Time, ResourceId, Epoch)>,
-    pub(super) shard_log: ShardLog,
-    pub(super) trust: Trust,
+pub struct SingletonManager {
+    cx: ManagerContext,
+    around: Surroundings,
+    campaign: Campaign,
+    history: History,
+    membership: OwnMembership,
+    trying: Trying,
+    leases: Leases,
+    saves: Saves,
+    refs: Refs,
+    handover: Handover,
+    moving: Moving,
+    absences: Absences,
 }
 
 impl SingletonManager {
-    pub(crate) fn new(parts: ManagerParts) -> Self {
-        metrics::describe();
-        let (now, readings) = parts.clock.read();
-        let mut campaign = Campaign::new(parts.timing);
-        let mut singletons = BTreeMap::new();
-        // Each candidate lives as long as the manager, because its next back-off depends on its
-        // losses and on the round-trip time that it measured.
-        let mut candidates = Machines::new();
-        let mut add_candidate = |resource: &ResourceId, lock_delay| {
-            let candidate =
-                Candidate::new(parts.process, resource.clone(), parts.timing, lock_delay);
-            candidates.insert(resource.clone(), candidate);
-        };
-        for (resource, config, host) in parts.singletons {
-            campaign.watch(
-                now,
-                resource.clone(),
-                host.is_shard().then(|| name_of(&resource)),
-            );
-            add_candidate(&resource, config.lock_delay);
-            let singleton = ManagedSingleton::new(&resource, config, host);
-            singletons.insert(resource, singleton);
+    /// Creates a manager without leases. `entropy` is a random number.
+    pub fn new(now: Time, own: NodeFacts, region_set: RegionSet, entropy: u64) -> Self {
+        metrics::register(own.regions.iter(), own.singletons.keys());
+        let mut campaign = Campaign::new(own.timing);
+        for (resource, singleton) in &own.singletons {
+            let shard_of = singleton.is_shard.then(|| name_of(resource));
+            campaign.watch(now, resource.clone(), shard_of);
         }
-        let membership = ResourceId::membership(parts.region.clone(), &parts.record.node);
-        add_candidate(&membership, Duration::ZERO);
-        metrics::register(parts.clients.keys(), singletons.keys());
-        let was_member = parts.config.version >= ConfigVersion::FIRST;
-        let probation = was_member.then(|| now.after(parts.timing.term));
+        let holder = Holder::new(own.process, own.timing, region_set, now);
+        let around = Surroundings::new(now, own);
         Self {
-            holder: Holder::new(parts.process, parts.timing, parts.config, now),
-            membership: Membership::new(
-                now,
-                membership,
-                parts.record,
-                parts.note,
-                (parts.joined, parts.view),
-            ),
-            members: MemberTables::new(now, parts.timing.term),
-            regions: RegionTables::new(parts.timing.term),
-            candidates,
-            incoming_hand_offs: BTreeMap::new(),
-            won: None,
-            states: Machines::new(),
-            ranked: Ranked::default(),
-            stop_deadlines: VecDeque::new(),
-            draining: None,
-            moves: Moves::default(),
-            history: History::default(),
-            lateness: Lateness::new(&parts.timing),
-            readings,
-            published: 0,
-            shard_log: ShardLog::default(),
-            trust: Trust::new(parts.tls, parts.rejection, probation),
-            clock: parts.clock,
-            timing: parts.timing,
-            call_timeout: parts.call_timeout,
-            process: parts.process,
-            region: parts.region,
-            address: parts.address,
-            survive: parts.survive,
-            contacts: parts.contacts,
-            replica: parts.replica,
-            clients: parts.clients,
-            state_clients: parts.state_clients,
-            endpoints: parts.endpoints,
-            sessions: parts.sessions,
-            user: parts.user,
-            events: parts.events,
-            sender: parts.sender,
-            outbox: Outbox::default(),
+            cx: ManagerContext::new(now, holder, entropy),
             campaign,
-            singletons,
+            history: History::default(),
+            membership: OwnMembership::new(&around),
+            trying: Trying::new(now, &around),
+            leases: Leases::default(),
+            saves: Saves::default(),
+            refs: Refs::default(),
+            handover: Handover::default(),
+            moving: Moving::default(),
+            absences: Absences::default(),
+            around,
         }
     }
 
-    /// Runs until the node has left.
-    pub(crate) async fn run(mut self) {
-        loop {
-            // Read before the lease clock: a pause between the two makes the sleep shorter, not
-            // longer.
-            let begun = Instant::now();
-            let now = self.read_clock();
-            self.handle_timeout(now);
-            self.run_commands(now);
-            let has_left = self.has_left(now);
-            self.send_requests(now);
-            if has_left {
-                return;
+    #[cfg(feature = "mutations")]
+    pub fn set_mutations(&mut self, mutations: crate::lease::Mutations) {
+        self.cx.set_mutations(mutations);
+    }
+
+    /// Handles an input. Answers count up to a deadline, so `now` must be read after its arrival.
+    pub fn handle(&mut self, now: Time, input: ManagerInput) {
+        let (cx, around) = (&mut self.cx, &mut self.around);
+        cx.set_now(now);
+        match input {
+            ManagerInput::Answered(receipt, answers) => {
+                let answers = cx.call_ended(&receipt, answers);
+                if let Some(sent_at) = receipt.timed_from().filter(|_| !answers.is_empty()) {
+                    self.campaign.answered(receipt.region(), now.since(sent_at));
+                }
+                for (requester, answer) in answers {
+                    self.handle_answer(receipt.region(), requester, answer);
+                }
             }
-            let wait = self
-                .next_deadline()
-                .map_or(self.timing.renew_interval(), |next| next.since(now));
-            let event = tokio::select! {
-                biased;
-                event = self.events.recv() => event,
-                () = tokio::time::sleep_until(begun + wait) => None,
-            };
-            self.note_lateness(Instant::now().saturating_duration_since(begun + wait));
-            if let Some(event) = event {
-                // Answers of several regions arrive together, in other tasks of this thread.
-                tokio::task::yield_now().await;
-                let now = self.read_clock();
-                self.handle(now, event);
-                // Handles all events that have arrived before it sends anything.
-                for _ in 0..EVENT_BATCH_MAX {
-                    let Ok(event) = self.events.try_recv() else {
-                        break;
-                    };
-                    self.handle(now, event);
+            ManagerInput::Freed(resources, dead) => {
+                for resource in &resources {
+                    self.campaign.released(now, resource);
+                }
+                for process in dead {
+                    self.around.remove_dead(&mut self.cx, process);
+                    self.campaign.died(now, process);
+                    self.update_ranks();
+                }
+            }
+            ManagerInput::RegionSet(known) => {
+                if known.version > cx.region_set().version {
+                    cx.holder_mut().adopt_config(now, known);
+                    around.refresh_soon(now);
+                }
+            }
+            ManagerInput::Inspected(mut problems) => {
+                self.absences
+                    .review(cx, around, &self.campaign, &self.leases, &self.refs);
+                problems.extend(self.answers(now).problems());
+                self.membership.set_problems(now, problems);
+            }
+            ManagerInput::Lease(resource, epoch, event) => {
+                self.handle_lease(resource, epoch, event);
+            }
+            ManagerInput::Found(search, to) => {
+                let (leases, handover) = (&mut self.leases, &mut self.handover);
+                if let Some(moved) = self.moving.found(cx, around, leases, handover, search, to) {
+                    self.refs.forget(cx, &moved);
+                }
+            }
+            ManagerInput::HandOff {
+                resource,
+                target,
+                may_forward,
+                done,
+            } => self.hand_off(resource, target, may_forward, done),
+            ManagerInput::Drain { leaves, done } => {
+                around.drain(leaves);
+                self.membership.record_changed(now);
+                self.trying.drain(now, around);
+                self.moving
+                    .drain(cx, around, &self.saves, &mut self.leases, done);
+            }
+        }
+    }
+
+    /// Does all that is due, and all that follows from the inputs since the last call.
+    pub fn handle_timeout(&mut self, now: Time) {
+        let (cx, around) = (&mut self.cx, &mut self.around);
+        cx.set_now(now);
+        cx.holder_mut().handle_timeout(now);
+        self.trying.handle_timeout(cx, around, &mut self.campaign);
+        for unreachable in self.saves.handle_timeout(cx) {
+            self.leases.abort(cx, &unreachable);
+            self.saves.end(cx, &unreachable);
+        }
+        self.membership.handle_timeout(cx, around);
+        around.refresh(cx, Duration::ZERO);
+        self.leases.handle_timeout(cx, around);
+        self.handover.handle_timeout(now, &self.leases);
+        // Candidates feed the holder, and the holder begins savers. Nothing flows back.
+        self.trying.run_candidates(cx, around, &mut self.campaign);
+        self.run_holder();
+        let (cx, around) = (&mut self.cx, &self.around);
+        self.saves.run_savers(cx);
+        let has_left = self
+            .moving
+            .finish_drain(cx, around, &self.leases, &self.handover);
+        cx.flush();
+        if has_left {
+            cx.command(ManagerCommand::Exit);
+        }
+    }
+
+    pub fn next_deadline(&self) -> Time {
+        let deadlines = [
+            self.cx.holder().next_deadline(),
+            self.membership.next_deadline(&self.cx, &self.around),
+            self.trying.next_deadline(&self.around, &self.campaign),
+            self.leases.next_deadline(),
+            self.saves.next_deadline(),
+            self.moving.next_deadline(),
+        ];
+        let deadlines = deadlines.into_iter().flatten();
+        deadlines.fold(self.around.next_deadline(), Time::min)
+    }
+
+    pub fn poll_command(&mut self) -> Option<ManagerCommand> {
+        self.cx.poll_command()
+    }
+
+    /// Returns the validity of every lease that has not expired.
+    pub fn validities(&self) -> impl Iterator<Item = (&ResourceId, ValidityPeriod)> {
+        self.cx.holder().validities()
+    }
+
+    /// Returns the shapes that this node reads, if it can take the singleton now.
+    pub fn ability(&self, resource: &ResourceId) -> Option<Shapes> {
+        let readable = &self.around.singleton(resource)?.readable;
+        self.around.can_run(resource).then(|| readable.clone())
+    }
+
+    /// Returns whether the regions have formed a cluster, as far as this node knows.
+    pub(super) fn has_cluster(&self) -> bool {
+        self.cx.region_set().version >= ConfigVersion::FIRST
+    }
+
+    pub(super) fn is_member(&self) -> bool {
+        self.has_cluster() && self.membership.is_listed(&self.cx, &self.around)
+    }
+
+    pub(super) fn retire(&mut self, name: &str) {
+        self.absences.retire(&self.around, name);
+    }
+
+    pub(super) fn answers(&mut self, now: Time) -> Answers<'_> {
+        self.cx.set_now(now);
+        Answers::new(
+            &self.cx,
+            &self.around,
+            &self.campaign,
+            &self.history,
+            &self.trying,
+            &self.leases,
+            &self.saves,
+            &self.refs,
+            &self.absences,
+        )
+    }
+
+    fn handle_answer(&mut self, region: &RegionName, requester: Requester, answer: Answer) {
+        let (now, cx, around) = (self.cx.now(), &mut self.cx, &mut self.around);
+        if let Reply::Outcome(Outcome::Refused(Refusal::OutdatedConfig(newer))) = &answer.reply {
+            cx.holder_mut().adopt_config(now, (**newer).clone());
+        }
+        match requester {
+            Requester::Holder => cx.holder_mut().handle_answer(now, region, answer),
+            Requester::Candidate(of) => self.trying.handle_answer(now, &of, region, answer),
+            Requester::Saver(of) => self.saves.handle_answer(cx, &of, region, answer),
+            Requester::Campaign(resources) => {
+                if let Reply::ProbeResults(results) = answer.reply {
+                    self.handle_probe(region, &resources, &results);
+                }
+            }
+            Requester::Members(asked) => {
+                if around.handle_members(cx, asked, region, answer.reply) {
+                    self.members_refreshed(region);
+                }
+            }
+            Requester::Record(epoch, revision) => {
+                self.membership
+                    .handle_reply(cx, around, epoch, revision, &answer.reply);
+            }
+        }
+    }
+
+    fn handle_probe(&mut self, region: &RegionName, asked: &[ResourceId], results: &[ProbeResult]) {
+        if results.iter().any(|result| result.live.is_none()) {
+            // The table of a lost region expires without an event.
+            self.update_ranks();
+        }
+        let (cx, around, campaign) = (&mut self.cx, &self.around, &mut self.campaign);
+        let (now, set) = (cx.now(), cx.region_set());
+        campaign.handle_probe_results(now, region, asked, results, set, &around.rank_delay(cx));
+        let (refs, history) = (&mut self.refs, &mut self.history);
+        for (resource, result) in asked.iter().zip(results) {
+            self.trying
+                .check_scope(cx, around, region, resource, result);
+            if let Some(holder) = refs.probed(cx, around, campaign, history, resource, result) {
+                refs.redirect(cx, around, &self.leases, resource, holder);
+            }
+        }
+    }
+
+    fn members_refreshed(&mut self, region: &RegionName) {
+        self.update_ranks();
+        let (cx, around) = (&mut self.cx, &self.around);
+        // Shards without a holder need the regions more than those with a worse one.
+        if *region == around.own().name.region
+            && !around.is_draining()
+            && !self.campaign.has_attempts()
+        {
+            self.moving
+                .spread(cx, around, &self.saves, &self.leases, &self.handover);
+        }
+        self.history
+            .review(cx.now(), around.members(), around.timing().term);
+    }
+
+    fn update_ranks(&mut self) {
+        let (cx, around) = (&self.cx, &mut self.around);
+        if around.update_ranks(cx.now()) {
+            self.moving.ranks_changed(cx);
+            self.campaign.reconsider(cx.now(), &around.rank_delay(cx));
+        }
+    }
+
+    fn run_holder(&mut self) {
+        while let Some(command) = self.cx.holder_mut().poll_command() {
+            let (now, cx, around) = (self.cx.now(), &mut self.cx, &mut self.around);
+            match command {
+                HolderCommand::Send { region, request } => {
+                    if matches!(request.kind, RequestKind::Renew) {
+                        // The request for the members shares the call of a renewal.
+                        around.refresh(cx, around.timing().renew_interval() / 2);
+                    }
+                    cx.send(region, Requester::Holder, request);
+                }
+                HolderCommand::Acquired { resource, validity } => {
+                    self.acquired(&resource, validity);
+                }
+                HolderCommand::Expired { resource, epoch } => {
+                    if resource == *around.membership() {
+                        // A membership has no actor that must stop first.
+                        cx.holder_mut().release(now, &resource, epoch);
+                        self.trying.membership_expired(now);
+                    } else if self.leases.expired(cx, around, &resource, epoch) {
+                        self.refs.forget(cx, &resource);
+                        self.campaign.set_urgent(now, &resource, true);
+                    }
+                }
+                HolderCommand::Released { resource, epoch } => {
+                    self.handover
+                        .released(cx, around, &mut self.campaign, resource, epoch);
+                }
+                HolderCommand::ConfigAdopted(region_set) => {
+                    tracing::info!(version = %region_set.version, "a new version of the set of regions is in force");
+                    self.saves.adopt(now, &region_set);
+                    around.refresh_soon(now);
                 }
             }
         }
     }
 
-    pub(super) fn read_clock(&mut self) -> Time {
-        let (now, readings) = self.clock.read();
-        self.readings = readings;
-        now
-    }
-
-    pub(super) fn node(&self) -> &NodeName {
-        &self.membership.record.node
-    }
-
-    pub(super) fn own_name(&self) -> MemberName {
-        MemberName {
-            region: self.region.clone(),
-            node: self.node().clone(),
+    fn acquired(&mut self, resource: &ResourceId, validity: ValidityPeriod) {
+        let (now, cx, around) = (self.cx.now(), &mut self.cx, &mut self.around);
+        let won = self.trying.acquired(resource);
+        if resource == around.membership() {
+            self.membership.acquired(now);
+            return around.refresh_soon(now);
         }
+        self.campaign.won(now, resource);
+        if !self.leases.acquired(cx, around, resource, validity) {
+            return self.releasing(resource, validity.epoch, false);
+        }
+        if let Some(won) = won {
+            self.saves.begin(cx, around, &won);
+        }
+        let was_held = self.campaign.last_holder(resource).is_some();
+        let cause = self.handover.incoming_cause(resource);
+        let cause = cause.unwrap_or_else(|| self.history.next_cause(resource, was_held));
+        metrics::moved(resource, cause);
+        let holder = NewHolder {
+            epoch: validity.epoch,
+            node: around.own().name.clone(),
+            process: Some(around.own().process),
+            cause: Some(cause),
+        };
+        self.history.record(now, resource, holder);
     }
 
-    pub(super) fn handle_timeout(&mut self, now: Time) {
-        if self.holder.config().version < ConfigVersion::FIRST {
-            self.update_config(now);
-        }
-        self.holder.handle_timeout(now);
-        for resource in self.candidates.due(now) {
-            if let Some(candidate) = self.candidates.get_mut(&resource) {
-                candidate.handle_timeout(now);
-            }
-        }
-        self.savers_timeout(now);
-        self.keep_membership(now);
-        self.refresh_members(now);
-        if !self.is_leaving() {
-            self.campaign.handle_timeout(now, self.holder.config());
-        }
-        self.shard_log.write_due(now);
-        self.check_overruns(now);
-        self.expire_hand_offs(now);
-    }
-
-    pub(super) fn next_deadline(&self) -> Option<Time> {
-        let is_held = self.holder.validity(&self.membership.resource).is_some();
-        let deadlines = [
-            self.candidates.next_deadline(),
-            self.holder.next_deadline(),
-            self.campaign.next_deadline().filter(|_| !self.is_leaving()),
-            self.membership.next_deadline(is_held, self.is_leaving()),
-            self.stop_deadlines.front().map(|(at, ..)| *at),
-            self.states.next_deadline(),
-            self.draining.as_ref().and_then(|draining| draining.until),
-        ];
-        deadlines.into_iter().flatten().min()
-    }
-
-    /// Runs the commands of all state machines until none is left.
-    pub(super) fn run_commands(&mut self, now: Time) {
-        loop {
-            self.run_holder_commands(now);
-            let candidates = self.candidates.take_commands();
-            let savers = self.states.take_commands();
-            let campaign: Vec<_> = from_fn(|| self.campaign.poll_command()).collect();
-            if candidates.is_empty() && savers.is_empty() && campaign.is_empty() {
-                break;
-            }
-            for (resource, command) in candidates {
-                self.run_candidate_command(now, resource, command);
-                // A lease that was won begins before the next one is won.
-                self.run_holder_commands(now);
-            }
-            for (resource, command) in savers {
-                self.run_saver_command(resource, command);
-            }
-            for command in campaign {
-                self.run_campaign_command(now, command);
-            }
-        }
-        self.publish_validity(now);
-    }
-
-    fn run_holder_commands(&mut self, now: Time) {
-        while let Some(command) = self.holder.poll_command() {
-            self.run_holder_command(now, command);
-        }
-    }
-
-    pub(super) fn run_holder_command(&mut self, now: Time, command: HolderCommand) {
-        match command {
-            HolderCommand::Send { region, request } => {
-                self.join_renewal(now, &request);
-                self.outbox.add(region, Requester::Holder, request);
-            }
-            HolderCommand::Acquired { resource, validity } => {
-                self.lease_acquired(now, resource, validity);
-            }
-            HolderCommand::Expired { resource, epoch } => self.lease_expired(now, &resource, epoch),
-            HolderCommand::Released { resource, epoch } => {
-                self.lease_released(now, &resource, epoch);
-            }
-            HolderCommand::ConfigAdopted(config) => {
-                tracing::info!(version = %config.version, "a new version of the set of regions is in force");
-                self.savers_adopt(now, &config);
-                self.membership.refresh_from(now);
-            }
-        }
-    }
-
-    pub(super) fn handle(&mut self, now: Time, event: Event) {
+    fn handle_lease(&mut self, resource: ResourceId, epoch: Epoch, event: LeaseEvent) {
+        let (cx, around, campaign) = (&mut self.cx, &self.around, &mut self.campaign);
         match event {
-            Event::Answered { receipt, answers } => self.message_ended(now, &receipt, answers),
-            Event::LoadState {
-                resource,
-                epoch,
-                done,
-            } => self.load_state(now, &resource, epoch, done),
-            Event::SaveState {
-                resource,
-                epoch,
-                state,
-                done,
-            } => self.save_state(now, &resource, epoch, state, done),
-            Event::Readers(resource, request) => self.handle_readers(now, resource, request),
-            Event::ActorStarted { resource, epoch } => self.actor_started(now, &resource, epoch),
-            Event::ActorFailedToStart {
-                resource,
-                epoch,
-                reason,
-            } => self.actor_failed_to_start(now, &resource, epoch, &reason),
-            Event::ActorExited { resource, epoch } => self.actor_exited(now, &resource, epoch),
-            Event::Redirected {
-                resource,
-                epoch,
-                succeeded,
-            } => self.redirected(now, &resource, epoch, succeeded),
-            Event::Freed(freed) => self.freed(now, &freed),
-            Event::Located {
-                resource,
-                epoch,
-                at,
-                node,
-                cause,
-            } => {
+            LeaseEvent::Started => self.started(&resource, epoch),
+            LeaseEvent::Ended { reason, was_valid } => {
+                self.ended(&resource, epoch, was_valid.then_some(reason));
+            }
+            LeaseEvent::Load(done) => self.saves.load(cx, &resource, epoch, done),
+            LeaseEvent::Save(state, done) => self.saves.save(cx, &resource, epoch, state, done),
+            LeaseEvent::Unreadable(shapes, done) => {
+                self.moving
+                    .unreadable(cx, around, &self.saves, (resource, epoch), shapes, done);
+            }
+            LeaseEvent::Redirected { is_reached } => {
+                self.refs
+                    .set_reached(cx.now(), campaign, &resource, epoch, is_reached);
+            }
+            LeaseEvent::SessionClosed => {
+                self.refs
+                    .session_closed(cx, campaign, &self.leases, &resource, epoch);
+            }
+            LeaseEvent::Notice(notice) => self.handle_notice(&resource, epoch, notice),
+            LeaseEvent::TakeOver(cause, done) => {
+                let (last, request) = ((&resource, epoch), (cause, done));
+                let running =
+                    self.handover
+                        .take_over(cx, around, campaign, &self.leases, last, request);
+                if let Some(epoch) = running {
+                    self.history.explain(&resource, epoch, cause);
+                }
+            }
+            LeaseEvent::TakenOver(result) => {
+                self.handover.taken_over(cx, &(resource, epoch), result);
+            }
+        }
+    }
+
+    fn started(&mut self, resource: &ResourceId, epoch: Epoch) {
+        let (cx, around) = (&mut self.cx, &self.around);
+        if self.leases.started(cx, resource, epoch) {
+            self.refs.set_local(cx, resource, epoch);
+            self.campaign.set_urgent(cx.now(), resource, false);
+            let notice = Notice::Started {
+                at: around.own().address.clone(),
+                node: around.own().name.clone(),
+                cause: self.history.cause(resource),
+            };
+            around.notify(cx, resource, epoch, &notice, None);
+            self.handover.started(cx, around, resource, epoch);
+        }
+    }
+
+    /// Handles the end of an actor. An end under a valid lease has a `reason`.
+    fn ended(&mut self, resource: &ResourceId, epoch: Epoch, reason: Option<String>) {
+        let Some(lease) = self.leases.of(resource, epoch) else {
+            return;
+        };
+        let failure = reason.filter(|_| !lease.is_stopping());
+        self.leases
+            .release(&mut self.cx, &self.around, resource, failure.as_deref());
+        self.releasing(resource, epoch, failure.is_some());
+        if let Some(failure) = failure {
+            self.absences.failed(resource, failure);
+        }
+    }
+
+    /// Tells the departments that this node has begun to release a lease.
+    fn releasing(&mut self, resource: &ResourceId, epoch: Epoch, has_failed: bool) {
+        let (cx, around, campaign) = (&mut self.cx, &self.around, &mut self.campaign);
+        self.saves.end(cx, resource);
+        self.refs.forget(cx, resource);
+        campaign.lost(cx.now(), resource, around.timing().renew_interval());
+        campaign.set_urgent(cx.now(), resource, true);
+        let handover = &mut self.handover;
+        if let Some(cause) = handover.releasing(cx, around, campaign, resource, epoch, has_failed) {
+            self.history.released(resource, epoch, cause);
+        }
+    }
+
+    fn handle_notice(&mut self, resource: &ResourceId, epoch: Epoch, notice: Notice) {
+        let (cx, around, campaign) = (&mut self.cx, &self.around, &mut self.campaign);
+        match notice {
+            _ if around.singleton(resource).is_none() => {}
+            Notice::Started { at, node, cause } => {
+                if self.history.holder(resource).is_none_or(|it| it.0 < epoch) {
+                    campaign.announced(cx.now(), resource);
+                    if let Some(winner) = around.process_of(&node) {
+                        campaign.came_back(cx.now(), winner, &around.rank_delay(cx));
+                    }
+                }
                 let holder = NewHolder {
                     epoch,
                     node,
                     process: None,
                     cause: Some(cause),
                 };
-                self.located(now, &resource, holder, &at);
+                self.history.record(cx.now(), resource, holder);
+                self.refs
+                    .redirect(cx, around, &self.leases, resource, (epoch, at));
             }
-            Event::GivenUp {
-                resource,
-                epoch,
-                cause,
-                yields,
-            } => self.given_up(now, &resource, (epoch, cause), yields),
-            Event::SessionClosed { resource, epoch } => self.session_closed(now, &resource, epoch),
-            Event::TakeOver {
-                resource,
-                after,
-                cause,
-                done,
-            } => self.handle_take_over(now, resource, after, cause, done),
-            Event::CanRun { resource, done } => {
-                // The requester may have given up.
-                let _ = done.send(self.can_run(&resource));
+            Notice::Released { cause, has_target } => {
+                self.history.released(resource, epoch, cause);
+                if has_target {
+                    campaign.yield_to_others(cx.now(), resource, YIELD_FOR);
+                }
             }
-            Event::Move {
-                resource,
-                epoch,
-                to,
-                cause,
-                done,
-                moving: _moving,
-            } => self.move_to(now, &resource, epoch, to, (cause, done)),
-            Event::HandOff {
-                resource,
-                target,
-                may_forward,
-                done,
-            } => self.hand_off(now, &resource, target, may_forward, done),
-            // Only wakes the manager: each pass checks whether this node has drained or left.
-            Event::MovedAway => {}
-            Event::LastHomes(done) => self.find_last_homes(now, done),
-            Event::Names(done) => drop(done.send(self.singletons.keys().map(name_of).collect())),
-            Event::Retire(name, done) => self.retire(&name, done),
-            Event::Plan(loss, done) => self.plan(now, &loss, done),
-            Event::Moves(name, done) => drop(done.send(self.history.moves(now, name.as_deref()))),
-            Event::Status(done) => drop(done.send(self.status(now))),
-            Event::Drain { leaves, done } => self.drain(now, leaves, done),
         }
     }
 
-    pub(super) fn handle_answer(
+    /// Routes a request for a hand-off to the holder, which may be this node.
+    fn hand_off(
         &mut self,
-        now: Time,
-        region: RegionName,
-        requester: Requester,
-        answer: Answer,
+        resource: ResourceId,
+        target: HandOffTarget,
+        may_forward: bool,
+        done: Responder<HandOffResult>,
     ) {
-        if let Reply::Outcome(Outcome::Refused(Refusal::OutdatedConfig(newer_config))) =
-            &answer.reply
+        let (cx, around) = (&mut self.cx, &self.around);
+        if around.singleton(&resource).is_none() {
+            cx.respond(done, Err(HandOffError::Unknown(resource.name.into())));
+        } else if let Some(lease) = self.leases.get(&resource) {
+            self.moving
+                .hand_off(cx, around, &self.saves, (resource, lease), &target, done);
+        } else if let Some((_, at)) = self.refs.locate(cx, around, &self.campaign, &resource)
+            && may_forward
+            && at != around.own().address
         {
-            self.holder.adopt_config(now, (**newer_config).clone());
-        }
-        match requester {
-            Requester::Holder => self.holder.handle_answer(now, &region, answer),
-            Requester::Candidate(resource) => {
-                if let Some(candidate) = self.candidates.get_mut(&resource) {
-                    candidate.handle_answer(now, &region, answer);
-                }
-            }
-            Requester::Saver(resource) => {
-                // Answers count up to a deadline, and `now` may be older than this one.
-                let (now, _) = self.clock.read();
-                if let Some((saver, is_valid)) = self.saver(now, &resource) {
-                    saver.handle_answer(now, is_valid, &region, answer);
-                }
-            }
-            Requester::Campaign(resources) => {
-                if let Reply::ProbeResults(results) = answer.reply {
-                    self.check_scopes(now, &region, &resources, &results);
-                    self.handle_probe_results(now, &region, &resources, &results);
-                }
-            }
-            Requester::Members(asked) => self.members_answered(now, asked, region, answer.reply),
-            Requester::Record(epoch, revision) => {
-                let membership = self.holder.validity(&self.membership.resource);
-                if membership.is_some_and(|membership| membership.epoch == epoch) {
-                    self.membership.announced(revision, &answer.reply);
-                }
-            }
+            cx.command(ManagerCommand::Forward(at, resource, target, done));
+        } else {
+            cx.respond(done, Err(HandOffError::NotHeld));
         }
     }
 }

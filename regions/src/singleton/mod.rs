@@ -1,57 +1,65 @@
-//! Runs the singletons that this node holds a lease on, and leads callers to the others.
+//! Decides which singletons this node runs, and leads its callers to the others. A shard of keyed
+//! actors or of supervised children counts as a singleton here.
 //!
-//! - `manager`: the task that keeps the leases; `parts` and `event` list its inputs.
-//! - `outbox`: the requests to the regions that wait or are under way; `sending` sends them.
-//! - `machines`: the candidates and the savers, by their deadlines.
-//! - `attempts`: tries for leases.
-//! - `leases`: starts and stops actors with their leases.
-//! - `membership`: this node's own lease, and the member tables.
-//! - `ranking`: the delay of this node before it tries for a lease.
-//! - `location`: leads refs to the holder.
-//! - `transfer`, `take_over`: the two ends of a hand-off.
-//! - `can_run`, `last_homes`: ask which other nodes can take a singleton.
-//! - `lateness`: notices that this node gets too little processor time.
-//! - `metrics`: numbers for the program's recorder; `shard_log` sums shards up for the log.
-//! - `history`: the moves of each singleton, and why it moved.
-//! - `draining`: hands all singletons over, and leaves the cluster if asked to.
-//! - `plan`: where singletons would run after a loss.
-//! - `saves`: the saved states of singletons.
-//! - `host`: starts and stops the actor of one singleton.
-//! - `shard`: keyed actors, and the children of cluster supervisors.
-//! - `endpoint`: the actor that the managers of other nodes call.
-//! - `directory`: the actor that programs outside of the cluster ask.
-//! - `hand_off`, `status`: the public types of hand-offs, of a node's status, and of the events
-//!   that change it.
+//! Only `driver/` reads the clock, sends and spawns; the simulation has a driver of its own. The
+//! other files return commands, and write logs and metrics. Each uses only those above it here.
+//!
+//! ```text
+//! outbox        the requests to the regions that wait or are under way
+//! machines      many candidates or savers, by their deadlines
+//! search        finds the first of some nodes that can run a singleton
+//! message       the inputs and the commands of the manager
+//! context       the time, the holder, and the way out for commands
+//! surroundings  this node, its singletons, and the members of all regions
+//! membership    the record of this node in its region
+//! trying        attempts to win leases
+//! leases        starts and stops actors with their leases
+//! saves         the saved states of those actors
+//! refs          the holder of each singleton, and this node's ref to it
+//! handover      passes one lease to a chosen node, and takes one
+//! moving        hand-off, drain and spreading: chooses the singletons that move, and their nodes
+//! answers       the status, and the singletons that do not run
+//! manager       routes each input to these departments
+//! ```
+//!
+//! A *department* is a struct whose fields are private. It acts through its `ManagerContext`, and
+//! returns the facts that other departments must hear.
 
-mod absence;
 mod answers;
-mod attempts;
-mod can_run;
-mod directory;
-mod draining;
-mod endpoint;
-mod event;
-mod last_homes;
+mod context;
+mod driver;
+mod handover;
 mod leases;
-mod location;
 mod machines;
 mod manager;
 mod membership;
+mod message;
+mod moving;
 mod outbox;
-mod parts;
-mod plan;
-mod ranking;
+mod refs;
 mod saves;
-mod sending;
-mod spread;
-mod take_over;
-mod transfer;
-mod trust;
+mod search;
+mod surroundings;
+mod trying;
 
-pub(crate) use directory::{DIRECTORY, Directory, ListedMember};
-pub(crate) use endpoint::{MANAGER_ENDPOINT, ManagerEndpoint};
-pub(crate) use event::{EVENTS_MAX, Event};
-pub(crate) use manager::SingletonManager;
-pub(crate) use parts::ManagerParts;
 #[cfg(feature = "cli")]
-pub(crate) use transfer::MOVE_TIMEOUT;
+pub(crate) use driver::MOVE_TIMEOUT;
+pub(crate) use driver::{
+    DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, ListedMember,
+    MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches,
+};
+pub use manager::SingletonManager;
+pub use message::ManagerInput;
+pub use surroundings::NodeFacts;
+// The simulation needs these as well.
+#[cfg(feature = "mutations")]
+pub use {
+    crate::hosting::Shapes,
+    message::{
+        HandOffResult, HostCommand, LeaseEvent, ManagerCommand, Notice, Responder, Response,
+        SearchId,
+    },
+    outbox::{Receipt, RegionCall},
+    search::{Abilities, SearchStep, TargetSearch},
+    surroundings::SingletonFacts,
+};

@@ -11,16 +11,14 @@
 //! - A probe joins one that still waits. So however often this node wants to look at its shards, it
 //!   asks again only when the region has answered.
 //!
-//! Pure: the manager sends the messages, and reports the end of each.
+//! The driver sends the messages, and reports the end of each.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
 
-use crate::id::{RegionName, ResourceId};
+use crate::id::{Epoch, RegionName, ResourceId};
 use crate::lease::{Answer, OPS_MAX, PROBED_MAX, Request, RequestKind, Time};
-
-use super::event::Requester;
 
 /// The most bytes of a state that shares a message with others.
 const SMALL_STATE_BYTES: usize = 4_096;
@@ -38,24 +36,48 @@ pub(super) struct Outbox {
     added: u64,
 }
 
-/// Requests that are sent together.
-#[derive(Debug)]
-pub(super) struct Message {
-    pub(super) requests: Arc<[Request]>,
-    /// Whether they are about saved states.
-    pub(super) is_state: bool,
-    pub(super) receipt: Receipt,
+/// The part of the manager that sent a request to a region, and so gets the answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Requester {
+    Holder,
+    Candidate(ResourceId),
+    /// The campaign, which asked about these resources.
+    Campaign(Vec<ResourceId>),
+    /// The member tables, which were requested at this time.
+    Members(Time),
+    Saver(ResourceId),
+    /// The announcement of a revision of this node's record, under this epoch of its membership.
+    Record(Epoch, u64),
 }
 
-/// Identifies a message that is under way. Pass it to [`Outbox::ended`].
-#[derive(Debug)]
-pub(crate) struct Receipt {
-    pub(super) region: RegionName,
-    /// When it was sent; `None` if its time says nothing about that of an attempt. Renewals wait
-    /// for each other, and states may be large.
-    pub(super) timed_from: Option<Time>,
+/// Requests that are sent as one message.
+#[derive(Debug, Clone)]
+pub struct RegionCall {
+    pub requests: Arc<[Request]>,
+    /// Whether they are about saved states.
+    pub is_state: bool,
+    pub receipt: Receipt,
+}
+
+/// Identifies a message that is under way.
+#[derive(Debug, Clone)]
+pub struct Receipt {
+    region: RegionName,
+    timed_from: Option<Time>,
     lane: usize,
     number: u64,
+}
+
+impl Receipt {
+    pub fn region(&self) -> &RegionName {
+        &self.region
+    }
+
+    /// Returns when the message was sent; `None` if its time says nothing about that of an attempt.
+    /// Renewals wait for each other, and states may be large.
+    pub(super) fn timed_from(&self) -> Option<Time> {
+        self.timed_from
+    }
 }
 
 /// The requests of one kind to one region.
@@ -120,7 +142,7 @@ impl Outbox {
     }
 
     /// Takes the messages that may be sent now.
-    pub(super) fn take_messages(&mut self, now: Time) -> Vec<Message> {
+    pub(super) fn take_messages(&mut self, now: Time) -> Vec<RegionCall> {
         let mut messages = Vec::new();
         for (index, lane) in self.lanes.iter_mut().enumerate() {
             while let Some(message) = lane.take_message(now, index) {
@@ -215,7 +237,7 @@ impl Lane {
         self.waiting.insert(Subject::Probe(number), probe);
     }
 
-    fn take_message(&mut self, now: Time, lane: usize) -> Option<Message> {
+    fn take_message(&mut self, now: Time, lane: usize) -> Option<RegionCall> {
         let (requests_max, under_way_max) = self.limits;
         if self.waiting.is_empty() || self.under_way.len() >= under_way_max {
             return None;
@@ -242,7 +264,7 @@ impl Lane {
         }
         let (_, from) = subjects.values().next()?;
         let is_timed = matches!(from, Requester::Candidate(_) | Requester::Campaign(_));
-        let message = Message {
+        let message = RegionCall {
             requests: requests.into(),
             is_state: matches!(from, Requester::Saver(_)),
             receipt: Receipt {

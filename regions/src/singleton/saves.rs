@@ -1,42 +1,252 @@
 //! Saved states of the singletons that this node runs (L29 to L33).
 //!
-//! The actor sees a `StateStore`, which passes each request to the manager. There a
-//! [`Saver`] decides what the regions must hear.
+//! A [`Saver`] for each lease decides what the regions must hear.
 
 use std::collections::BTreeSet;
 
 use quorate::{SaveError, StoredState};
 
-use crate::hosting::Done;
-use crate::id::{Epoch, ResourceId, name_of};
+use crate::config::HostPort;
+use crate::hosting::Shapes;
+use crate::id::{Epoch, MemberName, RegionName, ResourceId, name_of};
 use crate::lease::{
-    RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, ValidityPeriod,
-    WonAttempt,
+    Answer, RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, WonAttempt,
 };
 
-use super::event::Requester;
-use super::machines::Machine;
-use super::manager::SingletonManager;
+use super::context::ManagerContext;
+use super::machines::{Machine, Machines};
+use super::message::Responder;
+use super::outbox::Requester;
+use super::search::{Need, TargetSearch};
+use super::surroundings::Surroundings;
 
 /// A state is a problem in the status from this share of its limit on.
 const WARN_PERCENT: usize = 80;
+const TOO_LARGE: SaveError = SaveError::TooLarge(STATE_BYTES_MAX as u64);
+
+type Done<T> = Responder<Result<T, SaveError>>;
+
+#[derive(Default)]
+pub(super) struct Saves(Machines<LeaseState>);
 
 /// The saved state of one lease that this node holds.
-pub(super) struct LeaseState {
+struct LeaseState {
     saver: Saver,
     start: Start,
-    /// The shape of the state that was loaded or saved last.
-    pub(super) shape: Option<u64>,
-    /// The size of that state.
-    bytes: usize,
+    /// The shape and the size of the state that was loaded or saved last.
+    last: Option<(u64, usize)>,
     /// The save under way, with its version.
     saving: Option<(u64, Done<()>)>,
 }
 
+/// The progress of the next instance's start state.
+enum Start {
+    /// The regions do not all have it yet, and no instance waits for it.
+    Loading,
+    Loaded(Option<State>),
+    /// This instance waits for it.
+    Awaited(Done<Option<StoredState>>),
+    /// An instance has it. The next one starts from another.
+    Taken,
+}
+
+impl Saves {
+    /// Begins to load the state for the lease that this attempt has won, if its actor has one.
+    pub(super) fn begin(&mut self, cx: &ManagerContext, around: &Surroundings, won: &WonAttempt) {
+        let (own, singleton) = (around.own(), around.singleton(&won.resource));
+        if singleton.is_some_and(|it| it.needs_store) {
+            let mut saver = Saver::new(cx.now(), own.process, &own.name.region, own.timing, won);
+            saver.adopt_config(cx.now(), cx.region_set());
+            let state = LeaseState {
+                saver,
+                start: Start::Loading,
+                last: None,
+                saving: None,
+            };
+            self.0.insert(won.resource.clone(), state);
+        }
+    }
+
+    /// Forgets the state of a lease that has ended. A load or save that is under way is in doubt.
+    pub(super) fn end(&mut self, cx: &mut ManagerContext, resource: &ResourceId) {
+        let Some(state) = self.0.remove(resource) else {
+            return;
+        };
+        // As commands, these come after the end of the validity. So the actor does not restart.
+        if let Start::Awaited(done) = state.start {
+            cx.respond(done, Err(SaveError::InDoubt));
+        }
+        if let Some((_, done)) = state.saving {
+            cx.respond(done, Err(SaveError::InDoubt));
+        }
+    }
+
+    pub(super) fn load(
+        &mut self,
+        cx: &mut ManagerContext,
+        resource: &ResourceId,
+        epoch: Epoch,
+        done: Done<Option<StoredState>>,
+    ) {
+        let Some(state) = self.of(resource, epoch) else {
+            return;
+        };
+        match std::mem::replace(&mut state.start, Start::Taken) {
+            Start::Loaded(loaded) => return cx.respond(done, Ok(loaded.map(stored))),
+            Start::Taken => state.saver.restart(cx.now()),
+            Start::Loading | Start::Awaited(_) => {}
+        }
+        state.start = Start::Awaited(done);
+    }
+
+    pub(super) fn save(
+        &mut self,
+        cx: &mut ManagerContext,
+        resource: &ResourceId,
+        epoch: Epoch,
+        saved: Option<StoredState>,
+        done: Done<()>,
+    ) {
+        let last = saved.as_ref().map(|it| (it.shape, it.bytes.len()));
+        if last.is_some_and(|(_, bytes)| bytes > STATE_BYTES_MAX) {
+            cx.respond(done, Err(TOO_LARGE));
+        } else if let Some(state) = self.of(resource, epoch) {
+            let saved = saved.map(|it| State {
+                shape: it.shape,
+                bytes: it.bytes.into(),
+            });
+            state.last = last;
+            state.saving = Some((state.saver.save(cx.now(), saved), done));
+        }
+    }
+
+    pub(super) fn handle_answer(
+        &mut self,
+        cx: &ManagerContext,
+        resource: &ResourceId,
+        region: &RegionName,
+        answer: Answer,
+    ) {
+        if let Some((saver, is_valid)) = self.saver(cx, resource) {
+            saver.handle_answer(cx.now(), is_valid, region, answer);
+        }
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        self.0.next_deadline()
+    }
+
+    /// Returns the singletons whose start state is out of reach. Their leases must end (L35).
+    pub(super) fn handle_timeout(&mut self, cx: &ManagerContext) -> Vec<ResourceId> {
+        let mut unreachable = self.0.due(cx.now());
+        unreachable.retain(|resource| {
+            self.saver(cx, resource).is_some_and(|(saver, is_valid)| {
+                saver.handle_timeout(cx.now(), is_valid);
+                saver.is_state_unreachable()
+            })
+        });
+        if let Some(first) = unreachable.first() {
+            tracing::warn!(%first, leases = unreachable.len(), "the regions with the newest saved state do not answer; this node releases the leases, and the next holder loads the state from the other regions");
+        }
+        unreachable
+    }
+
+    pub(super) fn adopt(&mut self, now: Time, region_set: &RegionSet) {
+        for (_, state) in self.0.iter_mut() {
+            state.saver.adopt_config(now, region_set);
+        }
+    }
+
+    /// Sends the requests of the savers, and passes their results to the actors.
+    pub(super) fn run_savers(&mut self, cx: &mut ManagerContext) {
+        for (resource, command) in self.0.take_commands() {
+            let Some(state) = self.0.get_mut(&resource) else {
+                continue;
+            };
+            match command {
+                SaverCommand::Send { region, request } => {
+                    cx.send(region, Requester::Saver(resource), request);
+                }
+                SaverCommand::Loaded(loaded) => state.loaded(cx, loaded),
+                SaverCommand::Saved(version) => state.saved(cx, version, Ok(())),
+                SaverCommand::Failed(version, failure) => {
+                    let error = match failure {
+                        SaveFailure::Unconfirmed => SaveError::InDoubt,
+                        SaveFailure::TooLarge => TOO_LARGE,
+                        SaveFailure::Full => SaveError::Full,
+                    };
+                    state.saved(cx, version, Err(error));
+                }
+            }
+        }
+    }
+
+    /// Returns the search for the first of these nodes that can go on from the saved data.
+    pub(super) fn search(
+        &self,
+        around: &Surroundings,
+        resource: &ResourceId,
+        nodes: &[(MemberName, HostPort)],
+        need: Need,
+    ) -> TargetSearch {
+        let own = around.singleton(resource).map(|it| it.readable.clone());
+        let state = self.0.get(resource);
+        let saved = state.map(|it| Shapes::of_states(it.last.map(|(shape, _)| shape)));
+        let nodes = nodes.iter().map(|(_, at)| at.clone()).collect();
+        TargetSearch::new(
+            resource.clone(),
+            nodes,
+            need,
+            own.unwrap_or_default(),
+            saved,
+        )
+    }
+
+    /// Returns a sentence for each name whose saves may soon be refused for their size.
+    pub(super) fn nearly_full(&self, around: &Surroundings) -> BTreeSet<String> {
+        let is_large = |(_, bytes)| bytes > STATE_BYTES_MAX * WARN_PERCENT / 100;
+        let full = self
+            .0
+            .iter()
+            .filter(|(_, it)| it.last.is_some_and(is_large));
+        let sentences = full.map(|(resource, _)| {
+            format!(
+                "{}{} has saved more than {WARN_PERCENT} % of {} MiB, and saves beyond that are refused; save less",
+                if around.is_shard(resource) { "a shard of " } else { "" },
+                name_of(resource),
+                STATE_BYTES_MAX >> 20,
+            )
+        });
+        sentences.collect()
+    }
+
+    fn of(&mut self, resource: &ResourceId, epoch: Epoch) -> Option<&mut LeaseState> {
+        let state = self.0.get_mut(resource);
+        state.filter(|it| it.saver.epoch() == epoch)
+    }
+
+    /// Returns the saver of this singleton, and whether its lease is valid.
+    fn saver(&mut self, cx: &ManagerContext, resource: &ResourceId) -> Option<(&mut Saver, bool)> {
+        let saver = &mut self.0.get_mut(resource)?.saver;
+        let lease = cx.holder().validity(resource);
+        let is_valid = lease.is_some_and(|it| it.epoch == saver.epoch() && it.is_valid(cx.now()));
+        Some((saver, is_valid))
+    }
+}
+
 impl LeaseState {
-    fn measure(&mut self, state: Option<&State>) {
-        self.shape = state.map(|it| it.shape);
-        self.bytes = state.map_or(0, |it| it.bytes.len());
+    fn loaded(&mut self, cx: &mut ManagerContext, loaded: Option<State>) {
+        self.last = loaded.as_ref().map(|it| (it.shape, it.bytes.len()));
+        match std::mem::replace(&mut self.start, Start::Taken) {
+            Start::Awaited(done) => cx.respond(done, Ok(loaded.map(stored))),
+            _ => self.start = Start::Loaded(loaded),
+        }
+    }
+
+    fn saved(&mut self, cx: &mut ManagerContext, version: u64, result: Result<(), SaveError>) {
+        if let Some((_, done)) = self.saving.take_if(|(own, _)| *own == version) {
+            cx.respond(done, result);
+        }
     }
 }
 
@@ -52,165 +262,7 @@ impl Machine for LeaseState {
     }
 }
 
-/// How far the start state of the next instance is.
-enum Start {
-    /// The regions do not all have it yet, and no instance waits for it.
-    Loading,
-    Loaded(Option<State>),
-    /// This instance waits for it.
-    Awaited(Done<Option<StoredState>>),
-    /// An instance has it. The next one starts from another.
-    Taken,
-}
-
-impl SingletonManager {
-    /// Begins to load the state for the lease that was won by this attempt.
-    pub(super) fn begin_load(&mut self, now: Time, won: &WonAttempt) {
-        let mut saver = Saver::new(now, self.process, &self.region, self.timing, won);
-        saver.adopt_config(now, self.holder.config());
-        let state = LeaseState {
-            saver,
-            start: Start::Loading,
-            shape: None,
-            bytes: 0,
-            saving: None,
-        };
-        self.states.insert(won.resource.clone(), state);
-    }
-
-    pub(super) fn load_state(
-        &mut self,
-        now: Time,
-        resource: &ResourceId,
-        epoch: Epoch,
-        done: Done<Option<StoredState>>,
-    ) {
-        let state = self.states.get_mut(resource);
-        let Some(state) = state.filter(|state| state.saver.epoch() == epoch) else {
-            return;
-        };
-        match std::mem::replace(&mut state.start, Start::Taken) {
-            // The actor may have been stopped meanwhile.
-            Start::Loaded(loaded) => drop(done.send(Ok(loaded.map(stored)))),
-            start => {
-                if matches!(start, Start::Taken) {
-                    state.saver.restart(now);
-                }
-                state.start = Start::Awaited(done);
-            }
-        }
-    }
-
-    pub(super) fn save_state(
-        &mut self,
-        now: Time,
-        resource: &ResourceId,
-        epoch: Epoch,
-        saved: Option<State>,
-        done: Done<()>,
-    ) {
-        if saved
-            .as_ref()
-            .is_some_and(|it| it.bytes.len() > STATE_BYTES_MAX)
-        {
-            // The actor may have been stopped meanwhile.
-            return drop(done.send(Err(SaveError::TooLarge(STATE_BYTES_MAX as u64))));
-        }
-        let state = self.states.get_mut(resource);
-        if let Some(state) = state.filter(|state| state.saver.epoch() == epoch) {
-            state.measure(saved.as_ref());
-            let version = state.saver.save(now, saved);
-            state.saving = Some((version, done));
-        }
-    }
-
-    /// Returns a sentence for each name whose saves may soon be refused for their size.
-    pub(super) fn nearly_full(&self) -> BTreeSet<String> {
-        let states = self.states.iter();
-        let full = states.filter(|(_, it)| it.bytes > STATE_BYTES_MAX * WARN_PERCENT / 100);
-        let sentences = full.map(|(resource, _)| {
-            let is_shard = self.singletons[resource].host.is_shard();
-            format!(
-                "{}{} has saved more than {WARN_PERCENT} % of {} MiB, and saves beyond that are refused; save less",
-                if is_shard { "a shard of " } else { "" },
-                name_of(resource),
-                STATE_BYTES_MAX >> 20,
-            )
-        });
-        sentences.collect()
-    }
-
-    /// Returns the saver of this singleton, and whether its lease is valid.
-    pub(super) fn saver(&mut self, now: Time, resource: &ResourceId) -> Option<(&mut Saver, bool)> {
-        let validity = self.holder.validity(resource);
-        let saver = &mut self.states.get_mut(resource)?.saver;
-        let is_own = |it: ValidityPeriod| it.epoch == saver.epoch() && it.is_valid(now);
-        let is_valid = validity.is_some_and(is_own);
-        Some((saver, is_valid))
-    }
-
-    pub(super) fn savers_timeout(&mut self, now: Time) {
-        let mut unreachable = Vec::new();
-        for resource in self.states.due(now) {
-            if let Some((saver, is_valid)) = self.saver(now, &resource) {
-                saver.handle_timeout(now, is_valid);
-                if saver.is_state_unreachable() {
-                    unreachable.push(resource);
-                }
-            }
-        }
-        if let Some(first) = unreachable.first() {
-            tracing::warn!(%first, leases = unreachable.len(), "the regions with the newest saved state do not answer; this node releases the leases, and the next holder loads the state from the other regions");
-        }
-        for resource in unreachable {
-            self.abort_start(&resource);
-            self.states.remove(&resource);
-        }
-    }
-
-    pub(super) fn savers_adopt(&mut self, now: Time, config: &RegionSet) {
-        for (_, state) in self.states.iter_mut() {
-            state.saver.adopt_config(now, config);
-        }
-    }
-
-    pub(super) fn run_saver_command(&mut self, resource: ResourceId, command: SaverCommand) {
-        let Some(state) = self.states.get_mut(&resource) else {
-            return;
-        };
-        let ended = |saving: &mut Option<(u64, Done<()>)>, version, result| {
-            if let Some((_, done)) = saving.take_if(|(own, _)| *own == version) {
-                // The actor may have been stopped meanwhile.
-                drop(done.send(result));
-            }
-        };
-        match command {
-            SaverCommand::Send { region, request } => {
-                self.outbox.add(region, Requester::Saver(resource), request);
-            }
-            SaverCommand::Loaded(loaded) => {
-                state.measure(loaded.as_ref());
-                match std::mem::replace(&mut state.start, Start::Taken) {
-                    Start::Awaited(done) => drop(done.send(Ok(loaded.map(stored)))),
-                    _ => state.start = Start::Loaded(loaded),
-                }
-            }
-            SaverCommand::Saved(version) => ended(&mut state.saving, version, Ok(())),
-            SaverCommand::Failed(version, failure) => {
-                let error = match failure {
-                    SaveFailure::Unconfirmed => SaveError::InDoubt,
-                    SaveFailure::TooLarge => SaveError::TooLarge(STATE_BYTES_MAX as u64),
-                    SaveFailure::Full => SaveError::Full,
-                };
-                ended(&mut state.saving, version, Err(error));
-            }
-        }
-    }
-}
-
 fn stored(State { shape, bytes }: State) -> StoredState {
-    StoredState {
-        shape,
-        bytes: bytes.into(),
-    }
+    let bytes = bytes.into();
+    StoredState { shape, bytes }
 }

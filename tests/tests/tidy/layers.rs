@@ -1,9 +1,9 @@
 //! The folders of the regions depend on each other in one direction.
 
-use crate::sources::{Rule, allows, keeps};
+use crate::sources::{Rule, allows, keeps, read};
 
 /// The folders of the regions, lowest first: each may use those before it, and never one after it.
-const REGION_LAYERS: [&str; 15] = [
+const REGION_LAYERS: [&str; 17] = [
     "id",
     "format",
     "lease",
@@ -14,6 +14,8 @@ const REGION_LAYERS: [&str; 15] = [
     "os",
     "placement",
     "rpc",
+    "report",
+    "hosting",
     "singleton",
     "admin",
     "node",
@@ -61,6 +63,41 @@ fn folders_of_the_regions_use_only_lower_ones() {
             ("regions/src/lib.rs", "pub use crate::node::Cluster;"),
         ],
     );
+}
+
+/// The order is that of the table in `singleton/mod.rs`.
+#[test]
+fn departments_of_the_manager_use_only_lower_ones_and_open_no_field() {
+    let rule: Rule = |source| {
+        let file = source.path.strip_prefix("regions/src/singleton/");
+        let Some(file) = file.filter(|it| !it.contains('/') && *it != "mod.rs") else {
+            return Vec::new();
+        };
+        let map = read("regions/src/singleton/mod.rs");
+        let table = map.split("```").nth(1).expect("a table");
+        let row = |name: &str| table.find(&format!("//! {name} "));
+        let own = row(file.trim_end_matches(".rs"));
+        source.lines_with(|line| {
+            let used = line
+                .split("super::")
+                .nth(1)
+                .and_then(|it| it.split("::").next());
+            let is_field = line.starts_with("    pub(") && !line.contains(" fn ");
+            is_field
+                || line.contains("crate::singleton")
+                || used.is_some_and(|used| row(used).is_none() || row(used) > own)
+        })
+    };
+    let leases = "regions/src/singleton/leases.rs";
+    keeps(
+        rule,
+        &[
+            (leases, "use super::manager::SingletonManager;"),
+            (leases, "use super::driver::Event;"),
+            (leases, "    pub(super) epoch: Epoch,"),
+        ],
+    );
+    allows(rule, &[(leases, "use super::context::ManagerContext;")]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::super::time::Time;
 const COOLDOWN_MIN: Duration = Duration::from_secs(1);
 const COOLDOWN_MAX: Duration = Duration::from_mins(1);
 
-/// Cooldown of one singleton that this node gave up.
+/// Cooldown of one singleton that has failed on this node.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Cooldown {
     pub(super) until: Time,

@@ -118,7 +118,7 @@ pub enum BeginError {
     Held,
     /// An attempt is in progress.
     AttemptInProgress,
-    /// This node gave the singleton up and leaves it to others until then (L18).
+    /// The singleton has failed on this node, which leaves it to others until then (L18).
     CoolingDown(Time),
 }
 

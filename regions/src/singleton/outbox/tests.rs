@@ -47,7 +47,7 @@ fn probe(names: &[&str]) -> (Requester, RequestKind) {
 #[derive(Default)]
 struct Sender {
     outbox: Outbox,
-    messages: Vec<Message>,
+    messages: Vec<RegionCall>,
 }
 
 impl Sender {
@@ -64,7 +64,7 @@ impl Sender {
     }
 
     fn end(&mut self, message: usize, is_answered: bool) -> Vec<(Requester, Answer)> {
-        let Message {
+        let RegionCall {
             requests, receipt, ..
         } = &self.messages[message];
         let answer = |request: &Request| {
@@ -84,7 +84,7 @@ impl Sender {
 
     /// Returns the sequence numbers in each message.
     fn sent(&self) -> Vec<Vec<u64>> {
-        let seqs = |message: &Message| message.requests.iter().map(|it| it.seq.0).collect();
+        let seqs = |message: &RegionCall| message.requests.iter().map(|it| it.seq.0).collect();
         self.messages.iter().map(seqs).collect()
     }
 }

@@ -5,12 +5,13 @@
 //! singleton of the same short name.
 
 use quorate::prelude::*;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use crate::config::HostPort;
-use crate::hosting::{ReaderRequest, Shapes};
+use crate::hosting::Shapes;
 use crate::id::{Epoch, NodeName, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
+use crate::singleton::message::{HandOffResult, LeaseEvent, ManagerInput, Notice, Responder};
 
 use super::event::Event;
 
@@ -39,7 +40,7 @@ pub(crate) enum HandOffResponse {
 }
 
 impl HandOffResponse {
-    pub(crate) fn into_result(self) -> Result<HandedOff, HandOffError> {
+    pub(crate) fn into_result(self) -> HandOffResult {
         match self {
             Self::Moved {
                 epoch,
@@ -59,8 +60,8 @@ impl HandOffResponse {
     }
 }
 
-impl From<Result<HandedOff, HandOffError>> for HandOffResponse {
-    fn from(result: Result<HandedOff, HandOffError>) -> Self {
+impl From<HandOffResult> for HandOffResponse {
+    fn from(result: HandOffResult) -> Self {
         match result {
             Ok(HandedOff {
                 epoch,
@@ -102,50 +103,33 @@ impl ManagerEndpoint {
         node: String,
         cause: String,
     ) {
-        if let (Ok(resource), Some(at), Ok(node)) =
-            (resource.parse(), HostPort::parse(&at), node.parse())
-        {
-            let located = Event::Located {
-                resource,
-                epoch: Epoch(epoch),
-                at,
-                node,
-                cause: MoveCause::from_label(&cause),
-            };
-            drop(self.manager.send(located).await);
+        if let (Some(at), Ok(node)) = (HostPort::parse(&at), node.parse()) {
+            let cause = MoveCause::from_label(&cause);
+            self.pass(&resource, epoch, Notice::Started { at, node, cause })
+                .await;
         }
     }
 
-    /// Reports that the holder of this epoch gives the singleton up, and that no node in particular
-    /// is to take it over. `cause` is the label of a [`MoveCause`].
+    /// Reports that the holder releases the lease of this epoch, and that no node in particular is
+    /// to take over. `cause` is the label of a [`MoveCause`].
     pub(crate) async fn given_up(&mut self, resource: String, epoch: u64, cause: String) {
-        self.send_given_up(resource, epoch, &cause, false).await;
+        self.pass(&resource, epoch, released(&cause, false)).await;
     }
 
-    /// Asks this node to let another one try first, as the holder of this epoch gives the singleton
-    /// up. `cause` is the label of a [`MoveCause`].
+    /// Asks this node to let another one try first, as the holder releases the lease of this epoch.
+    /// `cause` is the label of a [`MoveCause`].
     pub(crate) async fn yield_to_others(&mut self, resource: String, epoch: u64, cause: String) {
-        self.send_given_up(resource, epoch, &cause, true).await;
+        self.pass(&resource, epoch, released(&cause, true)).await;
     }
 
     /// Returns whether this node can run the singleton.
     pub(crate) async fn can_run(&mut self, resource: String) -> bool {
-        let Ok(resource) = resource.parse() else {
-            return false;
-        };
-        let (event, answer) = Event::with_reply(|done| Event::CanRun { resource, done });
-        self.manager.send(event).await.is_ok() && answer.await.unwrap_or(false)
+        self.ability(&resource).await.is_some()
     }
 
     /// Returns the shapes of saved data that this node reads; none if it cannot run the name.
     pub(crate) async fn readable_shapes(&mut self, resource: String) -> Shapes {
-        let Ok(resource) = resource.parse() else {
-            return Shapes::default();
-        };
-        let ask = |done| Event::Readers(resource, ReaderRequest::Shapes(done));
-        let (event, answer) = Event::with_reply(ask);
-        drop(self.manager.send(event).await);
-        answer.await.unwrap_or_default()
+        self.ability(&resource).await.unwrap_or_default()
     }
 
     /// Asks this node to take over a singleton whose lease has just been released. `cause` is the
@@ -161,12 +145,7 @@ impl ManagerEndpoint {
             return reply.send(HandOffResponse::from(Err(HandOffError::Unknown(resource))));
         };
         let (after, cause) = (Epoch(after), MoveCause::from_label(&cause));
-        let take = |done| Event::TakeOver {
-            resource,
-            after,
-            cause,
-            done,
-        };
+        let take = |done| ManagerInput::Lease(resource, after, LeaseEvent::TakeOver(cause, done));
         self.forward(take, reply).await;
     }
 
@@ -184,7 +163,7 @@ impl ManagerEndpoint {
         let Some(target) = HandOffTarget::from_wire(&target) else {
             return reply.send(HandOffResponse::from(Err(HandOffError::NoTarget(target))));
         };
-        let hand_off = |done| Event::HandOff {
+        let hand_off = |done| ManagerInput::HandOff {
             resource,
             target,
             may_forward: false,
@@ -193,24 +172,24 @@ impl ManagerEndpoint {
         self.forward(hand_off, reply).await;
     }
 
-    async fn send_given_up(&self, resource: String, epoch: u64, cause: &str, yields: bool) {
+    async fn pass(&self, resource: &str, epoch: u64, notice: Notice) {
         if let Ok(resource) = resource.parse() {
-            let given_up = Event::GivenUp {
-                resource,
-                epoch: Epoch(epoch),
-                cause: MoveCause::from_label(cause),
-                yields,
-            };
-            drop(self.manager.send(given_up).await);
+            let event = Event::lease(resource, Epoch(epoch), LeaseEvent::Notice(notice));
+            drop(self.manager.send(event).await);
         }
+    }
+
+    async fn ability(&self, resource: &str) -> Option<Shapes> {
+        let resource = resource.parse().ok()?;
+        Event::ask(&self.manager, |done| Event::Ability(resource, done)).await?
     }
 
     async fn forward(
         &self,
-        event: impl FnOnce(oneshot::Sender<Result<HandedOff, HandOffError>>) -> Event,
+        input: impl FnOnce(Responder<HandOffResult>) -> ManagerInput,
         reply: ReplyPort<HandOffResponse>,
     ) {
-        let (event, answer) = Event::with_reply(event);
+        let (event, answer) = Event::with_reply(|done| Event::Input(input(done.into())));
         if self.manager.send(event).await.is_ok() {
             tokio::spawn(async move {
                 reply.send(HandOffResponse::from(
@@ -221,6 +200,11 @@ impl ManagerEndpoint {
     }
 }
 
+fn released(cause: &str, has_target: bool) -> Notice {
+    let cause = MoveCause::from_label(cause);
+    Notice::Released { cause, has_target }
+}
+
 #[cfg(test)]
 mod tests {
     use quorate::Actor;
@@ -228,7 +212,7 @@ mod tests {
     use super::ManagerEndpoint;
     use crate::hosting::Shard;
     use crate::rpc::Voter;
-    use crate::singleton::Directory;
+    use crate::singleton::driver::directory::Directory;
 
     /// Returns the name and the shape of each message that the actor receives from other nodes.
     fn messages<A: Actor>() -> Vec<(&'static str, u64)> {

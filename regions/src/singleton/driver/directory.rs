@@ -60,7 +60,7 @@ impl Directory {
 
     /// Returns the live nodes of the cluster.
     pub(crate) async fn members(&mut self) -> Vec<ListedMember> {
-        let status = Event::ask_status(&self.manager).await;
+        let status = Event::ask(&self.manager, Event::Status).await;
         let members = status.into_iter().flat_map(|status| status.members);
         members.map(ListedMember::from).collect()
     }
@@ -68,7 +68,7 @@ impl Directory {
     /// Returns the epoch and the address of a singleton's holder, if this node knows them.
     pub(crate) async fn locate(&mut self, resource: String) -> Option<(u64, String)> {
         let resource = resource.parse().ok()?;
-        let status = Event::ask_status(&self.manager).await?;
+        let status = Event::ask(&self.manager, Event::Status).await?;
         let mut singletons = status.singletons.into_iter();
         let holder = singletons
             .find(|known| known.resource == resource)?

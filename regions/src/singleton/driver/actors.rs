@@ -1,0 +1,236 @@
+//! Carries out the commands about actors and refs, on the user's runtime. Keeps the validity cells.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::Lease;
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use crate::config::{HostPort, Overrun, SingletonConfig};
+use crate::hosting::{LeaseStore, START_MAX, SingletonHost, StoreRequest};
+use crate::id::{Epoch, ResourceId};
+use crate::lease::{ClockReadings, Time, ValidityPeriod};
+use crate::os::clock::ValidityCell;
+use crate::rpc::Sessions;
+use crate::singleton::message::{HostCommand, LeaseEvent};
+use crate::singleton::search::TargetSearch;
+use crate::singleton::surroundings::SingletonFacts;
+
+use super::event::Event;
+
+/// Time limit for the connection to a holder.
+const REDIRECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct HostedActors {
+    singletons: BTreeMap<ResourceId, Hosted>,
+    user: Handle,
+    /// The sessions from the user's system to other nodes.
+    sessions: Arc<Sessions>,
+    manager: mpsc::Sender<Event>,
+}
+
+struct Hosted {
+    host: Arc<dyn SingletonHost>,
+    /// The lease as the actor has it, with its cell.
+    lease: Option<(Lease, Arc<ValidityCell>)>,
+    /// The task that redirects the ref and then watches the session. Dropping it aborts the task.
+    redirect: Option<JoinSet<()>>,
+}
+
+/// Sends the events of one lease to the manager.
+#[derive(Clone)]
+struct Reporter(mpsc::Sender<Event>, ResourceId, Epoch);
+
+impl HostedActors {
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime. That runtime later runs the actors.
+    pub(crate) fn new(sessions: Arc<Sessions>, manager: mpsc::Sender<Event>) -> Self {
+        Self {
+            singletons: BTreeMap::new(),
+            user: Handle::current(),
+            sessions,
+            manager,
+        }
+    }
+
+    /// Adds a singleton. Returns it as the manager must know it.
+    pub(crate) fn add(
+        &mut self,
+        (resource, config, host): (ResourceId, SingletonConfig, Arc<dyn SingletonHost>),
+    ) -> (ResourceId, SingletonFacts) {
+        let facts = SingletonFacts {
+            homes: config.home,
+            lock_delay: config.lock_delay,
+            overrun: config.overrun,
+            can_host: host.can_host(),
+            needs_store: host.needs_store(),
+            is_shard: host.is_shard(),
+            readable: host.readable_shapes(),
+        };
+        let hosted = Hosted {
+            host,
+            lease: None,
+            redirect: None,
+        };
+        self.singletons.insert(resource.clone(), hosted);
+        (resource, facts)
+    }
+
+    pub(super) fn run(
+        &mut self,
+        now: Time,
+        readings: ClockReadings,
+        resource: ResourceId,
+        command: HostCommand,
+    ) {
+        let Some(hosted) = self.singletons.get_mut(&resource) else {
+            return;
+        };
+        let host = Arc::clone(&hosted.host);
+        match command {
+            HostCommand::Start(ValidityPeriod { epoch, until, .. }) => {
+                let cell = Arc::new(ValidityCell::default());
+                cell.set_end(readings, until.since(now));
+                // The full name has the scope: singletons of two scopes may share a short name.
+                let lease = Lease::new(&resource.to_string(), epoch.0, Arc::clone(&cell) as _);
+                hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
+                let reporter = Reporter(self.manager.clone(), resource, epoch);
+                self.user.spawn(run_actor(host, lease, cell, reporter));
+            }
+            HostCommand::ShutDown => drop(self.user.spawn(host.shut_down())),
+            HostCommand::Expire => {
+                if let Some((_, cell)) = &hosted.lease {
+                    cell.end();
+                }
+                host.expire_lease();
+            }
+            HostCommand::CheckStopped(overrun) => {
+                if let Some((lease, _)) = &hosted.lease {
+                    check_stopped(&resource, lease, overrun);
+                }
+            }
+            HostCommand::Close => {
+                if let Some((_, cell)) = hosted.lease.take() {
+                    cell.end();
+                }
+                host.clear_location();
+            }
+            HostCommand::Redirect(epoch, at) => {
+                let reporter = Reporter(self.manager.clone(), resource, epoch);
+                let task = redirect(host, Arc::clone(&self.sessions), at, reporter);
+                hosted
+                    .redirect
+                    .insert(JoinSet::new())
+                    .spawn_on(task, &self.user);
+            }
+            HostCommand::CancelRedirect => hosted.redirect = None,
+            HostCommand::ClearRef => host.clear_location(),
+        }
+    }
+
+    /// Copies the end of each lease into its validity cell.
+    pub(super) fn publish<'a>(
+        &self,
+        now: Time,
+        readings: ClockReadings,
+        validities: impl Iterator<Item = (&'a ResourceId, ValidityPeriod)>,
+    ) {
+        for (resource, validity) in validities {
+            if let Some(hosted) = self.singletons.get(resource)
+                && let Some((lease, cell)) = &hosted.lease
+                && lease.epoch() == validity.epoch.0
+            {
+                cell.set_end(readings, validity.until.since(now));
+            }
+        }
+    }
+
+    /// Gives the search for a shard the shapes of the data in that shard.
+    pub(super) fn with_shapes(&self, mut search: TargetSearch) -> TargetSearch {
+        let hosted = self.singletons.get(search.resource());
+        if let Some(shapes) = hosted.and_then(|it| it.host.shard_shapes()) {
+            search.set_shard_shapes(shapes);
+        }
+        search
+    }
+}
+
+impl Reporter {
+    fn send(&self, event: LeaseEvent) -> impl Future<Output = ()> + use<> {
+        let Self(manager, resource, epoch) = self.clone();
+        async move { drop(manager.send(Event::lease(resource, epoch, event)).await) }
+    }
+}
+
+/// Starts an actor, and reports its start and its end.
+async fn run_actor(
+    host: Arc<dyn SingletonHost>,
+    lease: Lease,
+    cell: Arc<ValidityCell>,
+    reporter: Reporter,
+) {
+    let requests = reporter.clone();
+    let store = LeaseStore::new(Arc::clone(&cell), move |request| {
+        Box::pin(requests.send(match request {
+            StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
+            StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),
+            StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
+        }))
+    });
+    let start = Arc::clone(&host).start(lease, Arc::new(store));
+    let reason = match tokio::time::timeout(START_MAX, start).await {
+        Ok(Ok(())) => {
+            reporter.send(LeaseEvent::Started).await;
+            host.exited().await;
+            "the actor has ended and its supervisor does not restart it".to_owned()
+        }
+        Ok(Err(error)) => format!("the actor did not start: {error}"),
+        Err(_) => {
+            host.shut_down().await;
+            format!("the actor did not start: the start took longer than {START_MAX:?}")
+        }
+    };
+    let was_valid = cell.is_valid();
+    reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
+}
+
+/// Leads a ref to the holder at `at`, and reports the result and the end of the session.
+async fn redirect(
+    host: Arc<dyn SingletonHost>,
+    sessions: Arc<Sessions>,
+    at: HostPort,
+    reporter: Reporter,
+) {
+    let redirected = |is_reached| reporter.send(LeaseEvent::Redirected { is_reached });
+    if let Ok(peer) = sessions.get(&at, REDIRECT_TIMEOUT).await
+        && host.redirect(reporter.2, Arc::clone(&peer)).await
+    {
+        redirected(true).await;
+        peer.closed().await;
+        reporter.send(LeaseEvent::SessionClosed).await;
+    } else {
+        redirected(false).await;
+    }
+}
+
+/// Reports an actor whose code still runs after its stop budget, or aborts the process.
+///
+/// On a busy machine, an actor that runs no code may be late to end, or the report of its end may
+/// be late. Such an actor has no effects any more, so it may take its time.
+fn check_stopped(resource: &ResourceId, lease: &Lease, overrun: Overrun) {
+    let epoch = Epoch(lease.epoch());
+    match overrun {
+        _ if !lease.is_running_code() => {}
+        Overrun::AbortProcess => {
+            tracing::error!(%resource, %epoch, "the actor still runs after its stop budget although its lease has expired; the process aborts, so that no two instances act at once");
+            std::process::abort();
+        }
+        Overrun::Alarm => {
+            tracing::error!(%resource, %epoch, "the actor still runs after its stop budget although its lease has expired; another node may start a second instance, so stop this process");
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! Carries out the commands that reach regions and other nodes. Each runs in a task of its own,
+//! and its result comes back as an event.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use quorate::CallError;
+use tokio::sync::mpsc;
+
+use crate::config::HostPort;
+use crate::hosting::Shapes;
+use crate::id::{Epoch, RegionName, ResourceId};
+use crate::report::{HandOffError, HandOffTarget, MoveCause, metrics};
+use crate::rpc::{RegionClient, RemoteActors};
+use crate::singleton::message::{
+    HandOffResult, LeaseEvent, ManagerInput, Notice, Responder, SearchId,
+};
+use crate::singleton::outbox::RegionCall;
+use crate::singleton::search::{Abilities, SearchStep, TargetSearch};
+
+use super::endpoint::{HandOffResponse, ManagerEndpoint};
+use super::event::Event;
+
+/// Time limit for the connection to a node, and for an answer that waits for no actor.
+const ASK_TIMEOUT: Duration = Duration::from_secs(3);
+/// Time limit for an answer that waits for actors. Their own limits end the wait before, and so
+/// does the loss of the asked node.
+pub(crate) const MOVE_TIMEOUT: Duration = Duration::from_hours(24);
+/// Time limit for the connection to a member that is notified.
+const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
+
+type Clients = BTreeMap<RegionName, Arc<RegionClient>>;
+type Endpoints = Arc<RemoteActors<ManagerEndpoint>>;
+
+pub(crate) struct NodeCalls {
+    clients: Clients,
+    /// Saved states have connections of their own, so that large ones delay no renewal.
+    state_clients: Clients,
+    /// Time limit for one call of a region.
+    timeout: Duration,
+    endpoints: Endpoints,
+    manager: mpsc::Sender<Event>,
+}
+
+/// Runs searches, and asks each node only once about a name.
+pub(super) struct Searcher {
+    endpoints: Endpoints,
+    known: Abilities,
+}
+
+impl NodeCalls {
+    pub(crate) fn new(
+        clients: Clients,
+        state_clients: Clients,
+        timeout: Duration,
+        endpoints: Endpoints,
+        manager: mpsc::Sender<Event>,
+    ) -> Self {
+        Self {
+            clients,
+            state_clients,
+            timeout,
+            endpoints,
+            manager,
+        }
+    }
+
+    /// Returns each region, with the reason if it and this node have lately rejected each other.
+    pub(super) fn rejections(
+        &self,
+        age_max: Duration,
+    ) -> impl Iterator<Item = (&RegionName, Option<String>)> {
+        let clients = self.clients.iter();
+        clients.map(move |(region, client)| (region, client.rejection(age_max)))
+    }
+
+    /// Calls a region. If a request has no answer in time, its state machine makes it again.
+    pub(super) fn call_region(&self, call: RegionCall) {
+        let clients = if call.is_state {
+            &self.state_clients
+        } else {
+            &self.clients
+        };
+        let (client, timeout) = (clients.get(call.receipt.region()).cloned(), self.timeout);
+        self.spawn(async move {
+            let asked = Instant::now();
+            let answers = match client {
+                Some(client) => client.call_all(&call.requests, timeout).await,
+                None => Vec::new(),
+            };
+            // Without room for more messages, nothing was sent.
+            if !answers.is_empty() {
+                let is_answered = answers.iter().any(Option::is_some);
+                metrics::asked(call.receipt.region(), is_answered.then(|| asked.elapsed()));
+            }
+            ManagerInput::Answered(call.receipt, answers)
+        });
+    }
+
+    pub(super) fn notify(&self, to: HostPort, resource: &ResourceId, epoch: Epoch, notice: Notice) {
+        let (endpoints, name) = (Arc::clone(&self.endpoints), resource.to_string());
+        tokio::spawn(async move {
+            let Ok(endpoint) = endpoints.get(&to, NOTIFY_TIMEOUT).await else {
+                return;
+            };
+            let (Notice::Started { cause, .. } | Notice::Released { cause, .. }) = notice;
+            let cause = cause.label().to_owned();
+            match notice {
+                Notice::Started { at, node, .. } => {
+                    let (at, node) = (at.to_string(), node.to_string());
+                    drop(endpoint.located(name, epoch.0, at, node, cause).cast());
+                }
+                Notice::Released {
+                    has_target: true, ..
+                } => drop(endpoint.yield_to_others(name, epoch.0, cause).cast()),
+                Notice::Released { .. } => drop(endpoint.given_up(name, epoch.0, cause).cast()),
+            }
+        });
+    }
+
+    pub(super) fn searcher(&self) -> Searcher {
+        let (endpoints, known) = (Arc::clone(&self.endpoints), Abilities::default());
+        Searcher { endpoints, known }
+    }
+
+    pub(super) fn search(&self, id: SearchId, search: TargetSearch) {
+        let mut searcher = self.searcher();
+        self.spawn(async move { ManagerInput::Found(id, searcher.run(&search).await) });
+    }
+
+    pub(super) fn take_over(
+        &self,
+        to: HostPort,
+        resource: ResourceId,
+        after: Epoch,
+        cause: MoveCause,
+    ) {
+        let endpoints = Arc::clone(&self.endpoints);
+        self.spawn(async move {
+            let result = match endpoints.get(&to, ASK_TIMEOUT).await {
+                Ok(target) => {
+                    let cause = cause.label().to_owned();
+                    let call = target.take_over(resource.to_string(), after.0, cause);
+                    result_of(call.timeout(MOVE_TIMEOUT).await)
+                }
+                Err(_) => Err(HandOffError::Unconfirmed),
+            };
+            ManagerInput::Lease(resource, after, LeaseEvent::TakenOver(result))
+        });
+    }
+
+    pub(super) fn forward(
+        &self,
+        to: HostPort,
+        resource: &ResourceId,
+        target: &HandOffTarget,
+        done: Responder<HandOffResult>,
+    ) {
+        let endpoints = Arc::clone(&self.endpoints);
+        let (name, target) = (resource.to_string(), target.to_wire());
+        tokio::spawn(async move {
+            done.send(match endpoints.get(&to, ASK_TIMEOUT).await {
+                Ok(holder) => result_of(holder.hand_off(name, target).timeout(MOVE_TIMEOUT).await),
+                Err(_) => Err(HandOffError::NotHeld),
+            });
+        });
+    }
+
+    /// Runs a call, and gives its result to the manager.
+    fn spawn(&self, call: impl Future<Output = ManagerInput> + Send + 'static) {
+        let manager = self.manager.clone();
+        tokio::spawn(async move { drop(manager.send(Event::Input(call.await)).await) });
+    }
+}
+
+impl Searcher {
+    pub(super) async fn run(&mut self, search: &TargetSearch) -> Option<HostPort> {
+        loop {
+            match search.next_step(&self.known) {
+                SearchStep::Found(target) => return target,
+                SearchStep::Ask(node) => {
+                    let readable = self.ask(search, &node).await;
+                    self.known.insert(node, search.resource(), readable);
+                }
+            }
+        }
+    }
+
+    async fn ask(&self, search: &TargetSearch, node: &HostPort) -> Option<Shapes> {
+        let endpoint = self.endpoints.get(node, ASK_TIMEOUT).await.ok()?;
+        let name = search.resource().to_string();
+        let (can_run, readable) = tokio::join!(
+            endpoint.can_run(name.clone()).timeout(ASK_TIMEOUT),
+            endpoint.readable_shapes(name).timeout(ASK_TIMEOUT)
+        );
+        match (can_run, readable) {
+            (Ok(true), Ok(readable)) => Some(readable),
+            (Ok(true), Err(CallError::UnknownMessage { .. })) => {
+                Some(search.shapes_of_first_release())
+            }
+            _ => None,
+        }
+    }
+}
+
+fn result_of(response: Result<HandOffResponse, CallError>) -> HandOffResult {
+    response.map_or(Err(HandOffError::Unconfirmed), HandOffResponse::into_result)
+}

@@ -1,0 +1,143 @@
+//! The facts that only the driver sees: replica, discovery, certificates and late timers. Also
+//! tells the program whether this node is ready, and which nodes it sees.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate::remote::Tls;
+use tokio::sync::watch;
+
+use crate::config::SurvivalGoal;
+use crate::discovery::Contacts;
+use crate::id::RegionName;
+use crate::lease::{RegionSet, Time, Timing};
+use crate::report::{ClusterView, Lateness, Status, Trust};
+use crate::rpc::Replica;
+use crate::singleton::answers::Answers;
+use crate::store::{RegionStore, Role};
+
+use super::calls::NodeCalls;
+
+/// The values that the driver shares with the rest of its node.
+pub(crate) struct NodeWatches {
+    pub(crate) replica: Replica,
+    /// The nodes of each region that discovery has found.
+    pub(crate) contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
+    pub(crate) tls: Option<Tls>,
+    /// True while this node is a member, and its region belongs to the cluster.
+    pub(crate) joined: watch::Sender<bool>,
+    pub(crate) view: watch::Sender<ClusterView>,
+    /// The reason why certificates keep this node from its cluster.
+    pub(crate) rejection: watch::Sender<Option<String>>,
+}
+
+pub(crate) struct Inspection {
+    node: NodeWatches,
+    term: Duration,
+    survive: Option<SurvivalGoal>,
+    trust: Trust,
+    lateness: Lateness,
+}
+
+impl Inspection {
+    pub(crate) fn new(
+        now: Time,
+        node: NodeWatches,
+        timing: Timing,
+        survive: Option<SurvivalGoal>,
+        was_member: bool,
+    ) -> Self {
+        let probation = (was_member && node.tls.is_some()).then(|| now.after(timing.term));
+        Self {
+            node,
+            term: timing.term,
+            survive,
+            trust: Trust::new(probation),
+            lateness: Lateness::new(&timing),
+        }
+    }
+
+    /// Returns the newest set of regions that this node's own replica knows.
+    pub(super) fn region_set(&self) -> Option<RegionSet> {
+        let replica = self.node.replica.borrow().clone()?;
+        replica.read(|acceptor, _, _| acceptor.config().cloned())
+    }
+
+    pub(super) fn status(&self, answers: &Answers<'_>) -> Status {
+        let replica = self.node.replica.borrow();
+        Status {
+            role: replica.as_ref().map(|replica| replica.status().role),
+            unapplied: replica.as_ref().map_or(0, RegionStore::unapplied),
+            format: replica.as_ref().map(RegionStore::format_version),
+            survive: self.survive,
+            ..answers.status()
+        }
+    }
+
+    pub(super) fn publish_readiness(&self, is_member: bool) {
+        publish(&self.node.rejection, self.trust.rejection());
+        publish(
+            &self.node.joined,
+            is_member && self.trust.allows_readiness(),
+        );
+    }
+
+    /// Publishes the view. A majority in it proves that the regions accept this node.
+    pub(super) fn publish_view(&mut self, answers: &Answers<'_>) {
+        if answers.hears_majority() {
+            self.trust.confirm();
+        }
+        publish(&self.node.view, answers.view());
+    }
+
+    /// Names the cause when this node gets too little processor time.
+    pub(super) fn note_lateness(&mut self, now: Time, late: Duration) {
+        if let Some(late) = self.lateness.note(now, late) {
+            let late = Duration::from_millis(u64::try_from(late.as_millis()).unwrap_or(u64::MAX));
+            tracing::warn!(
+                "this node gets too little processor time: its timers are up to {late:?} late, and it may lose its leases; give it more, or set a longer timings.lease"
+            );
+        }
+    }
+
+    /// Returns the problems that an operator should mend on this node, the worst first.
+    pub(super) fn problems(
+        &mut self,
+        now: Time,
+        answers: &Answers<'_>,
+        calls: &NodeCalls,
+    ) -> Vec<String> {
+        let mut problems = Vec::new();
+        if let Some(replica) = &*self.node.replica.borrow()
+            && let Role::Stopped(cause) = replica.status().role
+        {
+            problems.push(cause.to_string());
+        }
+        if self.lateness.is_starved(now) {
+            let starved =
+                "it gets too little processor time; give it more, or set a longer timings.lease";
+            problems.push(starved.to_owned());
+        }
+        let regions = calls.rejections(2 * self.term);
+        let regions = regions.map(|(region, why)| (region, why.filter(|_| !answers.hears(region))));
+        let regions: Vec<_> = regions.collect();
+        let valid_for = self.node.tls.as_ref().and_then(Tls::valid_for);
+        problems.extend(
+            self.trust
+                .review(now, &regions, answers.hears_majority(), valid_for),
+        );
+        for (region, contacts) in &self.node.contacts {
+            if let Some(error) = &contacts.borrow().last_error {
+                problems.push(format!(
+                    "not all nodes of the region {region} are found: {error}"
+                ));
+            }
+        }
+        problems
+    }
+}
+
+/// Sets a value, and wakes its readers only if it has changed.
+fn publish<T: PartialEq>(to: &watch::Sender<T>, value: T) {
+    to.send_if_modified(|known| std::mem::replace(known, value) != *known);
+}

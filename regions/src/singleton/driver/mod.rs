@@ -1,0 +1,27 @@
+//! Runs the manager in a real node: reads the clock, and carries its commands out.
+//!
+//! The driver has a thread of its own. So a starved runtime of the user neither stops renewals nor
+//! hides that a lease has expired ([L14](crate::docs::lease_protocol)).
+//!
+//! - `run`: the loop; `event` lists its inputs.
+//! - `actors`: commands about actors and refs; `calls`: commands that reach regions and nodes.
+//! - `inspection`: the facts that only the driver sees, and those that it tells the program.
+//! - `endpoint`, `directory`: the actors that other nodes call, and programs outside the cluster.
+
+mod actors;
+mod calls;
+mod directory;
+mod endpoint;
+mod event;
+mod inspection;
+mod run;
+
+pub(crate) use actors::HostedActors;
+#[cfg(feature = "cli")]
+pub(crate) use calls::MOVE_TIMEOUT;
+pub(crate) use calls::NodeCalls;
+pub(crate) use directory::{DIRECTORY, Directory, ListedMember};
+pub(crate) use endpoint::{MANAGER_ENDPOINT, ManagerEndpoint};
+pub(crate) use event::{EVENTS_MAX, Event};
+pub(crate) use inspection::{Inspection, NodeWatches};
+pub(crate) use run::ManagerDriver;

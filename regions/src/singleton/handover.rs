@@ -1,0 +1,216 @@
+//! Both ends of a move whose target is chosen: passes a lease to another node, and takes one.
+//!
+//! ```text
+//!   holder                                           target
+//!   1 shuts the actor down, and waits for its end      |
+//!   2 Release ----------> all regions                  |
+//!     Notice::Released -> the other members            |
+//!   3 TakeOver, once a majority has released --------> | tries at once, starts the actor
+//!     <--------------------------------- the new epoch |
+//! ```
+//!
+//! The notice only affects which node tries first. If the target fails, the next node in rank wins
+//! the lease in the usual way ([L15](crate::docs::lease_protocol)).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::config::HostPort;
+use crate::id::{Epoch, ResourceId};
+use crate::lease::{Mutation, Time};
+use crate::placement::Campaign;
+use crate::report::{HandOffError, MoveCause, ShardEvent};
+
+use super::context::ManagerContext;
+use super::leases::Leases;
+use super::message::{HandOffResult, ManagerCommand, Notice, Responder};
+use super::surroundings::Surroundings;
+
+/// Time limit for the release of the lease, from the end of the actor.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The time for which the target tries for the lease without the delay of its rank.
+const FIRST_FOR: Duration = Duration::from_secs(3);
+/// The time for which the other nodes let the target try first.
+pub(super) const YIELD_FOR: Duration = Duration::from_secs(1);
+
+#[derive(Default)]
+pub(super) struct Handover {
+    /// The moves from this node, by the lease that they end.
+    outgoing: BTreeMap<(ResourceId, Epoch), Outgoing>,
+    incoming: BTreeMap<ResourceId, Incoming>,
+}
+
+struct Outgoing {
+    to: HostPort,
+    cause: MoveCause,
+    done: Option<Responder<HandOffResult>>,
+    /// The deadline of the release, while that is under way.
+    until: Option<Time>,
+}
+
+/// A move to this node. It ends when the actor runs here, or the lease is not won in time.
+struct Incoming {
+    after: Epoch,
+    cause: MoveCause,
+    done: Responder<HandOffResult>,
+    until: Time,
+}
+
+impl Handover {
+    /// Returns the number of singletons that are on their way from this node to others.
+    pub(super) fn outgoing(&self) -> usize {
+        self.outgoing.len()
+    }
+
+    /// Begins a move. The caller shuts the actor down.
+    pub(super) fn begin(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        (resource, epoch): (ResourceId, Epoch),
+        to: HostPort,
+        cause: MoveCause,
+        done: Option<Responder<HandOffResult>>,
+    ) {
+        if around.is_shard(&resource) {
+            cx.log_shard(&resource, ShardEvent::HandedOff, cause.label());
+        } else {
+            tracing::info!(%resource, %epoch, %to, "a hand-off begins: the actor is shut down");
+        }
+        let outgoing = Outgoing {
+            to,
+            cause,
+            done,
+            until: None,
+        };
+        self.outgoing.insert((resource, epoch), outgoing);
+    }
+
+    /// Tells the other nodes why this node releases a lease, and returns that cause. A lease that
+    /// has merely expired has none.
+    pub(super) fn releasing(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        campaign: &mut Campaign,
+        resource: &ResourceId,
+        epoch: Epoch,
+        has_failed: bool,
+    ) -> Option<MoveCause> {
+        let (cause, target) = match self.outgoing.get_mut(&(resource.clone(), epoch)) {
+            Some(outgoing) => {
+                outgoing.until = Some(cx.now().after(RELEASE_TIMEOUT));
+                campaign.yield_to_others(cx.now(), resource, around.timing().term);
+                (outgoing.cause, Some(&outgoing.to))
+            }
+            None if has_failed => (MoveCause::Failed, None),
+            None if around.is_draining() => (MoveCause::Drain, None),
+            None => return None,
+        };
+        let has_target = target.is_some();
+        let notice = Notice::Released { cause, has_target };
+        around.notify(cx, resource, epoch, &notice, target);
+        Some(cause)
+    }
+
+    /// Asks the target to take over. A majority of regions has released the lease, so the target
+    /// can win the next one.
+    pub(super) fn released(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        campaign: &mut Campaign,
+        resource: ResourceId,
+        epoch: Epoch,
+    ) {
+        if let Some(outgoing) = self.outgoing.get_mut(&(resource.clone(), epoch)) {
+            outgoing.until = None;
+            // This node must not win the lease back before the target or another node has tried.
+            campaign.yield_to_others(cx.now(), &resource, around.timing().term);
+            let (to, cause) = (outgoing.to.clone(), outgoing.cause);
+            cx.command(ManagerCommand::TakeOver(to, resource, epoch, cause));
+        }
+    }
+
+    /// Ends a move with the response of its target.
+    pub(super) fn taken_over(
+        &mut self,
+        cx: &mut ManagerContext,
+        lease: &(ResourceId, Epoch),
+        mut result: HandOffResult,
+    ) {
+        // The actor has stopped, so no error of the target may say that nothing changed (M3).
+        if result.is_err() && !cx.has(Mutation::PassesRefusalOn) {
+            result = Err(HandOffError::Unconfirmed);
+        }
+        if let Some(done) = self.outgoing.remove(lease).and_then(|it| it.done) {
+            cx.respond(done, result);
+        }
+    }
+
+    /// Handles a holder's request that this node win the lease `after` that holder's own. Returns
+    /// the epoch if the actor runs here already.
+    pub(super) fn take_over(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        campaign: &mut Campaign,
+        leases: &Leases,
+        (resource, after): (&ResourceId, Epoch),
+        (cause, done): (MoveCause, Responder<HandOffResult>),
+    ) -> Option<Epoch> {
+        if !around.can_run(resource) {
+            let refusal = match around.singleton(resource) {
+                Some(_) => HandOffError::NoTarget(around.own().name.region.to_string()),
+                None => HandOffError::Unknown(resource.name.to_string()),
+            };
+            cx.respond(done, Err(refusal));
+            return None;
+        }
+        let lease = leases.get(resource).filter(|it| it.epoch() > after);
+        if let Some(lease) =
+            lease.filter(|it| it.has_started() || cx.has(Mutation::ConfirmsBeforeStart))
+        {
+            cx.respond(done, Ok(around.handed_here(lease.epoch())));
+            return Some(lease.epoch());
+        }
+        campaign.try_first(cx.now(), resource, FIRST_FOR);
+        let until = cx.now().after(FIRST_FOR + around.timing().term);
+        let incoming = Incoming {
+            after,
+            cause,
+            done,
+            until,
+        };
+        self.incoming.insert(resource.clone(), incoming);
+        None
+    }
+
+    /// Returns the cause for which the last holder hands this singleton to this node.
+    pub(super) fn incoming_cause(&self, resource: &ResourceId) -> Option<MoveCause> {
+        Some(self.incoming.get(resource)?.cause)
+    }
+
+    /// Confirms to the last holder that the actor runs here, under `epoch` (M4).
+    pub(super) fn started(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        resource: &ResourceId,
+        epoch: Epoch,
+    ) {
+        if let Some(incoming) = self.incoming.remove(resource).filter(|it| it.after < epoch) {
+            cx.respond(incoming.done, Ok(around.handed_here(epoch)));
+        }
+    }
+
+    /// Drops the moves whose deadline has passed, unless their actor is starting here. Their
+    /// requesters see `Unconfirmed`. The manager's other deadlines are frequent enough for these.
+    pub(super) fn handle_timeout(&mut self, now: Time, leases: &Leases) {
+        self.incoming.retain(|resource, incoming| {
+            incoming.until > now || leases.get(resource).is_some_and(|it| !it.has_started())
+        });
+        self.outgoing
+            .retain(|_, it| it.until.is_none_or(|until| until > now));
+    }
+}

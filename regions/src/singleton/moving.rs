@@ -1,0 +1,264 @@
+//! Chooses the singletons that leave this node, and their next nodes.
+//!
+//! All four reasons use one verb, `move_to_first`: move to the first of some nodes that can run the
+//! singleton. Nothing stops before that node has said so (M1). Then `handover` passes the lease.
+//!
+//! ```text
+//! reason      nodes                          without a target
+//! hand-off    those of the wanted region     the request is refused
+//! drain       all others                     the actor is shut down
+//! spreading   those that rank above this one the shard stays, and tries again later
+//! unreadable  all others                     the shard stays, and calls of the key fail
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::config::HostPort;
+use crate::hosting::Shapes;
+use crate::id::{Epoch, MemberName, ResourceId};
+use crate::lease::{Mutation, Time};
+use crate::report::{HandOffError, HandOffTarget, MoveCause};
+
+use super::context::ManagerContext;
+use super::handover::Handover;
+use super::leases::{ActorLease, Leases};
+use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
+use super::saves::Saves;
+use super::search::Need;
+use super::surroundings::Surroundings;
+
+/// While a node moves this many singletons, it begins to spread no other shard (M8).
+const SPREAD_MAX: usize = 4;
+/// The time between two attempts to spread a shard.
+const SPREAD_PAUSE: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Moving {
+    /// The searches that are under way, each with the lease that would end.
+    searches: BTreeMap<SearchId, ((ResourceId, Epoch), Reason)>,
+    last_search: SearchId,
+    /// The earliest time for another attempt to spread a shard.
+    spread_at: BTreeMap<ResourceId, Time>,
+    /// The shards for which no other node is better, as long as the same nodes are ranked.
+    best_here: BTreeSet<ResourceId>,
+    /// The requests to drain or to leave that wait for their response.
+    drains: Vec<Responder<()>>,
+    /// The time to leave without further answers of regions or targets. `None` while an actor
+    /// runs, because actors may take as long as their own shutdown policies allow.
+    leave_at: Option<Time>,
+}
+
+enum Reason {
+    /// A hand-off to the region of this name.
+    HandOff(String, Responder<HandOffResult>),
+    Drain,
+    Spread,
+    /// A shard has data of these shapes, which this node cannot all read.
+    Unreadable(Shapes, Responder<bool>),
+}
+
+impl Moving {
+    /// Moves a singleton that this node holds to the best node of the target region.
+    pub(super) fn hand_off(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        (resource, lease): (ResourceId, ActorLease),
+        target: &HandOffTarget,
+        done: Responder<HandOffResult>,
+    ) {
+        if lease.is_stopping() {
+            return cx.respond(done, Err(HandOffError::Busy));
+        }
+        let region = match target {
+            HandOffTarget::Home => around.singleton(&resource).and_then(|it| it.homes.first()),
+            HandOffTarget::Region(region) => Some(region),
+        };
+        let mut nodes = around.ranked_nodes(cx.now(), &resource);
+        nodes.retain(|(name, _)| Some(&name.region) == region);
+        let reason = Reason::HandOff(region.map(ToString::to_string).unwrap_or_default(), done);
+        self.move_to_first(cx, around, saves, (resource, lease.epoch()), &nodes, reason);
+    }
+
+    /// Moves every singleton that runs, and stops those that are starting.
+    pub(super) fn drain(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        leases: &mut Leases,
+        done: Responder<()>,
+    ) {
+        self.drains.push(done);
+        let held: Vec<_> = leases.all().map(|(id, it)| (id.clone(), it)).collect();
+        for (resource, lease) in held {
+            if lease.is_running() {
+                let nodes = around.other_nodes(cx.now(), &resource);
+                let lease = (resource, lease.epoch());
+                self.move_to_first(cx, around, saves, lease, &nodes, Reason::Drain);
+            } else {
+                leases.shut_down(cx, &resource);
+            }
+        }
+    }
+
+    /// Moves a few of the shards whose best node is another one, which has joined or come back.
+    pub(super) fn spread(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        leases: &Leases,
+        handover: &Handover,
+    ) {
+        let (now, mut due) = (cx.now(), Vec::new());
+        for (shard, lease) in leases.all() {
+            if !self.best_here.contains(shard) && lease.is_running() && around.is_shard(shard) {
+                due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
+            }
+        }
+        due.retain(|(at, ..)| at.is_none_or(|at| at <= now));
+        // Those that have waited longest come first, so that each has its turn.
+        due.sort();
+        for (_, shard, epoch) in due {
+            if self.under_way(handover) >= SPREAD_MAX && !cx.has(Mutation::SpreadsAllAtOnce) {
+                return;
+            }
+            let nodes = around.ranked_nodes(now, shard);
+            // While its region does not answer, this node is not listed, and keeps its shards.
+            let own = nodes.iter().position(|it| it.0 == around.own().name);
+            let better = &nodes[..own.unwrap_or(0)];
+            if better.is_empty() {
+                self.best_here.insert(shard.clone());
+            } else {
+                self.spread_at
+                    .insert(shard.clone(), now.after(SPREAD_PAUSE));
+                let lease = (shard.clone(), epoch);
+                self.move_to_first(cx, around, saves, lease, better, Reason::Spread);
+            }
+        }
+    }
+
+    /// Lets all shards look for a better node again (M9).
+    pub(super) fn ranks_changed(&mut self, cx: &ManagerContext) {
+        if !cx.has(Mutation::KeepsOldRanks) {
+            self.best_here.clear();
+        }
+    }
+
+    /// Moves a shard to a node that reads these shapes.
+    pub(super) fn unreadable(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        lease: (ResourceId, Epoch),
+        shapes: Shapes,
+        done: Responder<bool>,
+    ) {
+        let nodes = around.other_nodes(cx.now(), &lease.0);
+        let reason = Reason::Unreadable(shapes, done);
+        self.move_to_first(cx, around, saves, lease, &nodes, reason);
+    }
+
+    fn move_to_first(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        lease: (ResourceId, Epoch),
+        nodes: &[(MemberName, HostPort)],
+        reason: Reason,
+    ) {
+        let need = match &reason {
+            _ if cx.has(Mutation::IgnoresShapes) => Need::Most,
+            Reason::HandOff(..) => Need::Saved,
+            Reason::Drain => Need::Most,
+            Reason::Spread => Need::Written,
+            Reason::Unreadable(shapes, _) => Need::Exactly(shapes.clone()),
+        };
+        self.last_search += 1;
+        let search = saves.search(around, &lease.0, nodes, need);
+        cx.command(ManagerCommand::Search(self.last_search, search));
+        self.searches.insert(self.last_search, (lease, reason));
+    }
+
+    /// Handles the end of a search. Returns the singleton if a handover has begun.
+    pub(super) fn found(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        leases: &mut Leases,
+        handover: &mut Handover,
+        search: SearchId,
+        to: Option<HostPort>,
+    ) -> Option<ResourceId> {
+        let ((resource, epoch), reason) = self.searches.remove(&search)?;
+        // The lease may have ended meanwhile, or another move may have begun (M1).
+        let lease = leases.of(&resource, epoch);
+        let is_current = lease.is_some_and(|it| !it.is_stopping()) || cx.has(Mutation::MovesLate);
+        let is_here = to.as_ref() == Some(&around.own().address);
+        let (cause, done) = match reason {
+            Reason::HandOff(region, done) => 'moves: {
+                let response = match to {
+                    None => Err(HandOffError::NoTarget(region)),
+                    Some(_) if !is_current => Err(HandOffError::Busy),
+                    Some(_) if is_here => Ok(around.handed_here(epoch)),
+                    Some(_) => break 'moves (MoveCause::HandOff, Some(done)),
+                };
+                cx.respond(done, response);
+                return None;
+            }
+            Reason::Drain => (MoveCause::Drain, None),
+            Reason::Spread => (MoveCause::Spread, None),
+            Reason::Unreadable(_, done) => {
+                cx.respond(done, to.is_some());
+                (MoveCause::Spread, None)
+            }
+        };
+        let to = to.filter(|_| !is_here);
+        if !is_current || to.is_none() && cause != MoveCause::Drain {
+            return None;
+        }
+        leases.shut_down(cx, &resource);
+        handover.begin(cx, around, (resource.clone(), epoch), to?, cause, done);
+        Some(resource)
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        self.leave_at
+    }
+
+    /// Answers the requests to drain once this node is empty (M6). A node that leaves releases its
+    /// membership before, as its last lease. Returns whether this node has left.
+    pub(super) fn finish_drain(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        leases: &Leases,
+        handover: &Handover,
+    ) -> bool {
+        if self.drains.is_empty() || !leases.is_empty() {
+            return false;
+        }
+        let (now, membership) = (cx.now(), around.membership());
+        let mut is_over = self.under_way(handover) == 0 || cx.has(Mutation::EndsDrainEarly);
+        if around.is_leaving() {
+            if is_over && let Some(validity) = cx.holder().validity(membership) {
+                cx.holder_mut().release(now, membership, validity.epoch);
+            }
+            let leave_at = *self.leave_at.get_or_insert(now.after(around.timing().term));
+            is_over = is_over && cx.holder().has_released_all() || leave_at <= now;
+        }
+        if is_over {
+            self.drains.drain(..).for_each(|done| cx.respond(done, ()));
+        }
+        is_over && around.is_leaving()
+    }
+
+    fn under_way(&self, handover: &Handover) -> usize {
+        self.searches.len() + handover.outgoing()
+    }
+}

@@ -1,0 +1,117 @@
+//! Finds the first of some nodes that can run a singleton and read its saved data. No table says
+//! that, because it depends on their programs. So the driver asks them, one after the other.
+
+use std::collections::BTreeMap;
+
+use crate::config::HostPort;
+use crate::hosting::Shapes;
+use crate::id::{ResourceId, name_of};
+
+/// The search for the next holder of one singleton.
+#[derive(Debug, Clone)]
+pub struct TargetSearch {
+    resource: ResourceId,
+    /// The nodes to ask, best first.
+    nodes: Vec<HostPort>,
+    need: Need,
+    /// The shapes that this node reads.
+    own: Shapes,
+    /// The shapes of the saved data. Only the holder knows them.
+    saved: Option<Shapes>,
+}
+
+/// The shapes that the next holder must read.
+#[derive(Debug, Clone)]
+pub(super) enum Need {
+    /// All saved data that this node reads.
+    Saved,
+    /// The same, and the data that this node would save.
+    Written,
+    /// As much as any node reads: this node cannot keep the singleton.
+    Most,
+    Exactly(Shapes),
+}
+
+/// The next step of a [`TargetSearch`].
+#[derive(Debug)]
+pub enum SearchStep {
+    /// Ask this node, and pass its answer to [`Abilities::insert`].
+    Ask(HostPort),
+    /// The search is over, with this target or with none.
+    Found(Option<HostPort>),
+}
+
+/// The answers of nodes. A node gives the same answer for all shards of a name.
+#[derive(Debug, Default)]
+pub struct Abilities(BTreeMap<(HostPort, String), Option<Shapes>>);
+
+impl Abilities {
+    /// Notes the shapes that a node reads; `None` if it cannot run the singleton, or is silent.
+    pub fn insert(&mut self, node: HostPort, resource: &ResourceId, readable: Option<Shapes>) {
+        self.0.insert((node, name_of(resource)), readable);
+    }
+}
+
+impl TargetSearch {
+    pub(super) fn new(
+        resource: ResourceId,
+        nodes: Vec<HostPort>,
+        need: Need,
+        own: Shapes,
+        saved: Option<Shapes>,
+    ) -> Self {
+        Self {
+            resource,
+            nodes,
+            need,
+            own,
+            saved,
+        }
+    }
+
+    pub fn resource(&self) -> &ResourceId {
+        &self.resource
+    }
+
+    /// Sets the shapes inside of a shard's state, which the manager sees only as a whole.
+    pub(super) fn set_shard_shapes(&mut self, shapes: Shapes) {
+        if let Some(saved) = &mut self.saved {
+            *saved = shapes;
+        }
+    }
+
+    /// Returns the shapes to assume for a node of the first release, which cannot name its own.
+    pub(super) fn shapes_of_first_release(&self) -> Shapes {
+        self.own.before_upgrade()
+    }
+
+    pub fn next_step(&self, known: &Abilities) -> SearchStep {
+        for needed in self.choices() {
+            for node in &self.nodes {
+                match known.0.get(&(node.clone(), name_of(&self.resource))) {
+                    None => return SearchStep::Ask(node.clone()),
+                    Some(Some(readable)) if readable.contains(&needed) => {
+                        return SearchStep::Found(Some(node.clone()));
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+        SearchStep::Found(None)
+    }
+
+    /// Returns the sets of shapes that satisfy the need, best first.
+    fn choices(&self) -> Vec<Shapes> {
+        let none = Shapes::default();
+        let saved = none
+            .clone()
+            .with_common(self.saved.as_ref().unwrap_or(&none), &self.own);
+        let written = self.own.written().with_common(&saved, &self.own);
+        match &self.need {
+            Need::Saved => vec![saved],
+            Need::Written => vec![written],
+            Need::Most => vec![written, saved, none],
+            Need::Exactly(shapes) => vec![shapes.clone()],
+        }
+    }
+}

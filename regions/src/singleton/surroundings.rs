@@ -1,0 +1,306 @@
+//! The facts that all departments read: this node, its singletons, and the members of all regions.
+//!
+//! Asks each region for its members once in a renew interval. Only the manager changes the facts.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::config::{HostPort, Overrun};
+use crate::hosting::Shapes;
+use crate::id::{self, Epoch, MemberName, ProcessId, RegionName, ResourceId};
+use crate::lease::{Reply, RequestKind, Time, Timing, majority};
+use crate::placement::{self, EligibleNode, MemberTables, RankDelay, address};
+use crate::report::{HandedOff, RegionTable, RegionTables};
+
+use super::context::ManagerContext;
+use super::message::{ManagerCommand, Notice};
+use super::outbox::Requester;
+
+/// The facts about a node that hold as long as its process runs.
+pub struct NodeFacts {
+    pub process: ProcessId,
+    pub name: MemberName,
+    pub address: HostPort,
+    /// The node's share of the singletons; 0 for a witness.
+    pub weight: u32,
+    pub timing: Timing,
+    /// The regions in the node's file.
+    pub regions: Vec<RegionName>,
+    /// The digests of the sections that all files should have in common.
+    pub settings: [u64; 4],
+    pub singletons: BTreeMap<ResourceId, SingletonFacts>,
+}
+
+/// A singleton, as the node's file and program describe it.
+pub struct SingletonFacts {
+    /// The home regions in order of preference.
+    pub homes: Vec<RegionName>,
+    pub lock_delay: Duration,
+    pub overrun: Overrun,
+    /// Whether the program can run the actor, rather than only call it.
+    pub can_host: bool,
+    /// Whether the actor saves its state in the regions.
+    pub needs_store: bool,
+    /// Whether it is a shard, which moves to its best node by itself.
+    pub is_shard: bool,
+    /// The shapes of saved data that the program reads.
+    pub readable: Shapes,
+}
+
+pub(super) struct Surroundings {
+    own: NodeFacts,
+    membership: ResourceId,
+    is_draining: bool,
+    is_leaving: bool,
+    members: MemberTables,
+    regions: RegionTables,
+    refresh_at: Time,
+    /// The nodes among which ranks are computed. Ranking all shards takes long, so it is done only
+    /// when this list or the next one changes.
+    ranked: Vec<EligibleNode>,
+    /// The regions whose members are not known well enough yet.
+    unknown: Vec<RegionName>,
+}
+
+impl Surroundings {
+    pub(super) fn new(now: Time, mut own: NodeFacts) -> Self {
+        for (resource, singleton) in &mut own.singletons {
+            // Each shard has its own order of home regions, so that a name spreads over all.
+            if singleton.is_shard {
+                let score =
+                    |home: &RegionName| id::hash(&[&resource.to_string(), "\0", home.as_str()]);
+                singleton.homes.sort_by_cached_key(|it| Reverse(score(it)));
+            }
+            if let Some(region) = resource.scope.region() {
+                singleton.homes.retain(|home| home == region);
+            }
+        }
+        Self {
+            membership: ResourceId::membership(own.name.region.clone(), &own.name.node),
+            is_draining: false,
+            is_leaving: false,
+            members: MemberTables::new(now, own.timing.term),
+            regions: RegionTables::new(own.timing.term),
+            refresh_at: now,
+            ranked: Vec::new(),
+            unknown: Vec::new(),
+            own,
+        }
+    }
+
+    pub(super) fn own(&self) -> &NodeFacts {
+        &self.own
+    }
+
+    pub(super) fn timing(&self) -> &Timing {
+        &self.own.timing
+    }
+
+    /// Returns the resource whose lease makes this node a member of its region.
+    pub(super) fn membership(&self) -> &ResourceId {
+        &self.membership
+    }
+
+    /// Returns a singleton of this node. Other nodes may name one that it does not have.
+    pub(super) fn singleton(&self, resource: &ResourceId) -> Option<&SingletonFacts> {
+        self.own.singletons.get(resource)
+    }
+
+    pub(super) fn is_shard(&self, resource: &ResourceId) -> bool {
+        self.singleton(resource).is_some_and(|it| it.is_shard)
+    }
+
+    /// Returns whether this node's program and region allow it to run the singleton.
+    pub(super) fn is_home(&self, resource: &ResourceId) -> bool {
+        let singleton = self.singleton(resource);
+        singleton.is_some_and(|it| it.can_host && it.homes.contains(&self.own.name.region))
+    }
+
+    /// Returns whether this node can take the singleton now.
+    pub(super) fn can_run(&self, resource: &ResourceId) -> bool {
+        !self.is_draining && self.singleton(resource).is_some_and(|it| it.can_host)
+    }
+
+    /// Returns the result of a hand-off that ends on this node.
+    pub(super) fn handed_here(&self, epoch: Epoch) -> HandedOff {
+        let MemberName { region, node } = self.own.name.clone();
+        HandedOff {
+            epoch,
+            region,
+            node,
+        }
+    }
+
+    /// Makes this node take no more singletons. If it `leaves`, its membership ends too.
+    pub(super) fn drain(&mut self, leaves: bool) {
+        self.is_draining = true;
+        self.is_leaving |= leaves;
+    }
+
+    pub(super) fn is_draining(&self) -> bool {
+        self.is_draining
+    }
+
+    pub(super) fn is_leaving(&self) -> bool {
+        self.is_leaving
+    }
+
+    pub(super) fn members(&self) -> &MemberTables {
+        &self.members
+    }
+
+    pub(super) fn regions(&self) -> &RegionTables {
+        &self.regions
+    }
+
+    pub(super) fn hears_majority(&self, cx: &ManagerContext) -> bool {
+        let all = &cx.region_set().regions;
+        let heard = all.keys().filter(|it| self.regions.answers(cx.now(), it));
+        heard.count() >= majority(all.len())
+    }
+
+    pub(super) fn next_deadline(&self) -> Time {
+        self.refresh_at
+    }
+
+    /// Asks for the member tables in the next pass.
+    pub(super) fn refresh_soon(&mut self, now: Time) {
+        self.refresh_at = now;
+    }
+
+    /// Asks each region for its member table, if that is due `within` this time.
+    pub(super) fn refresh(&mut self, cx: &mut ManagerContext, within: Duration) {
+        let now = cx.now();
+        if self.refresh_at > now.after(within) {
+            return;
+        }
+        self.refresh_at = now.after(self.timing().renew_interval());
+        cx.command(ManagerCommand::PublishView);
+        cx.command(ManagerCommand::Inspect);
+        let regions: Vec<_> = cx.region_set().regions.keys().cloned().collect();
+        for region in regions {
+            self.members.record_request(now, &region);
+            cx.ask(region, Requester::Members(now), RequestKind::Members);
+        }
+    }
+
+    /// Handles a region's reply to a request that was sent at `asked`. Returns whether the reply
+    /// has its members.
+    pub(super) fn handle_members(
+        &mut self,
+        cx: &mut ManagerContext,
+        asked: Time,
+        region: &RegionName,
+        reply: Reply,
+    ) -> bool {
+        let Reply::Members {
+            members,
+            voters,
+            saved_bytes,
+        } = reply
+        else {
+            return false;
+        };
+        let table = RegionTable {
+            voters,
+            saved_bytes,
+        };
+        self.regions.refresh(cx.now(), region.clone(), table);
+        self.members.refresh(asked, region.clone(), members);
+        let own = &self.own.name;
+        for warning in self.regions.warnings(cx.now(), &own.region, &own.node) {
+            tracing::warn!("{warning}");
+        }
+        cx.command(ManagerCommand::PublishView);
+        true
+    }
+
+    pub(super) fn remove_dead(&mut self, cx: &mut ManagerContext, dead: ProcessId) {
+        self.members.remove(dead);
+        cx.command(ManagerCommand::PublishView);
+    }
+
+    /// Takes the nodes to rank from the member tables. Returns whether they have changed.
+    pub(super) fn update_ranks(&mut self, now: Time) -> bool {
+        let ranked = self.members.eligible(now, &self.own.regions);
+        let mut unknown = self.own.regions.clone();
+        unknown.retain(|region| !self.members.is_reliable(now, region));
+        let has_changed = ranked != self.ranked || unknown != self.unknown;
+        (self.ranked, self.unknown) = (ranked, unknown);
+        has_changed
+    }
+
+    /// Returns the process of a node that is ranked.
+    pub(super) fn process_of(&self, name: &MemberName) -> Option<ProcessId> {
+        let is_named = |it: &&EligibleNode| it.name == name.node && it.region == name.region;
+        Some(self.ranked.iter().find(is_named)?.process)
+    }
+
+    /// Returns the function that says how long this node lets better ones try first.
+    pub(super) fn rank_delay(&self, cx: &ManagerContext) -> impl RankDelay {
+        move |resource: &ResourceId, last_holder| {
+            let (homes, own) = (&self.singleton(resource)?.homes, &self.own);
+            let home = homes.iter().position(|it| *it == own.name.region)?;
+            let is_unknown = self.unknown.iter().any(|it| homes[..=home].contains(it));
+            if is_unknown || !self.can_run(resource) {
+                return None;
+            }
+            placement::turn(
+                resource,
+                homes,
+                &self.ranked,
+                own.process,
+                last_holder,
+                &own.timing,
+                cx.random(),
+            )
+        }
+    }
+
+    /// Returns the live nodes that may run `resource`, best first.
+    pub(super) fn ranked_nodes(
+        &self,
+        now: Time,
+        resource: &ResourceId,
+    ) -> Vec<(MemberName, HostPort)> {
+        let homes = self.singleton(resource).map_or(&[][..], |it| &it.homes);
+        let ranked = placement::rank(resource, homes, &self.members.eligible(now, homes));
+        ranked
+            .into_iter()
+            .filter_map(|process| self.members.locate(process))
+            .collect()
+    }
+
+    /// Returns the [`Self::ranked_nodes`] without this node.
+    pub(super) fn other_nodes(
+        &self,
+        now: Time,
+        resource: &ResourceId,
+    ) -> Vec<(MemberName, HostPort)> {
+        let mut nodes = self.ranked_nodes(now, resource);
+        nodes.retain(|(name, _)| *name != self.own.name);
+        nodes
+    }
+
+    /// Notifies the live members that may call this singleton, except this node and `but`.
+    pub(super) fn notify(
+        &self,
+        cx: &mut ManagerContext,
+        resource: &ResourceId,
+        epoch: Epoch,
+        notice: &Notice,
+        but: Option<&HostPort>,
+    ) {
+        let members = self.members.in_scope(cx.now(), &resource.scope);
+        let addresses = members.filter_map(|member| address(member.record.as_ref()?));
+        for at in addresses.filter(|at| *at != self.own.address && Some(at) != but) {
+            cx.command(ManagerCommand::Notify(
+                at,
+                resource.clone(),
+                epoch,
+                notice.clone(),
+            ));
+        }
+    }
+}
