@@ -241,13 +241,13 @@ fn contents(seed: u64, recovers: bool) -> usize {
 #[test]
 fn l36_a_version_has_one_content_although_a_region_forgets_its_vote() {
     let mut decided = 0;
-    for seed in seeds() {
+    for seed in seeds(SEEDS) {
         let contents = contents(seed, true);
         assert!(contents <= 1, "seed {seed}");
         decided += contents;
     }
     assert!(
-        decided >= seeds().count() / 2,
+        decided >= seeds(SEEDS).count() / 2,
         "only {decided} walks decided"
     );
 }

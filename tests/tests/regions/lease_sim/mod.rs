@@ -10,6 +10,7 @@
 mod check;
 mod dice;
 mod forgotten_votes;
+mod managers;
 mod node;
 mod region;
 mod rules;
@@ -35,13 +36,13 @@ const SCOPE_CONFLICT_SEEDS: u64 = 150;
 const REPLACED_SEEDS: u64 = 200;
 
 /// Returns the seeds for the runs without a mutation.
-fn seeds() -> Range<u64> {
+fn seeds(usual: u64) -> Range<u64> {
     let asked = std::env::var("LEASE_SEEDS").ok();
     let parse = |text: String| {
         let (from, to) = text.split_once("..")?;
         Some(from.parse().ok()?..to.parse().ok()?)
     };
-    asked.map_or(0..SEEDS, |text| {
+    asked.map_or(0..usual, |text| {
         parse(text).expect("LEASE_SEEDS is FROM..TO")
     })
 }
@@ -78,7 +79,7 @@ fn run_with(
 
 #[test]
 fn no_seed_breaks_an_invariant() {
-    let seeds = seeds();
+    let seeds = seeds(SEEDS);
     let count = seeds.end - seeds.start;
     let (mut steps, mut acquisitions, mut renewals) = (0, 0, 0);
     let (mut instances, mut saves) = (0, 0);

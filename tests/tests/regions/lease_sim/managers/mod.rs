@@ -1,0 +1,96 @@
+//! Simulation of whole singleton managers: hand-offs, drains, spreading and keyed actors, with
+//! lost, late and repeated messages, cuts, crashes, and programs of two versions.
+//!
+//! Checks the rules M1 to M9 of [`lease_protocol`](quorate_regions::docs::lease_protocol). Managers
+//! and acceptors are the real ones. Actors are a model, and clocks are perfect.
+//!
+//! - `network`: the time and the messages.
+//! - `driver`: runs the commands of a manager; `actors` has those about actors and refs.
+//! - `cluster`: the nodes, their operator, and the faults.
+
+mod actors;
+mod cluster;
+mod driver;
+mod network;
+
+use std::collections::BTreeMap;
+
+use quorate_regions::lease::Mutation;
+
+use cluster::{Cluster, billing};
+
+const SEEDS: u64 = 24;
+
+#[test]
+fn no_seed_breaks_a_rule_of_moves() {
+    let mut seen = BTreeMap::new();
+    for seed in super::seeds(SEEDS) {
+        let cluster = Cluster::run(seed, None);
+        assert_eq!(cluster.violation, None, "seed {seed}");
+        for (event, count) in cluster.seen {
+            *seen.entry(event).or_insert(0) += count;
+        }
+    }
+    println!("{seen:?}");
+    if super::seeds(SEEDS).count() > 10 {
+        for event in [
+            "hand-off",
+            "drain",
+            "spread",
+            "refused",
+            "left",
+            "unreadable",
+            "saved",
+        ] {
+            assert!(seen.contains_key(event), "no seed had this: {event}");
+        }
+    }
+}
+
+#[test]
+fn each_deliberate_fault_breaks_its_rule() {
+    for (mutation, rule) in [
+        (Mutation::IgnoresShapes, "M1"),
+        (Mutation::MovesLate, "M1"),
+        (Mutation::ReleasesAtShutDown, "M2"),
+        (Mutation::PassesRefusalOn, "M3"),
+        (Mutation::ConfirmsBeforeStart, "M4"),
+        (Mutation::StartsWhileDraining, "M5"),
+        (Mutation::EndsDrainEarly, "M6"),
+        (Mutation::FollowsOlderHolder, "M7"),
+        (Mutation::SpreadsAllAtOnce, "M8"),
+        (Mutation::KeepsOldRanks, "M9"),
+    ] {
+        let broken = |seed| Some(Cluster::run(seed, Some(mutation)).violation?.invariant);
+        let seed = (0..10 * SEEDS).find(|seed| broken(*seed) == Some(rule));
+        println!("{mutation:?} breaks {rule} with the seed {seed:?}");
+        assert!(seed.is_some(), "{mutation:?} breaks {rule} with no seed");
+    }
+}
+
+#[test]
+fn a_run_of_managers_follows_from_its_seed() {
+    let [one, same, other] = [3, 3, 4].map(|seed| Cluster::run(seed, None).seen);
+    assert_eq!(one, same);
+    assert_ne!(one, other);
+}
+
+#[test]
+fn a_holder_that_cannot_load_its_start_state_releases_the_lease() {
+    let mut cluster = Cluster::calm();
+    let holder = cluster.holder(&billing()).expect("it runs");
+    cluster.call_key(holder, billing(), 0);
+    cluster.pass(1_000);
+    cluster.loses_states = true;
+    cluster.crash(holder);
+    cluster.pass(8_000);
+    let stuck = cluster.epoch(&billing()).expect("a next holder");
+    let is_passed_on = (0..200).any(|_| {
+        cluster.pass(100);
+        cluster.epoch(&billing()) > Some(stuck)
+    });
+    assert!(is_passed_on, "the holder keeps its lease");
+    cluster.loses_states = false;
+    cluster.settle();
+    assert_eq!(cluster.violation, None);
+}
