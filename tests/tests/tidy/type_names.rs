@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::sources::{Source, sources};
 
 /// The crates that keep the rule.
-const CRATES: &[&str] = &["framework"];
+const CRATES: &[&str] = &["framework", "regions"];
 
 /// Returns the types that a file defines for other files. Deprecated aliases are left out.
 fn exported_types(source: &Source) -> impl Iterator<Item = &str> {
