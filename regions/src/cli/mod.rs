@@ -51,9 +51,8 @@ impl Exit {
     }
 }
 
-/// The former name of [`Exit`].
-#[deprecated(note = "renamed to `Exit`")]
-pub type Outcome = Exit;
+/// Deprecated: the former name. Variants could not be imported through a type alias.
+pub use self::Exit as Outcome;
 
 /// Runs the command with the arguments and the output of this process.
 pub fn main() -> ExitCode {

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::id::{GroupId, NodeName};
-use crate::lease::{Seq, Time};
+use crate::lease::Time;
 
-use super::message::{FormationProblem, NoAnswer, NodeStatus};
+use super::message::{FormationProblem, FormationSeq, NoAnswer, NodeStatus};
 use super::state::Identity;
 
 /// The contacts of a region. The answer of a contact that discovery no longer shows is forgotten.
@@ -22,7 +22,7 @@ pub(super) struct ContactTable {
 #[derive(Debug, Default)]
 struct Response {
     /// Newest answer: the number of the request, the time of arrival, and the node's status.
-    newest: Option<(Seq, Time, NodeStatus)>,
+    newest: Option<(FormationSeq, Time, NodeStatus)>,
     /// The reason why the last request was not answered.
     failure: Option<NoAnswer>,
 }
@@ -54,7 +54,7 @@ impl ContactTable {
         &mut self,
         now: Time,
         contact: &str,
-        seq: Seq,
+        seq: FormationSeq,
         status: NodeStatus,
     ) -> bool {
         let Some(response) = self.responses.get_mut(contact) else {
@@ -76,7 +76,13 @@ impl ContactTable {
 
     /// Records that a contact did not answer, unless it has answered a later request. Silence
     /// proves nothing about a node of this region: its last answer only gets older.
-    pub(super) fn record_failure(&mut self, now: Time, contact: &str, seq: Seq, failure: NoAnswer) {
+    pub(super) fn record_failure(
+        &mut self,
+        now: Time,
+        contact: &str,
+        seq: FormationSeq,
+        failure: NoAnswer,
+    ) {
         let Some(response) = self.responses.get_mut(contact) else {
             return;
         };
@@ -176,7 +182,7 @@ impl ContactTable {
     /// Returns the newest answer of each contact, if it answers request `since` or a later one.
     pub(super) fn responses_since(
         &self,
-        since: Seq,
+        since: FormationSeq,
     ) -> impl Iterator<Item = (&String, &NodeStatus)> {
         let responses = self
             .responses

@@ -8,7 +8,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{GroupId, NodeName};
-use crate::lease::Seq;
 
 use super::state::{FormationState, FormedGroup, Identity, Promise};
 
@@ -53,6 +52,12 @@ impl FormationSettings {
         }
     }
 }
+
+/// Number of a request, counted by its sender. The driver reports it with the answer.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub struct FormationSeq(pub u64);
 
 /// Number that the driver gives to another node's request, so that the answer can be matched to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -105,7 +110,7 @@ pub enum Command {
         /// The contact address.
         contact: String,
         /// The number of the request.
-        seq: Seq,
+        seq: FormationSeq,
         /// The request.
         request: FormationRequest,
     },

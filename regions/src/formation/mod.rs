@@ -42,10 +42,13 @@ mod replacement;
 mod state;
 mod waiting;
 
-pub use crate::lease::Seq;
 pub use cluster::{ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings, RegionView};
 pub use message::{
-    Command, FormationProblem, FormationRequest, FormationSettings, NoAnswer, NodeStatus, ReplyTo,
+    Command, FormationProblem, FormationRequest, FormationSeq, FormationSettings, NoAnswer,
+    NodeStatus, ReplyTo,
 };
 pub use region::Formation;
 pub use state::{DiskId, FormationState, FormedGroup, Identity, InitialVoter, Promise};
+
+/// Deprecated: the former name. A type alias would lack the constructor.
+pub use message::FormationSeq as Seq;

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use crate::id::GroupId;
 use crate::id::RaftId;
-use crate::lease::{Seq, Time};
+use crate::lease::Time;
 
 use super::attempt::FormationAttempt;
 use super::contacts::ContactTable;
 use super::message::{
-    Command, FormationProblem, FormationRequest, FormationSettings, NoAnswer, NodeStatus, ReplyTo,
+    Command, FormationProblem, FormationRequest, FormationSeq, FormationSettings, NoAnswer,
+    NodeStatus, ReplyTo,
 };
 use super::state::{FormationState, FormedGroup, Identity, Promise};
 
@@ -34,10 +35,10 @@ pub struct Formation {
     pub(super) attempt: Option<FormationAttempt>,
     pub(super) pause_until: Time,
     pub(super) contacts: ContactTable,
-    pub(super) next_seq: Seq,
+    pub(super) next_seq: FormationSeq,
     /// First request after the current promise was made or withdrawn. Answers to earlier ones say
     /// nothing about that promise.
-    pub(super) promised_at: Seq,
+    pub(super) promised_at: FormationSeq,
     pub(super) next_poll: Time,
     pub(super) next_join: Time,
     pub(super) commands: VecDeque<Command>,
@@ -63,8 +64,8 @@ impl Formation {
             attempt: None,
             pause_until: now,
             contacts: ContactTable::default(),
-            next_seq: Seq(0),
-            promised_at: Seq(0),
+            next_seq: FormationSeq(0),
+            promised_at: FormationSeq(0),
             next_poll: now,
             next_join: now,
             commands: VecDeque::new(),
@@ -118,14 +119,26 @@ impl Formation {
     }
 
     /// Handles the answer of the node at `contact` to request `seq`.
-    pub fn handle_response(&mut self, now: Time, contact: &str, seq: Seq, status: NodeStatus) {
+    pub fn handle_response(
+        &mut self,
+        now: Time,
+        contact: &str,
+        seq: FormationSeq,
+        status: NodeStatus,
+    ) {
         if seq < self.next_seq && self.contacts.record(now, contact, seq, status) {
             self.advance(now);
         }
     }
 
     /// Handles the lack of an answer to request `seq`.
-    pub fn handle_no_response(&mut self, now: Time, contact: &str, seq: Seq, reason: NoAnswer) {
+    pub fn handle_no_response(
+        &mut self,
+        now: Time,
+        contact: &str,
+        seq: FormationSeq,
+        reason: NoAnswer,
+    ) {
         self.contacts.record_failure(now, contact, seq, reason);
         self.advance(now);
     }
@@ -226,7 +239,7 @@ impl Formation {
 
     pub(super) fn send(&mut self, contact: String, request: FormationRequest) {
         let seq = self.next_seq;
-        self.next_seq = Seq(seq.0 + 1);
+        self.next_seq = FormationSeq(seq.0 + 1);
         self.commands.push_back(Command::Send {
             contact,
             seq,

@@ -16,8 +16,8 @@ use tokio::time::Instant;
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
 use crate::formation::{
-    ClusterCommand, ClusterFormation, ClusterSettings, Command, Formation, FormationSettings,
-    FormedGroup, Identity, NoAnswer, NodeStatus, RegionView, ReplyTo, Seq,
+    ClusterCommand, ClusterFormation, ClusterSettings, Command, Formation, FormationSeq,
+    FormationSettings, FormedGroup, Identity, NoAnswer, NodeStatus, RegionView, ReplyTo,
 };
 use crate::id::{
     Ballot, ConfigVersion, GroupId, ProcessId, RaftId, RaftNode, RegionName, ResourceId,
@@ -47,7 +47,7 @@ pub(super) enum GroupEvent {
     /// The answer of a contact to a formation request.
     Answered {
         contact: String,
-        seq: Seq,
+        seq: FormationSeq,
         status: Result<NodeStatus, NoAnswer>,
     },
     /// The leader of an existing group gave this node a replica id.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::format::{self, FormatVersion};
-use crate::formation::{FormationRequest, NoAnswer, Seq};
+use crate::formation::{FormationRequest, FormationSeq, NoAnswer};
 use crate::id::{GroupId, RaftId, RaftNode, RegionName};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 use crate::store::{RegionStore, Role};
@@ -22,7 +22,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 const JOIN_INTERVAL: Duration = Duration::from_secs(2);
 
 impl Group {
-    pub(super) fn send(&self, contact: String, seq: Seq, request: FormationRequest) {
+    pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
         let (actors, sender) = (Arc::clone(&self.actors), self.sender.clone());
         let region = self.settings.cluster.region.clone();
         tokio::spawn(async move {

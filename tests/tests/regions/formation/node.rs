@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_regions::formation::{
-    Command, DiskId, Formation, FormationRequest, FormationSettings, FormationState, Identity,
-    InitialVoter, NodeStatus, Promise, ReplyTo, Seq,
+    Command, DiskId, Formation, FormationRequest, FormationSeq, FormationSettings, FormationState,
+    Identity, InitialVoter, NodeStatus, Promise, ReplyTo,
 };
 use quorate_regions::id::{GroupId, NodeName};
 use quorate_regions::lease::Time;
@@ -64,7 +64,7 @@ pub(crate) fn voters(names: &[&str]) -> BTreeMap<RaftId, InitialVoter> {
 pub(crate) struct Node {
     pub(crate) formation: Formation,
     pub(crate) now: Time,
-    pub(crate) asked: BTreeMap<String, Seq>,
+    pub(crate) asked: BTreeMap<String, FormationSeq>,
 }
 
 impl Node {

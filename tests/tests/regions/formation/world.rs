@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_regions::formation::{
-    Command, DiskId, Formation, FormationRequest, FormationSettings, FormationState, FormedGroup,
-    Identity, NodeStatus, ReplyTo, Seq,
+    Command, DiskId, Formation, FormationRequest, FormationSeq, FormationSettings, FormationState,
+    FormedGroup, Identity, NodeStatus, ReplyTo,
 };
 use quorate_regions::id::{GroupId, NodeName};
 use quorate_regions::lease::Time;
@@ -39,14 +39,14 @@ enum Message {
         from: usize,
         life: u64,
         to: String,
-        seq: Seq,
+        seq: FormationSeq,
         request: FormationRequest,
     },
     Response {
         to: usize,
         life: u64,
         contact: String,
-        seq: Seq,
+        seq: FormationSeq,
         status: NodeStatus,
     },
     Joined {
@@ -66,7 +66,7 @@ struct Node {
     formation: Option<Formation>,
     life: u64,
     view: BTreeSet<String>,
-    waiting: BTreeMap<ReplyTo, (usize, u64, String, Seq)>,
+    waiting: BTreeMap<ReplyTo, (usize, u64, String, FormationSeq)>,
 }
 
 pub(crate) struct World {
