@@ -53,8 +53,8 @@
 //! # Guarantees
 //!
 //! - **Delivery:** each message arrives at most once, and in order for each pair of sender and
-//!   receiver. A call ends in a reply or an error by its deadline. Each [`CallError`] says whether
-//!   the message may have been handled.
+//!   receiver. A call ends in a reply or an error by its deadline, unless an inline handler
+//!   blocks. Each [`CallError`] says whether the message may have been handled.
 //! - **Refs:** an [`ActorRef`] names an actor, and not one incarnation, so it stays valid across
 //!   restarts. A caller that learns of an end and sends again reaches the next incarnation.
 //! - **Restarts:** two incarnations of an actor never overlap. The next one starts after the state
@@ -62,6 +62,7 @@
 //! - **Ends:** messages that an actor has sent before its end arrive before its [`Down`] or its
 //!   exit signal.
 //! - **Bounds:** every queue has a limit. A full queue is an error or a wait, and never grows.
+//!   A [`Down`] for a full mailbox waits in a task, one for each monitor.
 //! - **Deadlocks:** a call in a circle of waiting actors ends at its deadline.
 //!   [`CallError::Deadlock`] lists the circle, also one through several nodes.
 //! - **Handlers that do not yield** cannot be killed in Rust. Such an actor is given up: it is
@@ -103,18 +104,18 @@
 //! 1. `add` is a method of `CounterHandle`, to which the ref dereferences. `#[actor]` generates it
 //!    (`macros/src/actor/expand/public.rs`). It returns a [`Request`] with the arguments; nothing
 //!    is sent yet (`actor/request/mod.rs`).
-//! 2. `.await` makes the request a [`Call`]. If the actor is idle and fast, has no lease and
-//!    belongs to the caller's runtime, the caller takes its turn and runs the method itself. An
-//!    async method runs to its first wait; the call then waits for the reply
-//!    (`call.rs` and `inline_calls.rs` in `actor/request/`).
+//! 2. `.await` makes the request a [`Call`]. If the actor is idle and fast, the caller takes the
+//!    actor's *turn*, the sole right to run it, and runs the method itself. An async method runs to
+//!    its first wait (`call.rs` and `inline_calls.rs` in `actor/request/`). A lease, a trace or
+//!    another runtime rules that out (`may_run_inline` in `actor/cell/mod.rs`).
 //! 3. Otherwise the call is `Queued`. It packs the arguments and a [`ReplyPort`] into an envelope,
 //!    and puts that into the mailbox of the `ActorCell`. If the mailbox is full, the call waits for
 //!    room (`actor/request/queued.rs`, `send` in `actor/cell/mod.rs`, `runtime/mailbox/queue.rs`).
 //! 4. The first message for an idle actor also puts the actor into a run queue. A dispatcher takes
 //!    it out and gives it a turn (`actor/cell/schedule.rs`, `runtime/scheduler/dispatcher.rs`).
 //! 5. In its turn, the actor takes one envelope after another. It drops those whose deadline has
-//!    passed, and runs the method for the others (`actor/cell/incarnation/message_loop.rs`, with
-//!    the order of a turn).
+//!    passed, and runs the method for the others (`actor/cell/incarnation/message_loop.rs`, which
+//!    begins with a list of the steps of a turn).
 //! 6. The result goes through the reply port to the caller, and wakes it (`actor/request/reply.rs`,
 //!    `runtime/oneshot/`).
 //!
@@ -140,17 +141,18 @@
 //!
 //! The steps from a panic to the next incarnation:
 //!
-//! 1. A method panics. The panic is caught and becomes [`ExitReason::Panic`]. A mark in the mailbox
-//!    divides the messages: those before it belong to the incarnation that ends, and those behind
-//!    it to the next (`actor/cell/handover.rs`).
+//! 1. A method panics. The message loop, or the inline caller, catches the panic, which becomes
+//!    [`ExitReason::Panic`]. A mark in the mailbox divides the messages: those before it belong to
+//!    the incarnation that ends, and those behind it to the next (`actor/cell/handover.rs`).
 //! 2. The caller of the method gets [`CallError::Exited`] with the reason, and so do the callers
 //!    before the mark. Casts before the mark are given to [`Actor::undelivered`].
 //! 3. The `#[stopped]` hook runs, and the state is dropped (`actor/cell/incarnation/`).
 //! 4. `actor/cell/schedule.rs` ends the incarnation: monitors get a [`Down`] and linked actors an
 //!    exit signal (`header/`). Then the supervisor gets a report (`actor/child.rs`).
 //! 5. The supervisor's state machine decides by the child's [`Policy`], the strategy and the number
-//!    of recent restarts. The result is a command: to start the child, perhaps after a back-off, or
-//!    to give it up (`supervision/state/restart.rs`).
+//!    of recent restarts. It starts the child, perhaps after a back-off. After too many restarts it
+//!    stops all children and fails itself; the root gives up only that child
+//!    (`supervision/state/restart.rs`).
 //! 6. The supervisor's driver carries the command out (`supervision/driver/commands.rs`). A start
 //!    begins the next incarnation in the same cell: `#[init]` makes a new state, and the messages
 //!    behind the mark are handled.

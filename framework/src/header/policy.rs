@@ -16,7 +16,7 @@ pub(crate) const DEFAULT_SHUTDOWN: Duration = Duration::from_secs(5);
 /// Which ends of a child are followed by a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Restart {
-    /// Restarts the child after every end. The default.
+    /// Restarts the child after every end but that of its lease. The default.
     #[default]
     Permanent,
     /// Restarts the child after failures only, see
@@ -94,7 +94,8 @@ impl Backoff {
 
 /// The settings of an actor, as `#[actor(...)]` on the struct writes them.
 ///
-/// The page of [`actor`](macro@crate::actor) explains each key.
+/// The page of [`actor`](macro@crate::actor) explains each key. `significant` is a key of
+/// `#[child]` only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Which ends are followed by a restart.

@@ -1,6 +1,6 @@
 //! The keys of a policy, which `#[actor(...)]` on a type and `#[child(...)]` both take.
 //!
-//! A new key is a row of [`KEYS`], and a row of the table for users in `docs/actor.md`.
+//! A new key is a row of [`KEYS`], a field of `quorate::Policy`, and a row in `docs/actor.md`.
 
 use std::collections::BTreeMap;
 

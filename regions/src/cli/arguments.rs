@@ -46,7 +46,7 @@ pub(super) enum CliCommand {
     },
 }
 
-/// A question to a running cluster.
+/// A request to a running cluster. Some change the cluster.
 #[derive(Subcommand)]
 pub(super) enum Question {
     /// Show the regions, the singletons, and what needs an operator

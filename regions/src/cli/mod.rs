@@ -5,7 +5,7 @@
 //! certificates protect it.
 //!
 //! - `arguments`: the command line.
-//! - `check`, `discover`: what a file says, without a cluster.
+//! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `print`: tables and colours, on a terminal.
 

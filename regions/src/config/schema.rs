@@ -238,7 +238,7 @@ methods! {
         },
         /// The A and AAAA records of a DNS name. A node may have one record of each kind, and all
         /// nodes have the same port. If some nodes have only an A record and others only an AAAA
-        /// record, set `initial_voters`: each kind could else form the region alone.
+        /// record, set `initial_voters`: otherwise each kind could form the region alone.
         DnsA = "dns-a" {
             /// A name such as `tasks.shop`. It is always absolute, as above.
             name: String = { dns_name, required, example "tasks.shop" },

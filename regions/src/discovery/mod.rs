@@ -5,7 +5,7 @@
 //! publishes the result as [`Contacts`]. It promises the following (L23 of
 //! [`lease_protocol`](crate::docs::lease_protocol)):
 //!
-//! - DNS only adds contacts. A contact that answers no longer name is still tried for
+//! - DNS only adds contacts. A contact that later lookups lack is still tried for
 //!   [`FORGET_AFTER`]. A missing contact does not mean that the node is dead.
 //! - Answers that name a part of the nodes, another part each time, are joined: a contact stays
 //!   [`listed`](Contact::listed) for [`UNLIST_REFRESHES`] refreshes, and at least for

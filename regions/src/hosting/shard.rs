@@ -84,7 +84,7 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
     /// Stops a child, and removes it from the list.
     ///
     /// `arguments` is the shape in the caller's program. Only a node that reads both this shape and
-    /// the child's deletes the state: otherwise a stop is the caller's way to new arguments.
+    /// the child's deletes the state. Otherwise the state stays, for a start with new arguments.
     fn stop_child(
         self: Arc<Self>,
         id: String,

@@ -25,7 +25,7 @@ pub enum MoveCause {
     HandOff,
     /// The last node was [drained](crate::Cluster::drain), or has left.
     Drain,
-    /// Keyed actors or supervised children moved to the best node for them.
+    /// Keyed actors or supervised children moved to the best node that can read their states.
     Spread,
     /// The actor had failed on the last node, and its supervisor had given up.
     Failed,

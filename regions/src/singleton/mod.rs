@@ -23,7 +23,8 @@
 //! ```
 //!
 //! A *department* is a struct whose fields are private. It acts through its `ManagerContext`, and
-//! returns the facts that other departments must hear.
+//! returns the facts that other departments must hear. Comments cite the rules of
+//! [`lease_protocol`](crate::docs::lease_protocol) as `L1` or `M1`.
 
 mod answers;
 mod context;

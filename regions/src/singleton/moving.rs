@@ -1,7 +1,8 @@
 //! Chooses the singletons that leave this node, and their next nodes.
 //!
-//! All four reasons use one verb, `move_to_first`: move to the first of some nodes that can run the
-//! singleton. Nothing stops before that node has said so (M1). Then `handover` passes the lease.
+//! All four reasons call `move_to_first`, which looks for the first of some nodes that can run the
+//! singleton. Nothing stops before that node has said so. Then `handover` passes the lease.
+//! The rules M1 to M9 are in [`lease_protocol`](crate::docs::lease_protocol).
 //!
 //! ```text
 //! reason      nodes                          without a target

@@ -1,5 +1,4 @@
-//! The handover from one incarnation to the next: it gets the messages that are not the last one's,
-//! and the function that makes its state.
+//! The things that a cell keeps for its next incarnation: later messages, and the start function.
 //!
 //! ```text
 //! mailbox:  a  b  [end mark]  c  d

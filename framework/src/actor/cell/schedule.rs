@@ -16,7 +16,7 @@ use crate::header::{Begun, panics};
 use crate::runtime::mailbox::Schedule;
 use crate::runtime::scheduler::{Runnable, Schedulable, Scheduler, TurnEnd};
 
-/// Turns that a caller runs after an inline call, while messages come and come.
+/// Turns that a caller runs after an inline call, while messages keep arriving.
 const TURNS_MAX: u32 = 4;
 
 /// The address of an actor cell in its `Arc`.

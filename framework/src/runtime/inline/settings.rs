@@ -9,7 +9,7 @@ use std::cell::Cell;
 /// An inline call is a function call: nothing is queued, and no thread is woken. It needs an idle
 /// actor with an empty mailbox and without a lease, and a caller that is a task of the actor's
 /// runtime. A method that is not async runs to its end. An async method runs up to its first wait,
-/// and the scheduler goes on with it.
+/// and the scheduler goes on with it. A call in a trace is never inline.
 ///
 /// A task that finds a full mailbox in [`Request::cast_when_room`](crate::Request::cast_when_room)
 /// also runs actors inline: those that wait on its thread, whatever lies in their mailboxes. It
@@ -23,6 +23,7 @@ use std::cell::Cell;
 ///   10 ms lasts 100 ms when its handler blocks the thread for 100 ms, and returns the reply.
 /// - **`tokio::task::block_in_place`** panics when the caller runs in a `tokio::task::LocalSet`.
 /// - Task-locals, thread-locals and a runtime that was entered by hand are those of the caller.
+/// - The caller also handles the messages that arrive meanwhile, for up to four turns.
 /// - Calls that one task polls side by side, with `join!`, run one after another.
 ///
 /// Declare an actor `inline_calls = off` when its handlers block their thread.

@@ -144,7 +144,7 @@ impl<T> MessageNode<T> {
         std::mem::forget(self);
     }
 
-    /// Gives the free memory of nodes of this size back to the allocator.
+    /// Gives pooled memory of all sizes back to the allocator.
     pub(super) fn trim_free_list() {
         free_list::trim();
     }

@@ -279,7 +279,7 @@ impl<T> Mailbox<T> {
             .map_err(Word)
     }
 
-    /// Gives the free memory of messages of this size back to the allocator.
+    /// Gives pooled memory of all sizes back to the allocator.
     pub(crate) fn trim() {
         MessageNode::<T>::trim_free_list();
     }

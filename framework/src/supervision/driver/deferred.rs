@@ -46,6 +46,7 @@ impl DeferredActions {
     }
 
     pub(in crate::supervision) fn run(mut self) {
+        // Replies come last. The sort must be stable: a name is free before its end is reported.
         self.0.sort_by_key(|action| {
             matches!(action, Deferred::ReplyToStart(..) | Deferred::Reply(..))
         });
