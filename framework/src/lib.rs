@@ -58,7 +58,8 @@
 //! - **Refs:** an [`ActorRef`] names an actor, and not one incarnation, so it stays valid across
 //!   restarts. A caller that learns of an end and sends again reaches the next incarnation.
 //! - **Restarts:** two incarnations of an actor never overlap. The next one starts after the state
-//!   of the last one was dropped. It handles the messages that were sent after that end.
+//!   of the last one was dropped. It handles the messages that were sent since the last one began
+//!   to end.
 //! - **Ends:** messages that an actor has sent before its end arrive before its [`Down`] or its
 //!   exit signal.
 //! - **Bounds:** every queue has a limit. A full queue is an error or a wait, and never grows.
@@ -106,8 +107,9 @@
 //!    is sent yet (`actor/request/mod.rs`).
 //! 2. `.await` makes the request a [`Call`]. If the actor is idle and fast, the caller takes the
 //!    actor's *turn*, the sole right to run it, and runs the method itself. An async method runs to
-//!    its first wait (`call.rs` and `inline_calls.rs` in `actor/request/`). A lease, a trace or
-//!    another runtime rules that out (`may_run_inline` in `actor/cell/mod.rs`).
+//!    its first wait (`call.rs` and `inline_calls.rs` in `actor/request/`). That is ruled out if
+//!    the actor has a lease, or the caller is in a trace or on another runtime (`may_run_inline` in
+//!    `actor/cell/mod.rs`).
 //! 3. Otherwise the call is `Queued`. It packs the arguments and a [`ReplyPort`] into an envelope,
 //!    and puts that into the mailbox of the `ActorCell`. If the mailbox is full, the call waits for
 //!    room (`actor/request/queued.rs`, `send` in `actor/cell/mod.rs`, `runtime/mailbox/queue.rs`).
@@ -146,12 +148,13 @@
 //!    the incarnation that ends, and those behind it to the next (`actor/cell/handover.rs`).
 //! 2. The caller of the method gets [`CallError::Exited`] with the reason, and so do the callers
 //!    before the mark. Casts before the mark are given to [`Actor::undelivered`].
-//! 3. The `#[stopped]` hook runs, and the state is dropped (`actor/cell/incarnation/`).
+//! 3. The `#[stopped]` hook runs, the state is dropped, and the actor's tasks end
+//!    (`actor/cell/incarnation/`).
 //! 4. `actor/cell/schedule.rs` ends the incarnation: monitors get a [`Down`] and linked actors an
 //!    exit signal (`header/`). Then the supervisor gets a report (`actor/child.rs`).
 //! 5. The supervisor's state machine decides by the child's [`Policy`], the strategy and the number
 //!    of recent restarts. It starts the child, perhaps after a back-off. After too many restarts it
-//!    stops all children and fails itself; the root gives up only that child
+//!    stops all children and fails itself; the root gives up only that child, or pauses a pool
 //!    (`supervision/state/restart.rs`).
 //! 6. The supervisor's driver carries the command out (`supervision/driver/commands.rs`). A start
 //!    begins the next incarnation in the same cell: `#[init]` makes a new state, and the messages

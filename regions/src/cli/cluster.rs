@@ -38,8 +38,8 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
     answered.unwrap_or_else(|reason| printer.fail(reason))
 }
 
-/// Asks a node, of `region` if any node will do, and prints its answer. The error says why there
-/// is no answer.
+/// Asks the named node, or else any, preferring `region`, and prints its answer. The error says why
+/// there is no answer.
 async fn answer(
     client: &Client,
     region: &str,

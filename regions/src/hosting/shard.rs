@@ -190,7 +190,7 @@ impl Shard {
         self.answer(Arc::clone(&self.held).start_child(id, arguments), reply);
     }
 
-    /// See [`HeldShard::stop_child`]. The first release has no other message for it.
+    /// See [`HeldShard::stop_child`]. Kept for nodes that lack `stop_child_with_shape`.
     pub(crate) fn stop_child(&mut self, id: String, reply: ReplyPort<Result<(), Refused>>) {
         self.answer(Arc::clone(&self.held).stop_child(id, None), reply);
     }

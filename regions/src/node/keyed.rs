@@ -62,8 +62,8 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// The first call starts the actor, on the node that holds the key's shard, and waits for that
     /// within its deadline. If the start fails, the calls that wait for it end in
-    /// [`CallError::Exited`] with the reason, and the next call tries again. So do calls of a key
-    /// with more than 1,024 bytes.
+    /// [`CallError::Exited`] with the reason, and the next call tries again. Calls of a key with
+    /// more than 1,024 bytes always fail in this way.
     ///
     /// A cast starts nothing: it fails while no call has found the actor, and is lost if the actor
     /// on another node has just ended. A node remembers where it has found about a million actors.
@@ -88,7 +88,7 @@ impl<A: Actor> KeyedActors<A> {
 
     /// Creates the redirector of a ref that looks for a key's actor.
     fn redirector(&self, key: &str) -> Redirector<A> {
-        let search = Arc::new(Search {
+        let lookup = Arc::new(KeyLookup {
             name: self.0.name,
             key: key.to_owned(),
             shard: self.shard(key).clone(),
@@ -97,8 +97,8 @@ impl<A: Actor> KeyedActors<A> {
         });
         let runtime = self.0.runtime.clone();
         let (redirector, actor) = ActorRef::located_by(move |redirector: Redirector<A>| {
-            if !search.is_running.swap(true, Ordering::SeqCst) {
-                runtime.spawn(Arc::clone(&search).run(redirector));
+            if !lookup.is_running.swap(true, Ordering::SeqCst) {
+                runtime.spawn(Arc::clone(&lookup).run(redirector));
             }
         });
         self.0.names.of(key).give_to(&actor);
@@ -139,7 +139,7 @@ impl<A: Actor> fmt::Debug for KeyedActors<A> {
 }
 
 /// Looks for the actor of one key: once, and again while calls wait for it.
-struct Search {
+struct KeyLookup {
     name: &'static str,
     key: String,
     shard: ActorRef<Shard>,
@@ -147,11 +147,11 @@ struct Search {
     is_running: AtomicBool,
 }
 
-impl Search {
+impl KeyLookup {
     async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
         loop {
             if let Some(found) = self.ask().await {
-                // Before the calls go on: one that is refused there begins the next search.
+                // Before the calls go on: one that is refused there begins the next lookup.
                 self.is_running.store(false, Ordering::SeqCst);
                 return match found {
                     Ok((actor, epoch)) => redirector.set(&actor, epoch),
@@ -160,7 +160,7 @@ impl Search {
             }
             tokio::time::sleep(OPEN_RETRY).await;
             self.is_running.store(false, Ordering::SeqCst);
-            // A call that came before the line above has begun no search, so this one goes on.
+            // A call that came before the line above has begun no lookup, so this one goes on.
             if !redirector.is_awaited() || self.is_running.swap(true, Ordering::SeqCst) {
                 return;
             }

@@ -1,8 +1,8 @@
 //! Chooses the singletons that leave this node, and their next nodes.
 //!
 //! All four reasons call `move_to_first`, which looks for the first of some nodes that can run the
-//! singleton. Nothing stops before that node has said so. Then `handover` passes the lease.
-//! The rules M1 to M9 are in [`lease_protocol`](crate::docs::lease_protocol).
+//! singleton. Except in a drain, nothing stops before that node has said so. Then `handover` passes
+//! the lease. The rules M1 to M9 are in [`lease_protocol`](crate::docs::lease_protocol).
 //!
 //! ```text
 //! reason      nodes                          without a target
@@ -11,6 +11,8 @@
 //! spreading   those that rank above this one the shard stays, and tries again later
 //! unreadable  all others                     the shard stays, and calls of the key fail
 //! ```
+//!
+//! Operators cannot ask for the hand-off of a shard.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -302,7 +302,7 @@ impl<A: Actor> ActorCell<A> {
         self.send_now(item).map_err(|item| (NoRoom::Full, item))
     }
 
-    /// The same for a caller that has just seen that there is [room](Self::room).
+    /// Like `send`, for a caller that has just seen that there is [room](Self::room).
     #[inline]
     pub(crate) fn send_now(&self, item: MessageNode<Item<A>>) -> Result<(), MessageNode<Item<A>>> {
         self.mailbox.try_send(item).map(|sent| self.was_sent(sent))

@@ -4,9 +4,10 @@
 //! future then stays in the actor's cell, and the actor's loop goes on with it. No message is
 //! queued, and no task is woken.
 //!
-//! The promises of a queued call hold here too. The caller holds the actor's turn, which one holder
-//! has at a time. A call overtakes no message that was sent before it. A panic ends the actor and
-//! not the caller. A caller that never waits is made to yield.
+//! The promises of a queued call hold here too, but no deadline ends a method that blocks. The
+//! caller holds the actor's turn, which one holder has at a time. A call overtakes no message that
+//! was sent before it. A panic ends the actor and not the caller. A caller that never waits is made
+//! to yield.
 
 use std::task::{Context, Poll, Waker};
 
@@ -24,8 +25,8 @@ use crate::runtime::mailbox::{RunGuard, Schedule};
 use crate::runtime::scheduler::Nesting;
 
 /// How often a caller tries to get the turn while another caller has it. Each try waits twice as
-/// long as the last. The first tries take a part of a microsecond, and all of them a few: less than
-/// a queued call, after which other callers find the loop at work and are queued too.
+/// long as the last. All tries take a few microseconds. A queued call takes longer, and makes later
+/// callers queue too.
 const TRIES: u32 = 4;
 /// The tries when the actor's handlers are known to be short.
 const TRIES_IF_SHORT: u32 = 9;
