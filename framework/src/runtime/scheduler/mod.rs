@@ -18,14 +18,8 @@
 //! # Why not a tokio task for each actor
 //!
 //! Tokio wakes a sleeping thread for the second task that becomes runnable on a thread, and a
-//! hand-over between cores takes a hundred times as long as an actor's turn. Three designs were
-//! measured on two cores, in nanoseconds for a message:
-//!
-//! | | ping-pong | ring of 1000, 1 token | 100 tokens | 1 producer, 1000 actors |
-//! | --- | --- | --- | --- | --- |
-//! | a tokio task for each actor | 168 | 232 | 60 | 120 |
-//! | `async-task` in these queues | 128 to 148 | | | |
-//! | the mailbox's own word schedules the actor | 90 | 90 | 32 | 77 |
+//! hand-over between cores takes a hundred times as long as an actor's turn. A task also adds a
+//! quarter to the memory of an idle actor. `benches/README.md` compares both designs.
 //!
 //! Yielding to tokio is dear, too. Tokio then searches the queues of other workers, and wakes
 //! another worker when it finds work, which takes 20 to 50 µs on a virtual machine. That is why a
