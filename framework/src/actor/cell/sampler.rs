@@ -19,8 +19,9 @@ use crate::trace::{self, TraceParent};
 
 /// At least one message in this many is measured.
 const PERIOD_MAX: u64 = 64;
-/// After a shorter time than this between two measured messages, fewer are measured.
-const BUSY: Duration = Duration::from_micros(100);
+/// After a shorter time than this between two measured messages, fewer are measured. It must be
+/// long enough for a thousand actors that share a busy thread, each with a message now and then.
+const BUSY: Duration = Duration::from_millis(1);
 /// After a longer time than this between two measured messages, each one is measured.
 const QUIET: Duration = Duration::from_millis(10);
 
@@ -215,6 +216,13 @@ mod tests {
         );
         let total: u64 = busy.iter().chain(&quiet).sum();
         assert_eq!(total, 1_200, "each message is counted once");
+    }
+
+    #[test]
+    fn one_of_a_thousand_actors_on_a_busy_thread_has_few_messages_measured() {
+        let (mut sampler, mut now) = (Sampler::new(true), Instant::now());
+        let measured = measured(&mut sampler, &mut now, Duration::from_micros(150), 1_000);
+        assert!(measured.len() < 200, "{}", measured.len());
     }
 
     #[test]
