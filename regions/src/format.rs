@@ -20,8 +20,10 @@ pub struct FormatVersion(u16);
 impl FormatVersion {
     /// The first version. Every build reads and writes it, and all versions since.
     pub const OLDEST: Self = Self(1);
+    /// The version that has brought a record for each key.
+    pub(crate) const RECORDS: Self = Self(2);
     /// The newest version of a published build.
-    const NEWEST: Self = Self(1);
+    const NEWEST: Self = Self::RECORDS;
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {

@@ -171,6 +171,12 @@ mod node;
 mod os;
 #[doc(hidden)]
 pub mod placement;
+#[cfg(not(feature = "mutations"))]
+#[allow(unreachable_pub, unused, reason = "public only for the simulation")]
+mod records;
+#[cfg(feature = "mutations")]
+#[doc(hidden)]
+pub mod records;
 mod report;
 mod rpc;
 #[cfg(not(feature = "mutations"))]
@@ -179,6 +185,7 @@ mod singleton;
 #[cfg(feature = "mutations")]
 #[doc(hidden)]
 pub mod singleton;
+mod storage;
 #[doc(hidden)]
 pub mod store;
 #[cfg(feature = "test-util")]

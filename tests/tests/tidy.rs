@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 20] = [
+const PURE: [&str; 21] = [
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -42,6 +42,7 @@ const PURE: [&str; 20] = [
     "regions/src/formation",
     "regions/src/lease",
     "regions/src/placement",
+    "regions/src/records",
     "regions/src/report",
     "regions/src/singleton",
 ];
@@ -80,7 +81,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
             && source.is_published_code();
         let acts = [
             "Instant::now",
-            "SystemTime",
+            "SystemTime::now",
             "clock_gettime",
             ".elapsed()",
             "tokio::",
@@ -154,13 +155,14 @@ fn nothing_in_the_regions_reads_a_wall_clock_but_the_command() {
     let rule: Rule = |source| {
         let is_in_regions = source.is_in("regions/src") && !source.is_in("regions/src/cli");
         source.lines_with(|line| {
-            is_in_regions && (line.contains("SystemTime") || line.contains("ClockId::Realtime"))
+            is_in_regions
+                && (line.contains("SystemTime::now") || line.contains("ClockId::Realtime"))
         })
     };
     keeps(
         rule,
         &[
-            ("regions/src/os/clock.rs", "use std::time::SystemTime;"),
+            ("regions/src/os/clock.rs", "SystemTime::now()"),
             ("regions/src/os/clock.rs", "nanos(ClockId::Realtime)"),
         ],
     );

@@ -7,6 +7,13 @@ pub(crate) fn hash(parts: &[&str]) -> u64 {
     TextHash::EMPTY.finish_with(parts)
 }
 
+/// Applies the finaliser of MurmurHash3: each bit of the input changes half of the result's bits.
+pub(crate) fn mix(hash: u64) -> u64 {
+    let hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
+    let hash = (hash ^ (hash >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
+    hash ^ (hash >> 33)
+}
+
 /// The 64-bit FNV-1a hash of the start of a text. Texts with the same start can share it.
 #[derive(Clone, Copy)]
 pub(crate) struct TextHash(u64);
@@ -22,16 +29,12 @@ impl TextHash {
         hash
     }
 
-    /// Adds these texts, and applies the finaliser of MurmurHash3. FNV alone gives similar texts
-    /// similar high bits.
+    /// Adds these texts, and mixes the result. FNV alone gives similar texts similar high bits.
     pub(crate) fn finish_with(mut self, parts: &[&str]) -> u64 {
         for part in parts {
             self.add(part.as_bytes());
         }
-        let Self(hash) = self;
-        let hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
-        let hash = (hash ^ (hash >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
-        hash ^ (hash >> 33)
+        mix(self.0)
     }
 
     fn add(&mut self, mut bytes: &[u8]) {

@@ -12,7 +12,7 @@ mod hash;
 mod name;
 mod shard;
 
-pub(crate) use hash::{TextHash, hash};
+pub(crate) use hash::{TextHash, hash, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 #[cfg(feature = "admin")]
 pub(crate) use shard::short;

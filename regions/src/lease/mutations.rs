@@ -63,6 +63,18 @@ pub enum Mutation {
     SpreadsAllAtOnce,
     /// A shard that once was on its best node never looks for a better one (breaks M9).
     KeepsOldRanks,
+    /// A region saves records of an epoch below its fence (breaks K1).
+    NoFence,
+    /// Only an Open raises the fence (breaks K1).
+    OnlyOpenFences,
+    /// A region replaces a record by one with an older label (breaks K2).
+    IgnoresLabels,
+    /// A region answers holders before it has imported the records of the others (breaks K5).
+    ServesWhileRecovering,
+    /// A region answers about records under another configuration than its own (breaks K6).
+    IgnoresBinding,
+    /// A region drops tombstones and raises no floor (breaks K11).
+    NoFloor,
 }
 
 /// The faults of one state machine: none, or one.

@@ -3,10 +3,11 @@
 use crate::sources::{Rule, allows, keeps, read};
 
 /// The folders of the regions, lowest first: each may use those before it, and never one after it.
-const REGION_LAYERS: [&str; 17] = [
+const REGION_LAYERS: [&str; 19] = [
     "id",
     "format",
     "lease",
+    "records",
     "config",
     "discovery",
     "formation",
@@ -15,6 +16,7 @@ const REGION_LAYERS: [&str; 17] = [
     "placement",
     "rpc",
     "report",
+    "storage",
     "hosting",
     "singleton",
     "admin",

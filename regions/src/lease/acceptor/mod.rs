@@ -244,7 +244,12 @@ impl Acceptor {
         self
     }
 
-    pub(super) fn mutations(&self) -> Mutations {
+    /// Returns the promised ballot of every unknown resource.
+    pub(crate) fn floor(&self) -> Ballot {
+        self.floor
+    }
+
+    pub(crate) fn mutations(&self) -> Mutations {
         self.mutations
     }
 

@@ -1,0 +1,207 @@
+//! The requests about records that a region answers. Each may be lost, late or repeated.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::{Ballot, Epoch, ResourceId};
+use crate::lease::{Binding, Refusal, SaveLabel};
+
+use super::record::{
+    Agenda, BucketSet, BucketSummary, Head, Record, ShardTotals, Versioned, WallTime,
+};
+
+/// The most keys or shards in one page of a list.
+pub const PAGE_KEYS_MAX: usize = 1_024;
+/// An upper bound for the encoding of an operation, without its key and its record.
+const OP_BYTES: usize = 512;
+
+/// Up to [`OPS_MAX`](crate::lease::OPS_MAX) operations for one region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordRequest {
+    /// The group and the configuration that the request is for.
+    pub binding: Binding,
+    /// The operations. Each has a reply of its own.
+    pub ops: Vec<RecordOp>,
+}
+
+impl RecordRequest {
+    /// Returns whether the request needs a log entry. Otherwise any replica may answer it.
+    pub fn is_write(&self) -> bool {
+        self.ops.iter().any(RecordOp::is_write)
+    }
+}
+
+/// One operation of a request.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordOp {
+    /// Lists the shards after this one. The page is empty after the last shard.
+    Shards(Option<ResourceId>),
+    /// Reads a shard. With an epoch, only a replica whose fence is this epoch answers (K1).
+    Read(ResourceId, Option<Epoch>, ShardRead),
+    /// Changes a shard, and raises its fence to this epoch (K1).
+    Write(ResourceId, Epoch, ShardOp),
+}
+
+impl RecordOp {
+    /// Returns whether the operation needs a log entry.
+    pub fn is_write(&self) -> bool {
+        matches!(self, Self::Write(..))
+    }
+
+    /// Returns an upper bound for the size of the operation's encoding.
+    pub fn size(&self) -> usize {
+        let row = |key: &str, record: Option<&Record>| key.len() + record.map_or(0, Record::size);
+        OP_BYTES
+            + match self {
+                Self::Write(_, _, ShardOp::Save { key, record, .. }) => row(key, record.as_ref()),
+                Self::Write(_, _, ShardOp::Import(key, it)) => row(key, it.record.as_ref()),
+                _ => 4 * OP_BYTES,
+            }
+    }
+}
+
+/// A change of a shard.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardOp {
+    /// Only raises the fence. The reply is the summary (K3).
+    Open,
+    /// Saves a record, unless the key has a later label (K2).
+    Save {
+        /// The key.
+        key: String,
+        /// The version of the label, which is unique in the shard and the epoch.
+        version: u64,
+        /// `None` saves a tombstone.
+        record: Option<Record>,
+    },
+    /// Raises the floor of some buckets, and drops the tombstones up to it (K11).
+    Sweep {
+        /// The buckets of which the region is a source.
+        buckets: BucketSet,
+        /// The version of the new floor.
+        version: u64,
+        /// The region's generation. A region that has recovered since is no source.
+        generation: Ballot,
+    },
+    /// Adds a row of another region during a recovery, unless the key has a later label (K5).
+    Import(String, Versioned),
+    /// Raises the floors of buckets during a recovery, after all their rows (K5).
+    ImportFloors(BTreeMap<u8, SaveLabel>),
+}
+
+/// A question about a shard.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShardRead {
+    /// Asks for the summary.
+    Summary,
+    /// Asks for the record of a key.
+    Load(String),
+    /// Asks for up to so many heads, from this key on.
+    Heads(Order, Option<String>, u16),
+    /// Asks for up to so many entries of an agenda, after this entry.
+    Due(Agenda, Option<(WallTime, String)>, u16),
+    /// Asks for the totals, and counts the reminders that are due by two times.
+    Usage {
+        /// The present time.
+        due_by: WallTime,
+        /// An earlier time, by which reminders count as late.
+        late_by: WallTime,
+    },
+}
+
+/// The order of a list of heads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Order {
+    /// All keys, in byte order.
+    Keys,
+    /// The keys of these buckets, bucket by bucket.
+    Buckets(BucketSet),
+}
+
+/// The point of a region's history that a replica has applied. Later points are greater (K10).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LogPosition {
+    /// The region's lowest ballot. Each recovery raises it, while the index may have fallen.
+    pub generation: Ballot,
+    /// The index of the last applied entry.
+    pub index: u64,
+}
+
+/// The answer of a region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordAnswer {
+    /// The state from which the replica has answered.
+    pub position: LogPosition,
+    /// Whether the region recovers, and so may lack records.
+    pub is_recovering: bool,
+    /// Whether the region's disks are so full that records should not grow. The store sets this.
+    pub lacks_room: bool,
+    /// The replies in the order of the operations, or the reason why the binding is wrong.
+    pub replies: Result<Vec<RecordReply>, Refusal>,
+}
+
+/// The result of one operation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecordReply {
+    /// The change is applied, or a later one.
+    Done,
+    /// Nothing has changed, such as because of the fence or of a recovery.
+    Refused,
+    /// The answer had no room for this reply. The sender asks again.
+    Postponed,
+    /// The reply to [`RecordOp::Shards`].
+    Shards(Vec<ResourceId>),
+    /// The reply to [`ShardOp::Open`] and [`ShardRead::Summary`].
+    Summary(ShardSummary),
+    /// The reply to [`ShardRead::Load`].
+    Loaded(Versioned),
+    /// The reply to [`ShardRead::Heads`].
+    Heads(HeadPage),
+    /// The reply to [`ShardRead::Due`].
+    Due(DuePage),
+    /// The reply to [`ShardRead::Usage`].
+    Usage(ShardUsage),
+}
+
+/// The summary of one shard in one region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardSummary {
+    /// The highest epoch that has written here.
+    pub fence: Option<Epoch>,
+    /// The amounts.
+    pub totals: ShardTotals,
+    /// The buckets that were ever written.
+    pub buckets: BTreeMap<u8, BucketSummary>,
+}
+
+/// A part of a list of heads.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HeadPage {
+    /// The keys that have a row.
+    pub heads: Vec<(String, Head)>,
+    /// The floors of the buckets that have one.
+    pub floors: BTreeMap<u8, SaveLabel>,
+    /// The first key of the next page.
+    pub next: Option<String>,
+}
+
+/// A part of an agenda.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DuePage {
+    /// The times and the keys, in this order.
+    pub entries: Vec<(WallTime, String)>,
+    /// Whether more entries follow. Then `entries` is not empty.
+    pub has_more: bool,
+}
+
+/// The figures of one shard for an operator.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardUsage {
+    /// The amounts.
+    pub totals: ShardTotals,
+    /// The keys with a reminder that is due. Counting ends at [`PAGE_KEYS_MAX`].
+    pub due: u64,
+    /// The part of `due` that is late.
+    pub late: u64,
+}

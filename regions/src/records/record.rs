@@ -1,0 +1,160 @@
+//! The record of a key, and the summaries by which regions are compared.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::{SHARDS, hash};
+use crate::lease::{SaveLabel, State};
+
+/// The number of buckets of a shard. Regions are compared bucket by bucket. It never changes.
+pub const BUCKETS: u8 = 64;
+
+/// Returns the bucket of a key. It uses other bits of the hash than the key's shard.
+pub fn bucket_of(key: &str) -> u8 {
+    (hash(&[key]) / SHARDS % u64::from(BUCKETS)) as u8
+}
+
+/// Milliseconds since 1970 in UTC, by the clocks of the regions.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct WallTime(pub u64);
+
+impl From<SystemTime> for WallTime {
+    fn from(time: SystemTime) -> Self {
+        let since = time.duration_since(SystemTime::UNIX_EPOCH);
+        Self(u64::try_from(since.unwrap_or_default().as_millis()).unwrap_or(u64::MAX))
+    }
+}
+
+impl From<WallTime> for SystemTime {
+    fn from(time: WallTime) -> Self {
+        Self::UNIX_EPOCH + Duration::from_millis(time.0)
+    }
+}
+
+/// All that is saved for one key. It is written as a whole.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Record {
+    /// The actor's state with its reminders, as the actor has saved them.
+    pub state: Option<State>,
+    /// The shape of the state alone. A node must read this shape to run the actor.
+    pub shape: Option<u64>,
+    /// The arguments of a supervised child.
+    pub arguments: Option<State>,
+    /// The time of the last save.
+    pub saved_at: WallTime,
+    /// The time of the first reminder.
+    pub remind_at: Option<WallTime>,
+    /// The end of the lifetime.
+    pub expires_at: Option<WallTime>,
+}
+
+impl Record {
+    /// Returns the bytes of the state and the arguments, at most
+    /// [`STATE_BYTES_MAX`](crate::lease::STATE_BYTES_MAX).
+    pub fn size(&self) -> usize {
+        let parts = self.state.iter().chain(&self.arguments);
+        parts.map(|part| part.bytes.len()).sum()
+    }
+
+    /// Returns the time under which an agenda lists this record.
+    pub fn due(&self, agenda: Agenda) -> Option<WallTime> {
+        match agenda {
+            Agenda::Children => self.arguments.as_ref().map(|_| WallTime(0)),
+            Agenda::Reminders => self.remind_at,
+            Agenda::Expiries => self.expires_at.filter(|_| self.remind_at.is_none()),
+        }
+    }
+}
+
+/// A list of the keys for which the holder must act without a message, in the order of time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Agenda {
+    /// Supervised children, which always run. Their time is 0.
+    Children,
+    /// Keys with a reminder.
+    Reminders,
+    /// Keys with a lifetime and without a reminder.
+    Expiries,
+}
+
+/// The description of a key's record in one region.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Head {
+    /// The label of the save. A key without a row has the floor of its bucket (K11).
+    pub label: Option<SaveLabel>,
+    /// Whether the region has a row for the key: a record or a tombstone.
+    pub has_row: bool,
+    /// Whether the row was imported without the proof that a majority had it (K4).
+    pub is_copy: bool,
+    /// The size of the record; `None` if the key has none.
+    pub size: Option<u32>,
+}
+
+impl Head {
+    /// Returns the head of a key without a row.
+    pub(super) fn missing(floor: Option<SaveLabel>) -> Self {
+        Self {
+            label: floor,
+            ..Self::default()
+        }
+    }
+}
+
+/// A key's record in one region, with its head.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Versioned {
+    /// The description of the record.
+    pub head: Head,
+    /// `None` if the key was deleted or never saved.
+    pub record: Option<Record>,
+}
+
+/// A set of buckets, with one bit for each.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BucketSet(u64);
+
+impl BucketSet {
+    /// Returns the buckets that meet a condition.
+    pub fn of(is_member: impl Fn(u8) -> bool) -> Self {
+        let members = (0..BUCKETS).filter(|bucket| is_member(*bucket));
+        Self(members.map(|bucket| 1 << bucket).sum())
+    }
+
+    pub(super) fn has(self, bucket: u8) -> bool {
+        self.0 >> bucket & 1 == 1
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = u8> {
+        (0..BUCKETS).filter(move |bucket| self.has(*bucket))
+    }
+}
+
+/// The summary of one bucket in one region.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BucketSummary {
+    /// The sum of the hashes of all rows' labels, tombstones included (K3).
+    pub digest: u64,
+    /// The label up to which a key without a row counts as deleted (K11).
+    pub floor: Option<SaveLabel>,
+    /// The number of tombstones.
+    pub tombstones: u64,
+    /// The number of rows that are copies.
+    pub copies: u64,
+}
+
+/// The amounts that one region has of one shard.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardTotals {
+    /// The number of records.
+    pub records: u64,
+    /// The size of their keys, states and arguments.
+    pub bytes: u64,
+    /// The number of records with a reminder.
+    pub reminded: u64,
+    /// The number of states of each shape.
+    pub states: BTreeMap<u64, u64>,
+    /// The number of children's arguments of each shape.
+    pub arguments: BTreeMap<u64, u64>,
+}

@@ -1,0 +1,313 @@
+//! The answers of one region about records (K1 to K3, K11).
+//!
+//! A change depends only on the table, the acceptor and the request. So equal logs give equal
+//! tables.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::id::{Epoch, ResourceId};
+use crate::lease::{Acceptor, Mutation, Mutations, OPS_MAX, Refusal, STATE_BYTES_MAX, SaveLabel};
+
+use super::message::{
+    DuePage, HeadPage, LogPosition, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply,
+    RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
+};
+use super::record::{Agenda, BucketSet, Head, Record, Versioned, bucket_of};
+use super::rows::ShardRows;
+use super::table::{RowTable, RowTableMut};
+
+/// The size of an answer from which further reads are postponed.
+const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// The size that a listed key has in an answer beside its text, roughly.
+const ENTRY_BYTES: usize = 64;
+/// The most tombstones that one sweep drops, so that its log entry is applied quickly.
+const SWEPT_MAX: usize = 256;
+
+/// One request, with all that its answer needs to know of the region's leases.
+///
+/// It does not borrow the acceptor, so the table can be read while leases are renewed.
+pub struct RecordRegion<'a> {
+    ops: Result<&'a [RecordOp], Refusal>,
+    position: LogPosition,
+    is_recovering: bool,
+    mutations: Mutations,
+}
+
+impl<'a> RecordRegion<'a> {
+    /// Prepares the answer of a replica that applies the entry at `index`, or has applied it last.
+    pub fn new(acceptor: &Acceptor, index: u64, request: &'a RecordRequest) -> Self {
+        let mutations = acceptor.mutations();
+        let ops = match acceptor.check_binding(&request.binding, None) {
+            Err(refusal) if !mutations.has(Mutation::IgnoresBinding) => Err(refusal),
+            _ if request.ops.len() > OPS_MAX => Err(Refusal::LimitReached),
+            _ => Ok(&request.ops[..]),
+        };
+        let generation = acceptor.floor();
+        Self {
+            ops,
+            position: LogPosition { generation, index },
+            is_recovering: acceptor.recovery().is_some(),
+            mutations,
+        }
+    }
+
+    /// Applies a request of the log. Its reads are refused.
+    ///
+    /// # Errors
+    ///
+    /// The table has failed, and may have a part of the changes. The replica must stop.
+    pub fn apply(&self, table: &mut dyn RowTableMut) -> io::Result<RecordAnswer> {
+        self.answer(|op| match op {
+            RecordOp::Write(shard, epoch, op) => self.write(table, shard, *epoch, op),
+            _ => Ok(RecordReply::Refused),
+        })
+    }
+
+    /// Answers a request without a log entry. Its writes are refused.
+    ///
+    /// # Errors
+    ///
+    /// The table has failed.
+    pub fn read(&self, table: &dyn RowTable) -> io::Result<RecordAnswer> {
+        let mut bytes = 0;
+        self.answer(|op| {
+            let reply = match op {
+                _ if bytes >= ANSWER_BYTES_MAX => RecordReply::Postponed,
+                RecordOp::Shards(after) => {
+                    let ids = ShardRows::ids(table, after.as_ref())?.take(PAGE_KEYS_MAX);
+                    RecordReply::Shards(ids.collect::<io::Result<_>>()?)
+                }
+                RecordOp::Read(shard, epoch, question) => {
+                    let rows = ShardRows::read(table, shard)?;
+                    if epoch.is_some() && (*epoch != rows.fence || !self.serves_holders()) {
+                        return Ok(RecordReply::Refused);
+                    }
+                    read(table, rows, question)?
+                }
+                RecordOp::Write(..) => RecordReply::Refused,
+            };
+            bytes += size(&reply);
+            Ok(reply)
+        })
+    }
+
+    fn answer(
+        &self,
+        reply: impl FnMut(&RecordOp) -> io::Result<RecordReply>,
+    ) -> io::Result<RecordAnswer> {
+        let replies = match &self.ops {
+            Ok(ops) => Ok(ops.iter().map(reply).collect::<io::Result<_>>()?),
+            Err(refusal) => Err(refusal.clone()),
+        };
+        Ok(RecordAnswer {
+            position: self.position,
+            is_recovering: self.is_recovering,
+            lacks_room: false,
+            replies,
+        })
+    }
+
+    fn serves_holders(&self) -> bool {
+        !self.is_recovering || self.mutations.has(Mutation::ServesWhileRecovering)
+    }
+
+    fn write(
+        &self,
+        table: &mut dyn RowTableMut,
+        shard: &ResourceId,
+        epoch: Epoch,
+        op: &ShardOp,
+    ) -> io::Result<RecordReply> {
+        let rows = ShardRows::read(table, shard)?;
+        let is_holder = Some(epoch) >= rows.fence || self.mutations.has(Mutation::NoFence);
+        let is_allowed = match op {
+            ShardOp::Import(..) | ShardOp::ImportFloors(_) => self.is_recovering,
+            _ if !(is_holder && self.serves_holders()) => false,
+            ShardOp::Open => true,
+            ShardOp::Save { record, .. } => record.iter().all(|it| it.size() <= STATE_BYTES_MAX),
+            ShardOp::Sweep { generation, .. } => *generation == self.position.generation,
+        };
+        if !is_allowed {
+            return Ok(RecordReply::Refused);
+        }
+        let label = |version: &u64| SaveLabel {
+            epoch,
+            version: *version,
+        };
+        rows.change(table, |rows, table| {
+            if *op == ShardOp::Open || !self.mutations.has(Mutation::OnlyOpenFences) {
+                rows.fence = rows.fence.max(Some(epoch));
+            }
+            match op {
+                ShardOp::Open => return summary(table, rows),
+                ShardOp::Save {
+                    key,
+                    version,
+                    record,
+                } => {
+                    let head = Head::missing(Some(label(version)));
+                    self.save(table, rows, key, head, record.clone())?;
+                }
+                ShardOp::Import(key, row) => {
+                    self.save(table, rows, key, row.head, row.record.clone())?;
+                }
+                ShardOp::Sweep {
+                    buckets, version, ..
+                } => {
+                    self.sweep(table, rows, *buckets, label(version))?;
+                }
+                ShardOp::ImportFloors(floors) => {
+                    for (bucket, floor) in floors {
+                        rows.raise_floor(table, *bucket, *floor)?;
+                    }
+                }
+            }
+            Ok(RecordReply::Done)
+        })
+    }
+
+    /// Writes a row with the label of `head`, unless the key has a later one (K2).
+    fn save(
+        &self,
+        table: &mut dyn RowTableMut,
+        rows: &mut ShardRows,
+        key: &str,
+        mut head: Head,
+        record: Option<Record>,
+    ) -> io::Result<()> {
+        let old = rows.load(table, key)?;
+        let is_later = (head.label, !head.is_copy) > (old.head.label, !old.head.is_copy);
+        if is_later || self.mutations.has(Mutation::IgnoresLabels) {
+            (head.has_row, head.size) = (true, record.as_ref().map(|it| it.size() as u32));
+            rows.replace(table, key, &old, Versioned { head, record })?;
+        }
+        Ok(())
+    }
+
+    fn sweep(
+        &self,
+        table: &mut dyn RowTableMut,
+        rows: &mut ShardRows,
+        buckets: BucketSet,
+        floor: SaveLabel,
+    ) -> io::Result<()> {
+        let mut room = SWEPT_MAX;
+        for bucket in buckets.iter() {
+            if !self.mutations.has(Mutation::NoFloor) {
+                rows.raise_floor(table, bucket, floor)?;
+            }
+            let keys = rows.tombstones(table, bucket, floor)?.take(room);
+            for key in keys.collect::<io::Result<Vec<_>>>()? {
+                let old = rows.load(table, &key)?;
+                rows.replace(table, &key, &old, Versioned::default())?;
+                room -= 1;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn read(table: &dyn RowTable, rows: ShardRows, question: &ShardRead) -> io::Result<RecordReply> {
+    let bounded = |limit: &u16| usize::from(*limit).clamp(1, PAGE_KEYS_MAX);
+    Ok(match question {
+        ShardRead::Summary => summary(table, &rows)?,
+        ShardRead::Load(key) => RecordReply::Loaded(rows.load(table, key)?),
+        ShardRead::Heads(order, from, limit) => RecordReply::Heads(heads(
+            table,
+            &rows,
+            *order,
+            from.as_deref(),
+            bounded(limit),
+        )?),
+        ShardRead::Due(agenda, after, limit) => {
+            let mut all = rows.due(table, *agenda, after.as_ref())?;
+            let entries = all
+                .by_ref()
+                .take(bounded(limit))
+                .collect::<io::Result<_>>()?;
+            let has_more = all.next().is_some();
+            RecordReply::Due(DuePage { entries, has_more })
+        }
+        ShardRead::Usage { due_by, late_by } => {
+            let (mut due, mut late) = (0, 0);
+            for entry in rows
+                .due(table, Agenda::Reminders, None)?
+                .take(PAGE_KEYS_MAX)
+            {
+                let (time, _) = entry?;
+                if time > *due_by {
+                    break;
+                }
+                due += 1;
+                late += u64::from(time <= *late_by);
+            }
+            let totals = rows.totals;
+            RecordReply::Usage(ShardUsage { totals, due, late })
+        }
+    })
+}
+
+fn summary(table: &dyn RowTable, rows: &ShardRows) -> io::Result<RecordReply> {
+    Ok(RecordReply::Summary(ShardSummary {
+        fence: rows.fence,
+        totals: rows.totals.clone(),
+        buckets: rows.buckets(table)?,
+    }))
+}
+
+fn heads(
+    table: &dyn RowTable,
+    rows: &ShardRows,
+    order: Order,
+    from: Option<&str>,
+    limit: usize,
+) -> io::Result<HeadPage> {
+    let buckets = rows.buckets(table)?;
+    let mut heads = Vec::new();
+    if let Order::Buckets(wanted) = order {
+        let first = from.map_or(0, bucket_of);
+        for bucket in wanted.iter().filter(|bucket| *bucket >= first) {
+            let from = from.filter(|_| bucket == first).unwrap_or_default();
+            for head in rows
+                .heads(table, bucket, from)?
+                .take(limit + 1 - heads.len())
+            {
+                heads.push(head?);
+            }
+        }
+    } else {
+        // A k-way merge: the next key of each bucket, with the rest of that bucket.
+        let mut fronts = BTreeMap::new();
+        for bucket in buckets.keys() {
+            let mut rest = rows.heads(table, *bucket, from.unwrap_or_default())?;
+            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+        }
+        while heads.len() <= limit
+            && let Some((key, (head, mut rest))) = fronts.pop_first()
+        {
+            heads.push((key, head));
+            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+        }
+    }
+    let next = heads.get(limit).map(|(key, _)| key.clone());
+    heads.truncate(limit);
+    let floors = buckets.iter().filter_map(|(at, it)| Some((*at, it.floor?)));
+    let floors = floors.collect();
+    Ok(HeadPage {
+        heads,
+        floors,
+        next,
+    })
+}
+
+fn size(reply: &RecordReply) -> usize {
+    let listed = |key: &String| key.len() + ENTRY_BYTES;
+    match reply {
+        RecordReply::Loaded(row) => row.record.as_ref().map_or(0, Record::size),
+        RecordReply::Heads(page) => page.heads.iter().map(|(key, _)| listed(key)).sum(),
+        RecordReply::Due(page) => page.entries.iter().map(|(_, key)| listed(key)).sum(),
+        RecordReply::Shards(shards) => shards.len() * ENTRY_BYTES,
+        _ => ENTRY_BYTES,
+    }
+}

@@ -1,0 +1,50 @@
+//! The ordered table of bytes in which a replica keeps its records.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Bound;
+
+use bytes::Bytes;
+
+/// Keys and values, in the byte order of the keys.
+pub type RowIter<'a> = Box<dyn Iterator<Item = io::Result<(Bytes, Bytes)>> + 'a>;
+
+/// A table at one position of the log. An error means that the disk has failed.
+pub trait RowTable {
+    /// Returns the value of a key.
+    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>>;
+    /// Returns the rows from the key `from` on and before `to`, which is greater. Reads lazily.
+    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>>;
+}
+
+/// A table to which a log entry is applied. Reads see the changes.
+pub trait RowTableMut: RowTable {
+    /// Sets the value of a key; `None` removes the row.
+    fn set(&mut self, key: Bytes, value: Option<Bytes>) -> io::Result<()>;
+}
+
+/// A table in memory.
+pub type MemoryTable = BTreeMap<Bytes, Bytes>;
+
+impl RowTable for MemoryTable {
+    fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
+        Ok(Self::get(self, key).cloned())
+    }
+
+    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
+        let rows = Self::range::<[u8], _>(self, (Bound::Included(from), Bound::Excluded(to)));
+        Ok(Box::new(
+            rows.map(|(key, it)| Ok((key.clone(), it.clone()))),
+        ))
+    }
+}
+
+impl RowTableMut for MemoryTable {
+    fn set(&mut self, key: Bytes, value: Option<Bytes>) -> io::Result<()> {
+        match value {
+            Some(value) => self.insert(key, value),
+            None => self.remove(&key),
+        };
+        Ok(())
+    }
+}

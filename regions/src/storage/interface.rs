@@ -1,0 +1,74 @@
+//! The promises of every store of records.
+
+use std::any::Any;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use quorate::Storing;
+
+use crate::id::{Epoch, ResourceId};
+use crate::records::{Agenda, DuePage, Record, WallTime};
+
+/// A store for the records of any number of shards.
+pub(crate) trait RecordStore: Send + Sync + 'static {
+    /// Opens a shard for the holder of this epoch. Its requests wait until older epochs are fenced.
+    fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore>;
+
+    /// Reads a record from the nearest copy, without the holder. It may lack newer saves.
+    fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>>;
+}
+
+/// The records of one shard under one lease.
+///
+/// A result counts only if the lease is valid when it arrives; the caller checks that. A save that
+/// an earlier holder left in doubt may appear at any later load, until the key is saved again.
+pub(crate) trait ShardStore: Send + Sync + 'static {
+    /// Returns the last confirmed record of a key, or a later one that cannot be lost any more.
+    fn load(&self, key: &str) -> Storing<LoadedRecord>;
+
+    /// Saves a record; `None` deletes it. Saves of one key take effect in the order of the calls,
+    /// also if their futures are dropped. After `InDoubt`, the caller loads the key again.
+    fn save(&self, key: &str, record: Option<Record>) -> Storing<()>;
+
+    /// Lists up to `limit` keys that have a record, in byte order, from the key `from` on.
+    fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage>;
+
+    /// Lists about `limit` entries of an agenda after this one, also those of the future. It misses
+    /// no save that was confirmed before the call. An entry may be outdated.
+    fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Storing<DuePage>;
+
+    /// Returns at least the shapes that the records have, once the shard is open. It never waits.
+    fn shapes(&self) -> SavedShapes;
+
+    /// Ends all requests with `InDoubt`, and all work in the background. So does the drop.
+    fn close(&self);
+}
+
+/// The record of a key, as it was loaded.
+pub(crate) struct LoadedRecord {
+    pub(crate) record: Option<Record>,
+    /// While this value lives, only the caller's saves change the record. An actor that has started
+    /// from the record needs that.
+    pub(crate) pin: Box<dyn Any + Send + Sync>,
+}
+
+/// A part of the keys of a shard.
+#[derive(Debug, Default)]
+pub(crate) struct KeyPage {
+    /// The keys. There may be none although more follow.
+    pub(crate) keys: Vec<String>,
+    /// The key with which the next page begins.
+    pub(crate) next: Option<String>,
+}
+
+/// The shapes in the records of a shard.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SavedShapes {
+    pub(crate) states: BTreeSet<u64>,
+    pub(crate) arguments: BTreeSet<u64>,
+}
