@@ -66,6 +66,7 @@
 //! - [`docs::choosing`]: which kind of actor to use, also for those who know another system.
 //! - [`docs::saved_state`], [`docs::keyed_actors`], [`docs::cluster_supervisors`]: actors that
 //!   outlive their node.
+//! - [`docs::postgres`]: their records in your own database, with the feature `postgres`.
 //! - [`docs::nodes`]: which nodes come and go, and how to empty one.
 //! - [`docs::operating`]: the command `quorate`, the live page, health checks, metrics and alerts.
 //! - [`docs::certificates`]: how nodes prove their identity.

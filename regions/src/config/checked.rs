@@ -15,8 +15,8 @@ use crate::id::{ConfigVersion, RegionName, ResourceName};
 
 const DEFAULTS: &str = "the schema has a valid default for each key of this section";
 
-/// The checked content of `regions.toml` and the environment.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// The checked content of `regions.toml` and the environment. [`Config::stores`] has `[postgres]`.
+#[derive(Clone, Debug, Eq)]
 pub struct Config {
     /// `[cluster]`: the identity of the cluster.
     pub cluster: ClusterConfig,
@@ -59,6 +59,16 @@ impl Config {
             .get(name)
             .cloned()
             .unwrap_or_else(|| SingletonConfig::new(self.hosting_regions().cloned().collect()))
+    }
+}
+
+impl PartialEq for Config {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.cluster, &self.node) == (&other.cluster, &other.node)
+            && (&self.tls, &self.admin) == (&other.tls, &other.admin)
+            && (&self.timings, &self.formation) == (&other.timings, &other.formation)
+            && (&self.regions, &self.singletons) == (&other.regions, &other.singletons)
+            && self.stores() == other.stores()
     }
 }
 

@@ -13,11 +13,15 @@ impl Config {
         let regions = self.regions.iter();
         let regions = regions.map(|(name, region)| (name, region.voters, region.witness));
         let regions: Vec<_> = regions.collect();
+        // Without a `store`, the digest is that of releases which lack this key.
+        let mut singletons = vec![format!("{:?}", self.singletons)];
+        let stores = self.stores().names.iter();
+        singletons.extend(stores.map(|(name, store)| format!("{name}={store}")));
         [
             format!("{:?} {:?}", self.cluster.name, self.cluster.survive),
             format!("{:?}", self.timings),
             format!("{regions:?}"),
-            format!("{:?}", self.singletons),
+            singletons.join(" "),
         ]
         .map(|text| id::hash(&[&text]))
     }

@@ -1,12 +1,14 @@
 //! Turns the rows of the `schema` into public types, their documentation, and their readers.
 
 /// Defines the public struct of a section, and its [`keys`] with a method that reads them all.
+/// The rows after `also` are keys of the section without a field in the struct.
 macro_rules! section {
     (
         $(#[$doc:meta])*
         pub struct $type:ident from $keys:ident $(in $header:literal)? {
             $($(#[$key_doc:meta])* $name:ident: $value:ty = $row:tt,)*
         }
+        $(also { $($others:tt)* })?
     ) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,7 +16,7 @@ macro_rules! section {
             $($(#[$key_doc])* #[doc = ""] #[doc = key_doc!($row)] pub $name: $value,)*
         }
 
-        keys! { $keys $(in $header)? { $($name: $value = $row,)* } }
+        keys! { $keys $(in $header)? { $($name: $value = $row,)* $($($others)*)? } }
 
         impl $keys {
             /// Reads every key, even after a problem.

@@ -29,8 +29,8 @@
 //! home = ["us-east", "us-west"]             # in order of preference
 //! ```
 //!
-//! The fields of [`Config`] document every key, its default and its bounds. [`Config::builder`]
-//! sets the same keys in Rust.
+//! The fields of [`Config`] and [`StoresConfig`] document every key, its default and its bounds.
+//! [`Config::builder`] sets the same keys in Rust.
 //!
 //! An environment variable can override each key. Its name is the key's path in capitals with
 //! underscores: `QUORATE_NODE_REGION=us-west`,
@@ -44,7 +44,8 @@
 //! `schema` is the table of all keys, and `macros` makes types, readers and documentation of it.
 //! A text becomes a tree with positions (`raw`), which `env` changes. Each `key` finds its field in
 //! the tree (`read`) and converts it (`values`). `check` has the rules between keys, and returns
-//! the `checked` result. Only this file reads the disk, the environment and the host name.
+//! the `checked` result with its `stores`. Only this file reads the disk, the environment and the
+//! host name.
 
 mod builder;
 mod check;
@@ -61,6 +62,7 @@ mod problem_kind;
 mod raw;
 mod read;
 mod schema;
+mod stores;
 mod survival;
 mod values;
 mod words;
@@ -78,10 +80,11 @@ use self::problem::Problems;
 pub use self::problem::{ConfigError, Origin, Problem};
 pub use self::problem_kind::ProblemKind;
 pub use self::schema::{
-    AdminConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig, RegionConfig,
-    SingletonConfig, Timings, TlsConfig,
+    AdminConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig, PostgresConfig,
+    RegionConfig, SingletonConfig, Timings, TlsConfig,
 };
-pub use self::words::{Failback, Overrun, SurvivalGoal};
+pub use self::stores::StoresConfig;
+pub use self::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 pub use crate::id::{
     ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName, SingletonScope,
 };

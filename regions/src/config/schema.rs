@@ -23,9 +23,10 @@ use super::raw::Value;
 use super::read::{Field, Section};
 use super::values::{
     boolean, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port, host_ports,
-    integer, listener, name, names, node_names, overrun, path, scope, socket_addrs, voters, word,
+    integer, listener, name, names, node_names, overrun, path, scope, socket_addrs, store, voters,
+    word,
 };
-use super::words::{Failback, Overrun, SurvivalGoal};
+use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{ClusterName, Epoch, GroupId, NodeName, RegionName, SingletonScope};
 
 /// Keys at the top of the file.
@@ -36,17 +37,19 @@ pub(super) const ROOT: &[&str] = &[
     "formation",
     "tls",
     "admin",
+    "postgres",
     "regions",
     "singletons",
 ];
 /// Sections with fixed names, and their keys.
-pub(super) const SECTIONS: [(&str, &[&str]); 6] = [
+pub(super) const SECTIONS: [(&str, &[&str]); 7] = [
     ("cluster", ClusterKeys::NAMES),
     ("node", NodeKeys::NAMES),
     ("timings", TimingKeys::NAMES),
     ("formation", FormationKeys::NAMES),
     ("tls", TlsKeys::NAMES),
     ("admin", AdminKeys::NAMES),
+    ("postgres", PostgresKeys::NAMES),
 ];
 
 section! {
@@ -195,6 +198,24 @@ section! {
 }
 
 section! {
+    /// `[postgres]`. Needs the feature `postgres` of this crate.
+    #[non_exhaustive]
+    pub struct PostgresConfig from PostgresKeys in "[postgres]" {
+        /// A file with the URL of the database: `postgres://USER:PASSWORD@HOST/DATABASE`. It is
+        /// read for each new connection.
+        url_file: PathBuf = { path, required, example "/etc/shop/postgres-url" },
+        /// The authorities that may sign the server's certificate, as PEM. With this key, each
+        /// connection uses TLS and checks the host name. Without it, the server must be on this
+        /// machine, or the URL must say `sslmode=disable`.
+        ca: Option<PathBuf> = { path, optional, example "/etc/shop/postgres-ca.pem" },
+        /// The most connections of this node.
+        connections: u16 = { integer in 1..=1_024, default 8 },
+        /// How long a request is tried while the database fails or is silent.
+        timeout: Duration = { duration in "100ms"..="10m", default "4s" },
+    }
+}
+
+section! {
     /// `[regions.NAME]`.
     pub struct RegionConfig from RegionKeys {
         /// The odd number of nodes that vote in the region's Raft group. More than the range allows
@@ -259,7 +280,7 @@ methods! {
 }
 
 section! {
-    /// `[singletons.NAME]`.
+    /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig).
     pub struct SingletonConfig from SingletonKeys {
         /// The scope. The one that the regions have agreed on first stays in force. A node with
         /// another one in its file does not run the singleton (L20).
@@ -274,6 +295,9 @@ section! {
         lock_delay: Duration = { duration in "0s"..="1m", default "0s", example "10s" },
         /// The reaction to an actor that outlasts its lease.
         overrun: Overrun = { overrun, default "abort-process" },
+    }
+    also {
+        store: Option<StoreKind> = { store, optional },
     }
 }
 

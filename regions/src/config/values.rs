@@ -11,7 +11,7 @@ use super::host_port::{HostPort, is_host_name};
 use super::problem_kind::ProblemKind;
 use super::raw::Value;
 use super::read::Field;
-use super::words::{Failback, Overrun, SurvivalGoal};
+use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{Epoch, GroupId, NameError, NodeName, SingletonScope};
 
 pub(super) fn boolean(field: &Field) -> Option<bool> {
@@ -104,6 +104,10 @@ pub(super) fn goal(field: &Field) -> Option<SurvivalGoal> {
 pub(super) fn scope(field: &Field) -> Option<SingletonScope> {
     use SingletonScope::{Global, Regional};
     word(field, &[("global", Global), ("region", Regional)])
+}
+
+pub(super) fn store(field: &Field) -> Option<StoreKind> {
+    word(field, &StoreKind::ALL.map(|kind| (kind.as_str(), kind)))
 }
 
 pub(super) fn overrun(field: &Field) -> Option<Overrun> {

@@ -1,5 +1,12 @@
 //! The settings that are one of a few words.
 
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::NameError;
+
 /// `survive`: the greatest loss after which every singleton still runs, or starts again elsewhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SurvivalGoal {
@@ -37,4 +44,44 @@ pub enum Overrun {
     AbortProcess,
     /// `"alarm"`: the overrun is only reported. Then only a fence protects the data (L17).
     Alarm,
+}
+
+/// `store`: the place of the records of keyed actors, or of a cluster supervisor.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum StoreKind {
+    /// `"regions"`: the disks of the regions' nodes.
+    #[default]
+    Regions,
+    /// `"postgres"`: the database of the section `[postgres]`.
+    Postgres,
+}
+
+impl StoreKind {
+    pub(super) const ALL: [Self; 2] = [Self::Regions, Self::Postgres];
+
+    /// Returns the word of the configuration file.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Regions => "regions",
+            Self::Postgres => "postgres",
+        }
+    }
+}
+
+impl fmt::Display for StoreKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+impl FromStr for StoreKind {
+    type Err = NameError;
+
+    fn from_str(text: &str) -> Result<Self, NameError> {
+        let found = Self::ALL.into_iter().find(|kind| kind.as_str() == text);
+        let rule = "that of a store: regions or postgres";
+        found.ok_or(NameError { rule })
+    }
 }

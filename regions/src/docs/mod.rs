@@ -19,6 +19,12 @@ pub mod keyed_actors {}
 #[doc = include_str!("cluster_supervisors.md")]
 pub mod cluster_supervisors {}
 
+#[doc = concat!(
+    include_str!("postgres.md"),
+    "\n```sql\n", include_str!("../storage/postgres/schema.sql"), "```"
+)]
+pub mod postgres {}
+
 #[doc = include_str!("nodes.md")]
 pub mod nodes {}
 

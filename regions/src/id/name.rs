@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::attachment::Attachment;
+
 /// Maximum length of a name in bytes: that of a DNS label (RFC 1035, section 2.3.4).
 pub const NAME_BYTES_MAX: usize = 63;
 
@@ -35,11 +37,11 @@ const RESOURCE_RULE: &str =
     "1 to 63 of A-Z, a-z, 0-9, '-', '_' and '.', with a letter or digit first and last";
 
 macro_rules! name_type {
-    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident) => {
+    ($(#[$doc:meta])* $name:ident, $is_inner:ident, $rule:ident $(, $attachment:ty)?) => {
         $(#[$doc])*
         #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(try_from = "String", into = "String")]
-        pub struct $name(Arc<str>);
+        pub struct $name(Arc<str> $(, pub(crate) $attachment)?);
 
         impl $name {
             /// Rule for names of this kind, for error messages.
@@ -51,7 +53,7 @@ macro_rules! name_type {
             ///
             /// [`NameError`] if the text does not follow [`Self::RULE`].
             pub fn new(text: &str) -> Result<Self, NameError> {
-                if is_name(text, $is_inner) { Ok(Self(text.into())) } else { Err(NameError { rule: $rule }) }
+                if is_name(text, $is_inner) { Ok(Self(text.into() $(, <$attachment>::default())?)) } else { Err(NameError { rule: $rule }) }
             }
 
             /// Returns the name as text.
@@ -110,7 +112,7 @@ macro_rules! name_type {
 
 name_type!(
     /// Name of a cluster. Nodes of different clusters do not talk to each other.
-    ClusterName, is_label_inner, LABEL_RULE
+    ClusterName, is_label_inner, LABEL_RULE, Attachment
 );
 name_type!(
     /// Name of a region, as in `[regions.us-east]`.

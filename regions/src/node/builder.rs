@@ -272,6 +272,9 @@ impl ClusterBuilder {
                     }
                 };
                 if !host.is_shard() {
+                    if node.stores.configured(name).is_some() {
+                        return Err(JoinError::StoreOfSingleton(name));
+                    }
                     resources.insert(name, resource.clone());
                 }
                 singletons.push((resource, settings.clone(), host));

@@ -96,6 +96,10 @@ pub enum JoinError {
     Listen(BindError),
     /// The node cannot answer over HTTP, as `[admin]` asks.
     Admin(io::Error),
+    /// The section `[postgres]` cannot be used, for this reason. The database was not asked.
+    Postgres(String),
+    /// The configuration has a `store` for the singleton with this name.
+    StoreOfSingleton(&'static str),
     /// The operating system did not start a thread.
     Thread(io::Error),
     /// The program is process 1, and has received the signal with this name. It should end.
@@ -125,6 +129,8 @@ impl fmt::Display for JoinError {
             Self::Certificates(error) => error.fmt(f),
             Self::Listen(error) => error.fmt(f),
             Self::Admin(error) => write!(f, "cannot answer over HTTP; check listen and token_file in [admin]: {error}"),
+            Self::Postgres(reason) => write!(f, "cannot use the section [postgres]: {reason}"),
+            Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}]"),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
             Self::Control(error) => write!(f, "an internal actor of the node did not start: {error}"),
@@ -149,7 +155,12 @@ impl std::error::Error for JoinError {
             Self::Control(error) => Some(error),
             Self::Replica(error) => Some(error),
             Self::Timing(error) => Some(error),
-            Self::NameTwice(_) | Self::Interrupted(_) | Self::Stopped | Self::Config(_) => None,
+            Self::Postgres(_)
+            | Self::StoreOfSingleton(_)
+            | Self::NameTwice(_)
+            | Self::Interrupted(_)
+            | Self::Stopped
+            | Self::Config(_) => None,
         }
     }
 }

@@ -29,6 +29,7 @@ use crate::singleton::{
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches,
     SingletonManager,
 };
+use crate::storage::Stores;
 use crate::store::{Freed, RaftTiming, StartError};
 
 use super::connections::{ACCEPTED, Connections, load_credentials};
@@ -60,6 +61,7 @@ pub(crate) struct NodeRuntime {
     pub(super) app_sessions: Arc<Sessions>,
     voter: ActorRef<Voter>,
     discoveries: BTreeMap<RegionName, Discovery>,
+    pub(crate) stores: Arc<Stores>,
     replica: Replica,
     group: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) group_events: mpsc::Sender<GroupEvent>,
@@ -205,6 +207,7 @@ impl NodeRuntime {
             voter,
             discoveries,
             replica,
+            stores: Arc::new(Stores::new(config, None).map_err(JoinError::Postgres)?),
             group: group_failed,
             group_events: events_sender,
             rejection: watch::Sender::default(),

@@ -16,9 +16,11 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::Section;
 use super::schema::{
-    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, ROOT, SingletonConfig,
-    SingletonKeys, TlsConfig, TlsKeys,
+    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, PostgresKeys, ROOT,
+    SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
+use super::stores::StoresConfig;
+use super::words::StoreKind;
 use crate::id::ResourceName;
 
 /// Checks the whole tree. Returns `None` if there was a problem.
@@ -40,9 +42,10 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     };
     let regions = regions::check(&root, has_ca).unwrap_or_default();
     let node = node::check(&root.section("node"), &regions, has_tls, host_name);
-    let singletons = singletons(&root.section("singletons"), &regions);
+    let (singletons, names) = singletons(&root.section("singletons"), &regions);
+    let stores = stores(&root, names);
     root.allow_only(ROOT);
-    let config = Config {
+    let mut config = Config {
         cluster: cluster?,
         node: node?,
         tls,
@@ -52,6 +55,7 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
         regions: regions.valid,
         singletons,
     };
+    config.set_stores(stores);
     if problems.is_empty()
         && let Some(goal) = config.cluster.survive
         && let Some((why, instead)) = config.obstacle_to(goal)
@@ -103,13 +107,29 @@ fn admin(section: &Section) -> Option<AdminConfig> {
     keys.read()
 }
 
-fn singletons(section: &Section, regions: &Regions) -> BTreeMap<ResourceName, SingletonConfig> {
+fn singletons(
+    section: &Section,
+    regions: &Regions,
+) -> (
+    BTreeMap<ResourceName, SingletonConfig>,
+    BTreeMap<ResourceName, StoreKind>,
+) {
+    let mut stores = BTreeMap::new();
     let named = section.named("[singletons.billing]").into_iter();
     let valid = named.filter_map(|(name, section)| {
         let mut keys = SingletonKeys::of(&section?);
         keys.home.default = Some(regions.hosts.clone());
         keys.home.read_by(|field| regions.home(field));
+        stores.extend(name.clone().zip(keys.store.get().flatten()));
         name.zip(keys.read())
     });
-    valid.collect()
+    (valid.collect(), stores)
+}
+
+fn stores(root: &Section, names: BTreeMap<ResourceName, StoreKind>) -> StoresConfig {
+    let is_needed = names.values().any(|kind| *kind == StoreKind::Postgres);
+    let section =
+        (is_needed || root.get("postgres", "").is_some()).then(|| root.section("postgres"));
+    let postgres = section.and_then(|section| PostgresKeys::of(&section).read());
+    StoresConfig { postgres, names }
 }

@@ -1,0 +1,161 @@
+//! An open shard. Saves go through its writer, and reads run beside each other.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use quorate::{SaveError, Storing};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc::error::TrySendError;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::AbortHandle;
+
+use crate::lease::STATE_BYTES_MAX;
+use crate::records::{Agenda, DuePage, Record, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore, View};
+
+use super::error::DatabaseError;
+use super::health::DatabaseHealth;
+use super::pool::Retries;
+use super::rows::{DatabaseRows, RowChange};
+use super::writer::{DatabaseWriter, WriterJob, WriterTask};
+
+/// The most requests that wait for the writer of a shard.
+const JOBS_MAX: usize = 16_384;
+
+/// The records of one shard in the database, under one lease.
+pub(super) struct DatabaseShard {
+    rows: Arc<DatabaseRows>,
+    view: Option<View>,
+    jobs: mpsc::Sender<WriterJob>,
+    shapes: watch::Receiver<SavedShapes>,
+    writer: AbortHandle,
+}
+
+impl DatabaseShard {
+    pub(super) fn open(
+        rows: DatabaseRows,
+        view: Option<View>,
+        health: Arc<DatabaseHealth>,
+        runtime: &Handle,
+    ) -> Self {
+        let rows = Arc::new(rows);
+        let (jobs, queue) = mpsc::channel(JOBS_MAX);
+        let (found, shapes) = watch::channel(SavedShapes::default());
+        let writer = DatabaseWriter::new(Arc::clone(&rows), health, found);
+        let writer = runtime.spawn(writer.run(queue)).abort_handle();
+        Self {
+            rows,
+            view,
+            jobs,
+            shapes,
+            writer,
+        }
+    }
+
+    /// Runs a query when no earlier save can change its result any more.
+    fn read<A, T, F>(
+        &self,
+        argument: A,
+        query: impl Fn(Arc<DatabaseRows>, A) -> F + Send + 'static,
+    ) -> Storing<T>
+    where
+        A: Clone + Send + 'static,
+        T: Send,
+        F: Future<Output = Result<T, DatabaseError>> + Send,
+    {
+        let (rows, jobs) = (Arc::clone(&self.rows), self.jobs.clone());
+        Box::pin(async move {
+            let mut retries = rows.pool.retries();
+            submit(&jobs, WriterTask::Settle, retries.clone()).await?;
+            loop {
+                let attempt = retries.attempt(query(Arc::clone(&rows), argument.clone()));
+                tokio::select! {
+                    () = jobs.closed() => return Err(SaveError::InDoubt),
+                    result = attempt => if let Some(result) = result {
+                        return Ok(result?);
+                    }
+                }
+                submit(&jobs, WriterTask::Reopen, retries.clone()).await?;
+            }
+        })
+    }
+}
+
+/// Queues a task at once, so that tasks keep the order of the calls.
+fn submit(jobs: &mpsc::Sender<WriterJob>, task: WriterTask, retries: Retries) -> Storing<()> {
+    let (reply, replied) = oneshot::channel();
+    if let Err(TrySendError::Full(_)) = jobs.try_send(WriterJob {
+        task,
+        retries,
+        reply,
+    }) {
+        let why = format!("{JOBS_MAX} requests of this shard wait for PostgreSQL; try again later");
+        return Box::pin(ready(Err(SaveError::Failed(why))));
+    }
+    Box::pin(async { replied.await.unwrap_or(Err(SaveError::InDoubt)) })
+}
+
+impl ShardStore for DatabaseShard {
+    fn load(&self, key: &str) -> Storing<LoadedRecord> {
+        self.read(key.to_owned(), |rows, key| async move {
+            // Only the caller's saves change a record, so there is nothing to pin.
+            let (record, pin) = (rows.load(&key).await?, Box::new(()));
+            Ok(LoadedRecord { record, pin })
+        })
+    }
+
+    fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
+        // The bound of the regions holds here too, so that every record can move back.
+        if record
+            .as_ref()
+            .is_some_and(|it| it.size() > STATE_BYTES_MAX)
+        {
+            return Box::pin(ready(Err(SaveError::TooLarge(STATE_BYTES_MAX as u64))));
+        }
+        let change = RowChange {
+            key: key.to_owned(),
+            view: self
+                .view
+                .as_ref()
+                .and_then(|view| view(key, record.as_ref()?)),
+            shows_key: !key.contains('\0'),
+            record,
+        };
+        submit(
+            &self.jobs,
+            WriterTask::Save(change),
+            self.rows.pool.retries(),
+        )
+    }
+
+    fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage> {
+        self.read(from.to_owned(), move |rows, from| async move {
+            rows.keys(&from, limit).await
+        })
+    }
+
+    fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Storing<DuePage> {
+        self.read(after, move |rows, after| async move {
+            rows.due(agenda, after.as_ref(), limit).await
+        })
+    }
+
+    fn shapes(&self) -> SavedShapes {
+        self.shapes.borrow().clone()
+    }
+
+    fn close(&self) {
+        self.writer.abort();
+    }
+}
+
+impl Drop for DatabaseShard {
+    fn drop(&mut self) {
+        self.close();
+    }
+}

@@ -1,0 +1,118 @@
+//! The database of a node, for all its shards.
+
+use std::sync::Arc;
+
+use quorate::Storing;
+use tokio::runtime::Handle;
+
+use crate::config::PostgresConfig;
+use crate::id::{ClusterName, Epoch, ResourceId, mix};
+use crate::os::random;
+use crate::records::{Record, ShardUsage, WallTime};
+use crate::storage::stores::ExternalStore;
+use crate::storage::{RecordStore, ShardStore, StoreIdentity, View};
+
+use super::endpoint::DatabaseEndpoint;
+use super::health::DatabaseHealth;
+use super::pool::ConnectionPool;
+use super::rows::DatabaseRows;
+use super::shard::DatabaseShard;
+
+/// The database of the section `[postgres]`.
+#[derive(Clone)]
+pub(crate) struct Postgres {
+    cluster: ClusterName,
+    pool: Arc<ConnectionPool>,
+    health: Arc<DatabaseHealth>,
+    runtime: Handle,
+    /// The random part of the identities that this process makes.
+    seed: u64,
+}
+
+/// The database as one marker names it.
+struct ClaimedDatabase {
+    database: Postgres,
+    identity: StoreIdentity,
+    view: Option<View>,
+}
+
+impl Postgres {
+    /// Checks the files of the section. The writers of shards will run on the present runtime.
+    pub(crate) fn new(cluster: &ClusterName, section: &PostgresConfig) -> Result<Self, String> {
+        DatabaseEndpoint::read(section)?;
+        Ok(Self {
+            cluster: cluster.clone(),
+            pool: Arc::new(ConnectionPool::new(section.clone())),
+            health: Arc::default(),
+            runtime: Handle::current(),
+            seed: random::u64(),
+        })
+    }
+
+    fn rows(&self, shard: &ResourceId, owner: StoreIdentity, epoch: Option<Epoch>) -> DatabaseRows {
+        DatabaseRows::new(Arc::clone(&self.pool), &self.cluster, shard, owner, epoch)
+    }
+}
+
+impl ExternalStore for Postgres {
+    fn claim(
+        &self,
+        shard: &ResourceId,
+        epoch: Epoch,
+        known: StoreIdentity,
+    ) -> Storing<StoreIdentity> {
+        // Repeated claims must be equal: a late one would replace the owner that the marker has.
+        let owner = mix(mix(self.seed ^ epoch.0) ^ known.0.cast_unsigned());
+        let rows = self.rows(shard, StoreIdentity(owner.cast_signed()), Some(epoch));
+        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.claim(known)).await?) })
+    }
+
+    fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore> {
+        Arc::new(ClaimedDatabase {
+            database: self.clone(),
+            identity,
+            view,
+        })
+    }
+
+    fn usage(
+        &self,
+        shard: &ResourceId,
+        due_by: WallTime,
+        late_by: WallTime,
+    ) -> Storing<ShardUsage> {
+        let rows = self.rows(shard, StoreIdentity::default(), None);
+        Box::pin(async move {
+            Ok(rows
+                .pool
+                .retries()
+                .run(|| rows.usage(due_by, late_by))
+                .await?)
+        })
+    }
+
+    fn problem(&self) -> Option<String> {
+        self.health.problem()
+    }
+}
+
+impl RecordStore for ClaimedDatabase {
+    fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
+        let rows = self.database.rows(shard, self.identity, Some(epoch));
+        let (view, health) = (self.view.clone(), Arc::clone(&self.database.health));
+        Arc::new(DatabaseShard::open(
+            rows,
+            view,
+            health,
+            &self.database.runtime,
+        ))
+    }
+
+    fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {
+        let (rows, key) = (
+            self.database.rows(shard, self.identity, None),
+            key.to_owned(),
+        );
+        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.load(&key)).await?) })
+    }
+}

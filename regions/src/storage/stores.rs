@@ -1,0 +1,132 @@
+//! The stores of a node, by the names that the configuration and the markers of shards use.
+
+use std::collections::BTreeMap;
+use std::future::ready;
+use std::sync::Arc;
+
+use quorate::{SaveError, Storing};
+use serde::{Deserialize, Serialize};
+
+use crate::config::{Config, StoreKind};
+use crate::id::{Epoch, ResourceId, ResourceName};
+use crate::records::{Record, ShardUsage, WallTime};
+
+use super::interface::RecordStore;
+
+/// Returns the JSON that shows the record of a key to SQL. It must not panic.
+pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
+
+/// A random number that both a shard's marker and its database have. It tells the database from
+/// another or an emptied one, and the cluster from another with the same name.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct StoreIdentity(pub(super) i64);
+
+/// The stores that this node can use.
+pub(crate) struct Stores {
+    names: BTreeMap<ResourceName, StoreKind>,
+    regions: Option<Arc<dyn RecordStore>>,
+    database: Option<Box<dyn ExternalStore>>,
+}
+
+/// A store outside of the regions. [`Stores`] documents the methods.
+pub(super) trait ExternalStore: Send + Sync {
+    fn claim(
+        &self,
+        shard: &ResourceId,
+        epoch: Epoch,
+        known: StoreIdentity,
+    ) -> Storing<StoreIdentity>;
+
+    fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore>;
+
+    fn usage(&self, shard: &ResourceId, due_by: WallTime, late_by: WallTime)
+    -> Storing<ShardUsage>;
+
+    fn problem(&self) -> Option<String>;
+}
+
+impl Stores {
+    /// Checks the files that `[postgres]` names. Connections are made on first use, so a node
+    /// starts and votes while its database is down.
+    pub(crate) fn new(
+        config: &Config,
+        regions: Option<Arc<dyn RecordStore>>,
+    ) -> Result<Self, String> {
+        let database: Option<Box<dyn ExternalStore>> = match &config.stores().postgres {
+            None => None,
+            #[cfg(feature = "postgres")]
+            Some(section) => Some(Box::new(super::postgres::Postgres::new(
+                &config.cluster.name,
+                section,
+            )?)),
+            #[cfg(not(feature = "postgres"))]
+            Some(_) => {
+                return Err(
+                    "build the program with the feature `postgres` of quorate-regions".into(),
+                );
+            }
+        };
+        let names = config.stores().names.clone();
+        Ok(Self {
+            names,
+            regions,
+            database,
+        })
+    }
+
+    /// Returns the store that this node's file demands for a name.
+    pub(crate) fn configured(&self, name: &str) -> Option<StoreKind> {
+        self.names.get(name).copied()
+    }
+
+    /// Reserves a shard in a store, before its marker names that store. `known` is the marker's
+    /// identity so far, and the result replaces it.
+    pub(crate) fn claim(
+        &self,
+        kind: StoreKind,
+        shard: &ResourceId,
+        epoch: Epoch,
+        known: StoreIdentity,
+    ) -> Storing<StoreIdentity> {
+        match (kind, self.database()) {
+            (StoreKind::Regions, _) => Box::pin(ready(Ok(known))),
+            (StoreKind::Postgres, Ok(database)) => database.claim(shard, epoch, known),
+            (StoreKind::Postgres, Err(error)) => Box::pin(ready(Err(error))),
+        }
+    }
+
+    /// Returns the store that a marker names. A database with another identity fails each request.
+    pub(crate) fn get(
+        &self,
+        kind: StoreKind,
+        identity: StoreIdentity,
+        view: Option<View>,
+    ) -> Result<Arc<dyn RecordStore>, SaveError> {
+        match kind {
+            StoreKind::Regions => self.regions.clone().ok_or(SaveError::InDoubt),
+            StoreKind::Postgres => Ok(self.database()?.get(identity, view)),
+        }
+    }
+
+    /// Returns the figures of a shard in the database, without the shapes.
+    pub(crate) async fn database_usage(
+        &self,
+        shard: &ResourceId,
+        due_by: WallTime,
+        late_by: WallTime,
+    ) -> Result<ShardUsage, SaveError> {
+        self.database()?.usage(shard, due_by, late_by).await
+    }
+
+    /// Returns the reason why a shard of this node cannot use the database at present.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.database.as_ref()?.problem()
+    }
+
+    fn database(&self) -> Result<&dyn ExternalStore, SaveError> {
+        let advice = "this node cannot reach PostgreSQL; add the section [postgres] to its file";
+        self.database
+            .as_deref()
+            .ok_or_else(|| SaveError::Failed(advice.into()))
+    }
+}
