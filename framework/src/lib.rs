@@ -232,7 +232,8 @@ pub use crate::actor::request::{
     Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method, Request,
 };
 pub use crate::actor::saved::{
-    FileStore, MemoryStore, SaveError, Saving, StateStore, Stateful, StoredState, Storing,
+    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, Saving, StateStore, Stateful,
+    StoredState, Storing, WallClock,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start_error::StartError;

@@ -17,6 +17,7 @@ use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Place, Portable};
 
 use crate::actor::Actor;
+use crate::actor::context::Context;
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::spec::{ChildSpec, Spec};
 use crate::message::collections::{Collected, Collection};
@@ -169,13 +170,13 @@ impl<T: Default> StartsAsDefault<'_> for T {
 /// method of [`ReplyPort`] itself, which reports the error of a cast. The compiler prefers it to
 /// this one.
 pub trait FinishResult<T> {
-    /// Sends the reply. The names of actor and method are not used.
-    fn __finish_result(self, actor: &'static str, method: &'static str, reply: T);
+    /// Sends the reply. The context and the name of the method are not used.
+    fn __finish_result<A: Actor>(self, cx: &mut Context<A>, method: &'static str, reply: T);
 }
 
 impl<T> FinishResult<T> for ReplyPort<T> {
     #[inline]
-    fn __finish_result(self, _: &'static str, _: &'static str, reply: T) {
+    fn __finish_result<A: Actor>(self, _: &mut Context<A>, _: &'static str, reply: T) {
         self.send(reply);
     }
 }

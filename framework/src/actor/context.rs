@@ -18,7 +18,7 @@ use crate::actor::cell::exit_hooks::{ExitHook, ExitHooks, IncarnationId};
 use crate::actor::cell::sampler::Sampler;
 use crate::actor::names::Name;
 use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::saved::StateStore;
+use crate::actor::saved::{StateStore, Storage};
 use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::current::{self, Current};
@@ -57,9 +57,19 @@ pub struct Context<A: Actor> {
     owned: Option<Box<Owned>>,
     traps_exits: bool,
     goes_on: bool,
-    starts_anew: bool,
+    pub(crate) after_save: AfterSave,
     /// Counts the messages of this incarnation, in its own turns or inline.
     pub(crate) sampler: Sampler,
+}
+
+/// The work that saves have left for the message loop. One field, so that a message pays one check.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum AfterSave {
+    Nothing,
+    /// The next reminder may have another time.
+    ResetAlarm,
+    /// A save has failed. The new start also resets the alarm.
+    StartAnew,
 }
 
 /// The monitors, tasks and exit hooks of an incarnation, which end with it.
@@ -67,8 +77,7 @@ struct Owned {
     monitors: HashMap<MonitorId, Box<dyn FnOnce() + Send + Sync>>,
     /// Created with the first task.
     tasks: Option<JoinSet<()>>,
-    /// Where the actor's saved state is.
-    store: Option<Arc<dyn StateStore>>,
+    storage: Option<Box<Storage>>,
     exit_hooks: ExitHooks,
 }
 
@@ -78,7 +87,7 @@ impl Owned {
         Self {
             monitors: HashMap::new(),
             tasks: None,
-            store: None,
+            storage: None,
             exit_hooks: ExitHooks::new(who),
         }
     }
@@ -114,7 +123,7 @@ impl<A: Actor> Context<A> {
             owned: None,
             traps_exits: false,
             goes_on: false,
-            starts_anew: false,
+            after_save: AfterSave::Nothing,
             sampler: Sampler::new(cell.handler_time().is_measured()),
         }
     }
@@ -122,6 +131,11 @@ impl<A: Actor> Context<A> {
     /// Returns a ref to this actor.
     pub fn me(&self) -> ActorRef<A> {
         ActorRef::from_raw(RawRef::local(Arc::clone(&self.cell)))
+    }
+
+    /// Returns the key of a keyed actor, or of a child of a cluster supervisor. `None` for others.
+    pub fn key(&self) -> Option<&str> {
+        self.cell.header.lease()?.log.as_deref()?.key.as_deref()
     }
 
     /// Returns the system of this actor.
@@ -365,26 +379,33 @@ impl<A: Actor> Context<A> {
         self.goes_on = false;
     }
 
-    pub(crate) fn store(&self) -> Option<&Arc<dyn StateStore>> {
-        self.owned.as_ref()?.store.as_ref()
+    pub(crate) fn storage(&mut self) -> Option<&mut Storage> {
+        self.owned.as_mut()?.storage.as_deref_mut()
     }
 
-    pub(crate) fn set_store(&mut self, store: Arc<dyn StateStore>) {
-        self.owned().store = Some(store);
+    /// Returns the storage, which the first start of this incarnation makes for `store`.
+    pub(crate) fn storage_in(&mut self, store: &Arc<dyn StateStore>) -> &mut Storage {
+        let make = || Box::new(Storage::new(Arc::clone(store)));
+        self.owned().storage.get_or_insert_with(make)
     }
 
     /// Has the actor made anew before its next message, because a save has failed.
     pub(crate) fn start_anew(&mut self) {
-        self.starts_anew = true;
+        self.after_save = AfterSave::StartAnew;
     }
 
     pub(crate) fn starts_anew(&self) -> bool {
-        self.starts_anew
+        self.after_save == AfterSave::StartAnew
+    }
+
+    /// Has the timer for the next reminder set before the next message.
+    pub(crate) fn reset_alarm(&mut self) {
+        self.after_save = self.after_save.max(AfterSave::ResetAlarm);
     }
 
     /// Ends the tasks, monitors and registrations of the actor that is made anew.
     pub(crate) async fn begin_anew(&mut self) {
-        (self.starts_anew, self.goes_on, self.traps_exits) = (false, false, false);
+        (self.after_save, self.goes_on, self.traps_exits) = (AfterSave::Nothing, false, false);
         self.end_tasks().await;
         let who = self.incarnation();
         if let Some(owned) = &mut self.owned {
@@ -397,14 +418,14 @@ impl<A: Actor> Context<A> {
     /// not save.
     pub(crate) fn end_saves(&mut self) {
         if let Some(owned) = &mut self.owned {
-            owned.store = None;
+            owned.storage = None;
         }
     }
 
-    /// Returns whether a handler has asked for an end or for `#[continued]`, or the actor must be
-    /// made anew.
+    /// Returns whether a handler has asked for an end or for `#[continued]`, or a save has left
+    /// work.
     pub(crate) fn has_asked(&self) -> bool {
-        self.goes_on || self.starts_anew || self.exit.is_some()
+        self.goes_on || self.after_save != AfterSave::Nothing || self.exit.is_some()
     }
 
     pub(crate) fn take_exit(&mut self) -> Option<Box<ExitReason>> {

@@ -13,7 +13,7 @@
 //! context, handler             the rights of a handler; the future of one async method
 //! spec, start_fn, start_error  how an actor is started
 //! child, system                the actor for its supervisor; the system for its actors
-//! saved                        state that outlives an instance, and the stores that keep it
+//! saved/                       state and reminders that outlive an instance, and their stores
 //! ```
 //! Code that need not know the type of an actor belongs in [`header`](crate::header).
 

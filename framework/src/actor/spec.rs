@@ -12,7 +12,7 @@ use crate::actor::child::Child;
 use crate::actor::context::Context;
 use crate::actor::names::Name;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::saved::{self, StateStore, Stateful};
+use crate::actor::saved::{self, StateStore, StateView, Stateful};
 use crate::actor::start_error::StartError;
 use crate::actor::start_fn::StartFn;
 use crate::actor::system::System;
@@ -95,6 +95,8 @@ struct Custom {
     name: Option<&'static str>,
     lease: Option<Lease>,
     ref_name: Option<RefName>,
+    lifetime: Option<Duration>,
+    view: Option<StateView>,
 }
 
 impl<A: Actor> ChildSpec<A> {
@@ -164,13 +166,60 @@ impl<A: Actor> ChildSpec<A> {
         self.with_store(Arc::new(store))
     }
 
-    /// Sets where the actor's saved state is. Does nothing for an actor without one.
+    /// Sets where the [reminders](Context::remind) of an actor without a saved state are. Other
+    /// actors keep them with the state, in their [`store`](Self::store).
+    pub fn reminder_store(self, store: impl StateStore) -> Self {
+        self.with_store(Arc::new(store))
+    }
+
+    /// Sets where the state and the reminders of any actor are.
     #[doc(hidden)]
     pub fn with_store(mut self, store: Arc<dyn StateStore>) -> Self {
-        if let StartFn::Saved(_, own) = &mut self.start {
-            *own = Some(store);
-        }
+        self.start = self.start.with_store(store);
         self
+    }
+
+    /// Returns whether the spec was given a store.
+    #[doc(hidden)]
+    pub fn has_store(&self) -> bool {
+        matches!(self.start, StartFn::Saved(_, Some(_)))
+    }
+
+    /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
+    /// Nothing is deleted while the actor runs or a reminder waits.
+    ///
+    /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
+    /// no effect.
+    pub fn forget_after(mut self, lifetime: Duration) -> Self {
+        self.custom().lifetime = Some(lifetime);
+        self
+    }
+
+    /// Returns the setting of [`forget_after`](Self::forget_after).
+    #[doc(hidden)]
+    pub fn lifetime(&self) -> Option<Duration> {
+        self.custom.as_ref()?.lifetime
+    }
+
+    /// Shows each saved state to SQL, when `quorate-regions` keeps it in a database. The result of
+    /// `view` must display as JSON: `.view(|items| serde_json::json!({ "items": items }))`.
+    ///
+    /// The actor never reads the view. Other stores do not call the function.
+    pub fn view<S: Message, V: fmt::Display>(
+        mut self,
+        view: impl Fn(&S) -> V + Send + Sync + 'static,
+    ) -> Self
+    where
+        A: Stateful<S>,
+    {
+        self.custom().view = Some(StateView::new::<A, S, V>(view));
+        self
+    }
+
+    /// Returns the setting of [`view`](Self::view).
+    #[doc(hidden)]
+    pub fn state_view(&self) -> Option<StateView> {
+        self.custom.as_ref()?.view.clone()
     }
 
     /// Whether the actor saves its state, and its spec does not say where.
@@ -203,6 +252,8 @@ impl<A: Actor> ChildSpec<A> {
                 name: None,
                 lease: None,
                 ref_name: None,
+                lifetime: None,
+                view: None,
             })
         })
     }

@@ -18,7 +18,7 @@ type SavedFn<A> =
 pub(crate) enum StartFn<A: Actor> {
     Sync(Arc<SyncFn<A>>),
     Async(Arc<AsyncFn<A>>),
-    /// The start of an actor that saves its state, and where the state is.
+    /// The start of an actor that saves its state or has reminders, and its store.
     Saved(Arc<SavedFn<A>>, Option<Arc<dyn StateStore>>),
 }
 
@@ -34,6 +34,16 @@ impl<A: Actor> StartFn<A> {
         Self::Saved(Arc::new(start), None)
     }
 
+    /// Returns the start that first loads this store. An actor without a state has reminders there.
+    pub(crate) fn with_store(self, store: Arc<dyn StateStore>) -> Self {
+        let start: Arc<SavedFn<A>> = match self {
+            Self::Sync(start) => Arc::new(move |cx, _| Box::pin(std::future::ready(start(cx)))),
+            Self::Async(start) => Arc::new(move |cx, _| start(cx)),
+            Self::Saved(start, _) => start,
+        };
+        Self::Saved(start, Some(store))
+    }
+
     /// Runs the function, for one start.
     pub(crate) async fn run(&self, cx: &mut Context<A>) -> Result<Start<A>, ExitReason> {
         match self {
@@ -43,8 +53,8 @@ impl<A: Actor> StartFn<A> {
                 "it saves its state, and nobody has said where: give its spec a `store`",
             )),
             Self::Saved(start, Some(store)) => {
-                let saved = store.load().await.map_err(ExitReason::error)?;
-                cx.set_store(Arc::clone(store));
+                let saved = cx.storage_in(store).load().await?;
+                cx.reset_alarm();
                 start(cx, saved).await
             }
         }

@@ -17,6 +17,8 @@ pub(crate) enum Form {
     Address,
     /// The name only. A ref without a name is gone when it is read.
     Saved,
+    /// A ref is an error, as in the arguments of a reminder.
+    Refused,
 }
 
 impl Form {

@@ -113,7 +113,7 @@ impl ActorAddress {
         let mut address = match (form, at) {
             (Form::Address, _) | (Form::Message, None) => return Self::of(actor),
             (Form::Message, Some(at)) => Self::of(&ActorRef::from_raw(at)).unwrap_or(Self::NONE),
-            (Form::Saved, _) => Self::NONE,
+            (Form::Saved | Form::Refused, _) => Self::NONE,
         };
         if let Some(named) = named {
             named.append_to(&mut address.node);
@@ -236,12 +236,14 @@ enum RefError {
     NotLocated,
     OtherActor,
     NoReceiver,
+    InReminder,
 }
 
 impl fmt::Display for RefError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NotLocated => "the location of a ref is not known, and the other node needs it",
+            Self::InReminder => "an argument has an `ActorRef`; pass the key of that actor",
             Self::OtherActor => "a ref leads to an actor of another type",
             Self::NoReceiver => {
                 "a ref can be read only as a part of its message, or in `read_saved`"
@@ -271,6 +273,9 @@ impl<A: Actor> Archive for ActorRef<A> {
 
 impl<A: Actor, S: Fallible<Error: Source> + Writer + ?Sized> Serialize<S> for ActorRef<A> {
     fn serialize(&self, serializer: &mut S) -> Result<Self::Resolver, S::Error> {
+        if Form::current() == Form::Refused {
+            return Err(S::Error::new(RefError::InReminder));
+        }
         let address = ActorAddress::write(self, Form::current());
         let address = address.ok_or_else(|| S::Error::new(RefError::NotLocated))?;
         let resolver = address.serialize(serializer)?;

@@ -225,7 +225,8 @@ fn add_hook(hooks: &mut Hooks, hook: Hook, problems: &mut Problems) {
 /// Returns a message method without the lints that its form would trigger: it must own its
 /// arguments and have a receiver.
 fn as_message(method: &MethodInput) -> TokenStream {
-    let method = allow_unused_context(method.clone());
+    let mut method = allow_unused_context(method.clone());
+    method.attrs.retain(|it| !it.path().is_ident("reminded"));
     quote!(#[allow(unreachable_pub, clippy::needless_pass_by_value, clippy::unnecessary_wraps, clippy::unused_self)] #method)
 }
 

@@ -140,6 +140,13 @@ impl Message {
         self.port().unwrap_or(&self.output)
     }
 
+    /// Returns the earlier arguments of reminders: `Old` of `#[reminded(from = Old)]`.
+    pub(crate) fn reminded_from(&self, problems: &mut Problems) -> Vec<Type> {
+        let attributes = self.attributes(&["reminded"]).into_iter();
+        let types = attributes.flat_map(|it| attr::types(it, "from", "(u32, String)", problems));
+        types.collect()
+    }
+
     pub(crate) fn attributes(&self, names: &[&str]) -> Vec<&Attribute> {
         with_names(&self.input.attrs, names)
     }

@@ -64,6 +64,22 @@ fn check_message(message: &Message, local: bool, problems: &mut Problems) {
         check_param(param, local, problems);
     }
     check_reply(&message.output, local, problems);
+    check_reminded(message, local, problems);
+}
+
+fn check_reminded(message: &Message, local: bool, problems: &mut Problems) {
+    let [attribute, ..] = message.attributes(&["reminded"])[..] else {
+        return;
+    };
+    let before = problems.len();
+    if local {
+        problems.at(
+            attribute,
+            "the messages of a `local` actor cannot be saved as reminders: remove `local`",
+        );
+    } else if message.reminded_from(problems).is_empty() && problems.len() == before {
+        problems.at(attribute, "any message can be a reminder: remove this, or name earlier arguments with `#[reminded(from = (u32, String))]`");
+    }
 }
 
 fn check_signature(message: &Message, problems: &mut Problems) {

@@ -78,6 +78,18 @@ pub struct IncomingMethod<A: Actor> {
     /// Validates the body once, and returns the envelope with a port of
     /// `ReplyPort::remote(port, encode_reply)`.
     pub decode: fn(&Body, RemotePort) -> Result<A::Envelope, DecodeError>,
+    /// The shape of the arguments alone, which a reminder saves.
+    pub arguments: u64,
+    /// The earlier arguments that saved reminders may have.
+    pub older: &'static [OlderArguments<A>],
+}
+
+/// The arguments of one `from` in `#[reminded(from = ..)]`.
+pub struct OlderArguments<A: Actor> {
+    /// The shape of the argument tuple.
+    pub shape: u64,
+    /// Validates the tuple, and returns a cast with the present arguments.
+    pub decode: fn(&Body) -> Result<A::Envelope, DecodeError>,
 }
 
 impl<A: Actor> ActorWire<A> {

@@ -30,7 +30,7 @@ pub use self::cast::CastWhenRoom;
 pub use self::delayed::Delayed;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::error::{Failure, Refusal};
-pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire};
+pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
 
 use crate::actor::Actor;
 use crate::actor::raw_ref::RawRef;
@@ -116,14 +116,20 @@ impl<'a, M: Method> Request<'a, M> {
         CastWhenRoom::new(self)
     }
 
-    /// Casts the message after a delay, which is rounded up to milliseconds. Within an actor, the
-    /// cast is dropped when that incarnation of the actor ends first, also by `stop_after_idle`.
-    /// At its time it is then counted as lost, and logged at `debug`.
+    /// Casts the message after a delay; it is lost when the sending actor ends first, also by
+    /// idleness, while [`cx.remind`](crate::Context::remind) outlives that.
+    ///
+    /// The delay is rounded up to milliseconds. A lost cast is counted at its time, and logged at
+    /// `debug`.
     ///
     /// # Panics
     /// Outside of a tokio runtime, or on one without timers.
     pub fn after(self, delay: Duration) -> Delayed {
         delayed::cast_after(self.to.clone(), self.method, delay)
+    }
+
+    pub(crate) fn into_method(self) -> M {
+        self.method
     }
 }
 

@@ -9,8 +9,11 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
+use crate::actor::Actor;
+use crate::actor::context::Context;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::saved::Storage;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -208,15 +211,21 @@ impl<T> Caller<T> {
 
 impl<U, E> ReplyPort<Result<U, E>> {
     /// Answers with a handler's `Result`. Logs a warning (target `quorate::cast`) when a cast ends
-    /// in `Err`, as no caller gets the error.
+    /// in `Err`, as no caller gets the error. A reminder that ends in `Err` comes again.
     #[doc(hidden)]
-    pub fn __finish_result(self, actor: &'static str, method: &'static str, reply: Result<U, E>) {
+    pub fn __finish_result<A: Actor>(
+        self,
+        cx: &mut Context<A>,
+        method: &'static str,
+        reply: Result<U, E>,
+    ) {
         static LIMITER: LogLimiter = LogLimiter::new();
         if reply.is_err()
             && !self.is_call()
+            && !cx.storage().is_some_and(Storage::fail_reminder)
             && let Some(last_10s) = LIMITER.count()
         {
-            tracing::warn!(target: "quorate::cast", last_10s, actor, method, "a cast ended in an error");
+            tracing::warn!(target: "quorate::cast", last_10s, actor = A::NAME, method, "a cast ended in an error");
         }
         self.send(reply);
     }

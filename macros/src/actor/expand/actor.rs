@@ -120,7 +120,7 @@ fn dispatch_arm(actor: &Actor, message: &Message) -> TokenStream {
         let name = method.unraw().to_string();
         quote! {
             let __reply = #call #wait;
-            __port.__finish_result(<Self as ::quorate::Actor>::NAME, #name, __reply);
+            __port.__finish_result(__cx, #name, __reply);
         }
     };
     let answer = if is_async(message) {

@@ -4,11 +4,13 @@
 use proc_macro2::{Ident, Span, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use syn::ext::IdentExt;
+use syn::spanned::Spanned;
 use syn::{Token, Type};
 
-use super::super::model::{Actor, Message};
+use super::super::model::{Actor, Message, ParamKind};
 use super::actor::{call, is_async};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
+use crate::diag::Problems;
 
 /// Generates the enum whose values lie in the mailbox: arguments with their reply port.
 pub(super) fn envelope(actor: &Actor) -> TokenStream {
@@ -168,6 +170,9 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
     );
     let name = message.ident.unraw().to_string();
     let id_and_shape = id_and_shape(actor, &name, &quote!(#method<#ty>));
+    // The validation has reported the problems.
+    let older = message.reminded_from(&mut Problems::default());
+    let older = older.iter().map(|it| older_arguments(actor, message, it));
     quote! {
         #cfgs
         ::quorate::__private::IncomingMethod {
@@ -177,6 +182,44 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
                 ::core::result::Result::Ok(#envelope::#variant {
                     args: ::quorate::__private::Arguments::decode(__body)?,
                     port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method<#ty>>),
+                })
+            },
+            arguments: <<#method<#ty> as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SHAPE,
+            older: &[#(#older),*],
+        }
+    }
+}
+
+/// Generates the reader of a reminder's earlier arguments. Each becomes the argument at its
+/// position, and arguments that were added at the end get their defaults.
+fn older_arguments(actor: &Actor, message: &Message, older: &Type) -> TokenStream {
+    let types: Vec<_> = match older {
+        Type::Tuple(tuple) => tuple.elems.iter().collect(),
+        single => vec![single],
+    };
+    // The variable keeps its own span: that of a type from `macro_rules!` would hide it.
+    let old = quote!(__old);
+    let values = message.arguments().enumerate().map(|(index, param)| {
+        let (field, held) = (syn::Index::from(index), held_type(param));
+        match (types.get(index), &param.kind) {
+            (Some(ty), _) => {
+                quote_spanned!(ty.span()=> <#ty as ::core::convert::Into<#held>>::into(#old.#field))
+            }
+            (None, ParamKind::Text) => quote!(::core::convert::Into::into("")),
+            (None, ParamKind::Bytes) => quote!(::core::convert::Into::into(b"")),
+            (None, _) => quote!(<#held as ::core::default::Default>::default()),
+        }
+    });
+    let (envelope, variant) = (envelope_ident(actor), &message.variant);
+    let arguments = quote!(<(#(#types,)*) as ::quorate::__private::Arguments>);
+    quote! {
+        ::quorate::__private::OlderArguments {
+            shape: #arguments::SHAPE,
+            decode: |__body| {
+                let #old = #arguments::decode(__body)?;
+                ::core::result::Result::Ok(#envelope::#variant {
+                    args: (#(::quorate::__private::ArgumentOf(#values),)*),
+                    port: ::quorate::ReplyPort::none(),
                 })
             },
         }

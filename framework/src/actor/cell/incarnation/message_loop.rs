@@ -12,6 +12,7 @@
 //! 4. **A signal or an expired lease** ends the actor. All later steps run the actor's code, and
 //!    could put off a stop for ever.
 //! 5. **A state that was not saved** is made anew, before a hook or a message can act on it.
+//!    After a save that has changed the next reminder, its timer is set.
 //! 6. **`#[continued]`** finishes the work of the last handler, so no tick or message comes
 //!    between.
 //! 7. **[Timers](super::timers)** come before messages, or a backlog would starve the ticks. They
@@ -28,12 +29,14 @@ use std::task::{Context, Poll, ready};
 
 use tracing::Span;
 
-use super::timers::Due;
+use super::timers::{Due, Timers};
 use super::{Exit, Runner, start};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::state::{StateGuard, Turn};
+use crate::actor::cell::state::Turn;
 use crate::actor::cell::{self, Inbox};
+use crate::actor::context::AfterSave;
+use crate::actor::saved::reminders;
 use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::header::signals::Signal;
@@ -54,10 +57,11 @@ enum Next<A: Actor> {
     Interrupted(Signal),
     /// End because there was no message for `stop_after_idle`.
     Idle,
-    /// Make the actor anew, because its state was not saved.
-    Anew,
+    /// Do the work that a save has left.
+    AfterSave,
     Continue,
     Tick(usize),
+    Reminder,
     Item(MessageNode<Item<A>>),
 }
 
@@ -98,7 +102,7 @@ impl MessageLoop {
             cell.mailbox().release_capacity(inbox);
             // A handler that panicked or was interrupted is still there.
             turn.state.abort_handler();
-            if let Err(exit) = begin_hook(runner, &mut turn.state, next) {
+            if let Err(exit) = begin_hook(runner, &mut turn, next) {
                 return Poll::Ready(exit);
             }
         }
@@ -147,8 +151,8 @@ impl MessageLoop {
             if let Some(signal) = runner.interruption(Signal::Stop) {
                 return Some(Next::Interrupted(signal));
             }
-            if state.cx.starts_anew() {
-                return Some(Next::Anew);
+            if state.cx.after_save != AfterSave::Nothing {
+                return Some(Next::AfterSave);
             }
             if state.cx.goes_on() {
                 // Counted like messages: an actor may ask for this again and again.
@@ -162,6 +166,7 @@ impl MessageLoop {
             if let Some(timers) = &mut notes.timers {
                 match timers.poll(!mailbox.is_empty(inbox), task) {
                     Some(Due::Tick(index)) => return Some(Next::Tick(index)),
+                    Some(Due::Reminder) => return Some(Next::Reminder),
                     Some(Due::Stop) => return Some(Next::Idle),
                     Some(Due::Hibernate) => {
                         Mailbox::<Item<A>>::trim();
@@ -235,16 +240,24 @@ impl MessageLoop {
 /// The actor ends, for this reason.
 fn begin_hook<A: Actor>(
     runner: &Runner<'_, A>,
-    state: &mut StateGuard<'_, A>,
+    Turn { state, notes }: &mut Turn<'_, A>,
     next: Next<A>,
 ) -> Result<(), Exit> {
     match next {
         Next::End(reason) => return Err(Exit::Ended(*reason)),
         Next::Idle => return Err(Exit::Idle),
         Next::Interrupted(signal) => return Err(Exit::Ended(signal.reason())),
-        Next::Anew => {
+        Next::AfterSave if state.get().cx.starts_anew() => {
             let start = runner.cell.start_fn(false);
             state.begin_handler(|actor, cx| PooledFuture::new(start::start_anew(start, actor, cx)));
+        }
+        Next::AfterSave => {
+            let cx = &mut state.get().cx;
+            cx.after_save = AfterSave::Nothing;
+            Timers::set_alarm(&mut notes.timers, cx.storage().and_then(|it| it.alarm()));
+        }
+        Next::Reminder => {
+            state.begin_handler(|actor, cx| PooledFuture::new(reminders::deliver(actor, cx)));
         }
         Next::Continue => {
             state.begin_handler(|actor, cx| PooledFuture::new(actor.continued(cx)));

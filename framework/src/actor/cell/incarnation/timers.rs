@@ -1,30 +1,39 @@
-//! The timers of an incarnation: those of `#[tick]` methods, and those of an idle actor.
+//! The timers of an incarnation: those of `#[tick]` methods, of reminders, and of an idle actor.
 //!
 //! Ticks run in rounds, in which each due tick runs once. After a round, waiting messages come
 //! first for as long as the round took. So neither slow ticks nor a backlog starve the other.
 //!
-//! The idle time begins at the end of the last message, queued or inline. Ticks do not end it.
+//! Due reminders and waiting messages take turns, for the same reason.
+//!
+//! The idle time begins at the end of the last message or reminder. Ticks do not end it.
 
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::task::Context;
 use std::time::Duration;
 
+use tokio::task::coop::cooperative;
 use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep};
 
 use crate::actor::Actor;
 use crate::actor::cell::IdleTimes;
+use crate::actor::saved::Alarm;
 
-/// The timers of an actor that ticks, or that does something when it is idle.
+/// The timers of an actor that ticks, has a reminder, or does something when it is idle.
+#[derive(Default)]
 pub(crate) struct Timers {
     ticks: Ticks,
     hibernate: Idle,
     stop: Idle,
+    alarm: Option<Alarm>,
+    /// Whether a reminder has run since the last message.
+    has_reminded: bool,
 }
 
 /// The work that a timer asks for.
 pub(super) enum Due {
     /// Run the `#[tick]` method of this index.
     Tick(usize),
+    Reminder,
     Hibernate,
     Stop,
 }
@@ -38,8 +47,16 @@ impl Timers {
                 ticks: Ticks::new(A::TICKS),
                 hibernate: Idle::new(idle.hibernate),
                 stop: Idle::new(idle.stop),
+                ..Self::default()
             })
         })
+    }
+
+    /// Replaces the timer of the next reminder.
+    pub(super) fn set_alarm(timers: &mut Option<Box<Self>>, alarm: Option<Alarm>) {
+        if timers.is_some() || alarm.is_some() {
+            timers.get_or_insert_default().alarm = alarm;
+        }
     }
 
     /// Returns the work that comes before the next message.
@@ -47,13 +64,19 @@ impl Timers {
     /// With `has_messages`, no timer needs to wake the task: the loop asks again after the message.
     pub(super) fn poll(&mut self, has_messages: bool, task: &mut Context<'_>) -> Option<Due> {
         if has_messages {
-            return self.ticks.poll_before_message(task).map(Due::Tick);
+            if let Some(index) = self.ticks.poll_before_message(task) {
+                return Some(Due::Tick(index));
+            }
+            return (!self.has_reminded && self.poll_alarm(task)).then_some(Due::Reminder);
         }
         if let Some(index) = self.ticks.poll_round(task) {
             return Some(Due::Tick(index));
         }
-        // Between two rounds, as ticks that are always late must not keep the actor alive.
-        if self.stop.poll(task) {
+        // Between two rounds, as ticks that are always late must not put off the other timers.
+        if self.poll_alarm(task) {
+            return Some(Due::Reminder);
+        }
+        if !self.alarm.as_ref().is_some_and(|it| it.keeps_alive) && self.stop.poll(task) {
             return Some(Due::Stop);
         }
         if self.hibernate.poll(task) {
@@ -62,10 +85,25 @@ impl Timers {
         self.ticks.poll_round(task).map(Due::Tick)
     }
 
+    /// Returns true once, when the next reminder is due.
+    fn poll_alarm(&mut self, task: &mut Context<'_>) -> bool {
+        let Some(alarm) = &mut self.alarm else {
+            return false;
+        };
+        // A reminder may set a due successor again and again, and must let other tasks run.
+        let is_due = pin!(cooperative(&mut alarm.sleep)).poll(task).is_ready();
+        if is_due {
+            self.end_idle();
+            (self.alarm, self.has_reminded) = (None, true);
+        }
+        is_due
+    }
+
     /// Notes that the actor is not idle any more. The loop starts the idle time again.
     pub(crate) fn end_idle(&mut self) {
         self.hibernate.end();
         self.stop.end();
+        self.has_reminded = false;
     }
 
     /// Starts the idle time again after an inline call, which the loop does not see.
@@ -77,6 +115,7 @@ impl Timers {
 }
 
 /// Tells when an actor has been idle for so long.
+#[derive(Default)]
 struct Idle {
     after: Option<Duration>,
     sleep: Option<Pin<Box<Sleep>>>,
@@ -121,15 +160,17 @@ impl Idle {
 }
 
 /// The timers of the `#[tick]` methods. A late tick is not made up for.
+#[derive(Default)]
 struct Ticks {
     intervals: Box<[Interval]>,
     priority: Priority,
 }
 
 /// The work that comes first.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 enum Priority {
     /// Any due tick, which begins a round.
+    #[default]
     Ticks,
     /// The due ticks from the index `next` on.
     Round {

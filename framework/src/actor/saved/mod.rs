@@ -1,0 +1,196 @@
+//! Saved state and reminders: the part of an actor that outlives its instances.
+//!
+//! ```text
+//! store, clock     the stores, and their time
+//! saving, storage  one write; the contents that an incarnation knows to be saved
+//! reminders        messages that an actor saves for itself, and their delivery
+//! packed           the bytes of a state with reminders
+//! view             a state as JSON text
+//! ```
+
+mod clock;
+mod packed;
+pub(crate) mod reminders;
+mod saving;
+mod storage;
+mod store;
+mod view;
+
+use std::fmt;
+
+pub use self::clock::{ClockFuture, WallClock};
+pub use self::saving::Saving;
+use self::storage::Change;
+pub use self::storage::REMINDERS_MAX;
+pub(crate) use self::storage::{Alarm, Storage};
+pub use self::store::{FileStore, MemoryStore, StateStore, Storing};
+pub use self::view::StateView;
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::header::exit::ExitReason;
+use crate::message::{Archive, Body, DecodeError, Message, fingerprint, shape};
+
+/// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when
+/// `#[init]` has a parameter with `#[saved]`.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` saves no state of this type",
+    label = "this actor does not save that",
+    note = "let its `#[init]` take the saved state, `#[saved] state: Option<State>`, and save a `&State`"
+)]
+pub trait Stateful<S: Message>: Actor {
+    /// Reads a state that was saved with an earlier type. `None` if its type is not known.
+    #[doc(hidden)]
+    fn read_older(saved: &StoredState) -> Option<Result<S, DecodeError>> {
+        let _ = saved;
+        None
+    }
+}
+
+/// A state in its encoded form, with its reminders, as a [`StateStore`] keeps it.
+#[derive(Clone, PartialEq, Eq)]
+pub struct StoredState {
+    /// Identifies the structure of the state's type.
+    pub shape: u64,
+    /// The encoded value.
+    pub bytes: Vec<u8>,
+}
+
+impl StoredState {
+    /// Returns the [`shape`](Self::shape) of states whose type has this [`Message::SHAPE`].
+    #[doc(hidden)]
+    pub fn shape_for(type_shape: u64) -> u64 {
+        shape::number(type_shape, fingerprint::format().into())
+    }
+
+    /// Encodes a state.
+    pub fn of<T: Message>(state: &T) -> Self {
+        Self {
+            shape: shape_of::<T>(),
+            bytes: Archive::of(state).as_bytes().to_vec(),
+        }
+    }
+
+    /// Reads a state that was saved as a `T`. `None` if the type has another structure.
+    ///
+    /// # Errors
+    /// The bytes are damaged, or they have a ref and this runs outside of
+    /// [`System::read_saved`](crate::System::read_saved).
+    pub fn read<T: Message>(&self) -> Option<Result<T, DecodeError>> {
+        let (shape, bytes) = match self.split() {
+            Some((state, _)) => state?,
+            None => (self.shape, &*self.bytes),
+        };
+        if shape != shape_of::<T>() {
+            return None;
+        }
+        let archive = Archive::<T>::validate(Body::new(bytes.to_vec().into()));
+        Some(archive.and_then(|archive| archive.to_owned()))
+    }
+}
+
+impl fmt::Debug for StoredState {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { shape, bytes } = self;
+        write!(f, "StoredState({shape:016x}, {} bytes)", bytes.len())
+    }
+}
+
+/// The structure of the type, and the archive format of this build.
+fn shape_of<T: Message>() -> u64 {
+    StoredState::shape_for(T::SHAPE)
+}
+
+/// Reason why a state was not saved. It can be a reply, also to another node.
+#[quorate::message]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SaveError {
+    /// The store did not confirm the state in time. Nobody knows whether it has it.
+    InDoubt,
+    /// The state is larger than this number of bytes.
+    TooLarge(u64),
+    /// The store is full.
+    Full,
+    /// The store failed, for this reason.
+    Failed(String),
+}
+
+impl fmt::Display for SaveError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::InDoubt => f.write_str("nobody knows whether the state was saved"),
+            Self::TooLarge(bytes_max) => {
+                write!(
+                    f,
+                    "the state was not saved: it is larger than {bytes_max} bytes"
+                )
+            }
+            Self::Full => f.write_str("the state was not saved: the store is full"),
+            Self::Failed(why) => write!(f, "the state was not saved: {why}"),
+        }
+    }
+}
+
+impl std::error::Error for SaveError {}
+
+impl<A: Actor> Context<A> {
+    /// Saves the state of this actor. When this returns `Ok`, the state outlives the actor: later
+    /// instances start from this state or a later one.
+    ///
+    /// Save before you answer: then a caller never hears of a change that is lost later.
+    /// Reminders stay as they are, unless the methods of [`Saving`] change them.
+    ///
+    /// A singleton of `quorate-regions` saves in a majority of the regions, within a lease term.
+    ///
+    /// A saved [ref](crate::ActorRef) to a singleton, a keyed actor or a child of a cluster
+    /// supervisor works again in later instances. A ref to any other actor is `Gone` there.
+    ///
+    /// # Errors
+    /// The state may be saved or not. Return the error to the caller. Before its next message, the
+    /// actor is made anew by its `#[init]`, from the last saved state. This is no restart for its
+    /// supervisor: the messages in its mailbox, its links and its delayed casts stay. Its tasks,
+    /// monitors and registrations end.
+    ///
+    /// # Cancel safety
+    /// Do not drop this future before its end. An actor with a lease loses it then, so that it
+    /// cannot answer; any other is made anew.
+    pub fn save<S: Message>(&mut self, state: &S) -> Saving<'_, A>
+    where
+        A: Stateful<S>,
+    {
+        Saving::new(self, vec![Change::State(StoredState::of(state))])
+    }
+
+    /// Deletes the saved state and all reminders. Otherwise like [`save`](Self::save).
+    ///
+    /// # Errors
+    /// As for [`save`](Self::save).
+    ///
+    /// # Cancel safety
+    /// As for [`save`](Self::save).
+    pub fn forget(&mut self) -> Saving<'_, A> {
+        Saving::new(self, vec![Change::Forget])
+    }
+}
+
+/// Decodes a state that was loaded for an instance that starts.
+pub(crate) fn decode<A, S>(saved: Option<StoredState>) -> Result<Option<S>, ExitReason>
+where
+    A: Stateful<S>,
+    S: Message,
+{
+    let Some(saved) = saved else {
+        return Ok(None);
+    };
+    match saved.read().or_else(|| A::read_older(&saved)) {
+        Some(Ok(state)) => Ok(Some(state)),
+        Some(Err(error)) => Err(ExitReason::error(format_args!(
+            "its saved state is damaged: {error}"
+        ))),
+        None => Err(ExitReason::error(format_args!(
+            "its saved state has another structure ({:016x}) than the type that it is read as ({:016x}); \
+             the saved state was not changed; `#[saved(from = OldState)]` reads older types",
+            saved.shape,
+            shape_of::<S>()
+        ))),
+    }
+}

@@ -1,0 +1,248 @@
+//! The packed form: a state and its reminders as one [`StoredState`], so that one write has both.
+//!
+//! A state without reminders is not packed. These bytes are stored for ever; never change them.
+//!
+//! ```text
+//! packed     0 extras  |  1 shape:u64 state:bytes extras
+//! extras     version:u8 (tag:u8 content:bytes)*
+//! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
+//!            method:bytes shape:u64 arguments:bytes                     one reminder
+//! bytes      length:u32 and that many bytes
+//! ```
+//! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
+//! A change that this release must not ignore needs another version: the actor then does not start.
+
+use std::time::SystemTime;
+
+use super::StoredState;
+use super::clock::time_of;
+use crate::message::shape;
+
+const VERSION: u8 = 1;
+const REMINDER_TAG: u8 = 1;
+
+/// All that an actor has saved.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Contents {
+    pub(super) state: Option<StoredState>,
+    pub(super) extras: Extras,
+}
+
+/// The data that is saved beside a state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Extras {
+    pub(super) reminders: Vec<Reminder>,
+    /// The entries of later releases, with their tags.
+    unknown: Vec<(u8, Vec<u8>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Reminder {
+    /// Tells the reminder from a successor of the same name, and orders those of the same time.
+    pub(super) number: u64,
+    /// The time of the next attempt, in milliseconds since 1970.
+    pub(super) due: u64,
+    pub(super) failures: u32,
+    /// Whether the program of the last attempt could not read the message.
+    pub(super) is_stuck: bool,
+    pub(super) name: String,
+    pub(super) message: SavedMessage,
+}
+
+/// The message of a reminder. It does not name the actor's type, which may be renamed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct SavedMessage {
+    pub(super) method: String,
+    pub(super) arguments: StoredState,
+}
+
+impl Contents {
+    /// Returns `None` if the bytes are damaged, or of another version.
+    pub(super) fn unpack(stored: Option<StoredState>) -> Option<Self> {
+        let (state, extras) = match stored {
+            Some(packed) if packed.is_packed() => {
+                let (state, extras) = packed.split()?;
+                (state.map(owned), Extras::decode(extras)?)
+            }
+            state => (state, Extras::default()),
+        };
+        Some(Self { state, extras })
+    }
+
+    pub(super) fn pack(&self) -> Option<StoredState> {
+        let extras = (self.extras != Extras::default()).then(|| self.extras.encode());
+        StoredState::from_parts(self.state.clone(), extras)
+    }
+}
+
+impl Extras {
+    /// Returns the reminder that is due first.
+    pub(super) fn next(&self) -> Option<&Reminder> {
+        self.reminders.iter().min_by_key(|it| (it.due, it.number))
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
+        let mut out = vec![VERSION];
+        for (tag, content) in reminders.chain(self.unknown.iter().cloned()) {
+            out.push(tag);
+            put_bytes(&mut out, &content);
+        }
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let (mut input, mut extras) = (Input(bytes.strip_prefix(&[VERSION])?), Self::default());
+        while let Some([tag]) = input.array() {
+            match (tag, input.bytes()?) {
+                (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
+                (tag, content) => extras.unknown.push((tag, content.to_vec())),
+            }
+        }
+        Some(extras)
+    }
+}
+
+impl Reminder {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        out.extend(self.number.to_le_bytes());
+        out.extend(self.due.to_le_bytes());
+        out.extend(self.failures.to_le_bytes());
+        out.push(self.is_stuck.into());
+        put_bytes(&mut out, self.name.as_bytes());
+        put_bytes(&mut out, self.message.method.as_bytes());
+        put_state(&mut out, &self.message.arguments);
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = Input(bytes);
+        let reminder = Self {
+            number: u64::from_le_bytes(input.array()?),
+            due: u64::from_le_bytes(input.array()?),
+            failures: u32::from_le_bytes(input.array()?),
+            is_stuck: input.array()? != [0],
+            name: input.text()?,
+            message: SavedMessage {
+                method: input.text()?,
+                arguments: owned(input.state()?),
+            },
+        };
+        input.0.is_empty().then_some(reminder)
+    }
+}
+
+#[doc(hidden)]
+impl StoredState {
+    /// The shape of a state that is packed with reminders.
+    pub const PACKED_SHAPE: u64 = shape::start("packed state");
+
+    /// Returns the time at which the actor must run for its next reminder.
+    pub fn next_reminder(&self) -> Option<SystemTime> {
+        Some(time_of(self.extras()?.next()?.due))
+    }
+
+    /// Describes each reminder whose message the actor could not read at the last attempt.
+    pub fn stuck_reminders(&self) -> Vec<String> {
+        let reminders = self.extras().unwrap_or_default().reminders.into_iter();
+        let describe = |it: Reminder| {
+            format!(
+                "the reminder {:?} for the method `{}`",
+                it.name, it.message.method
+            )
+        };
+        reminders.filter(|it| it.is_stuck).map(describe).collect()
+    }
+
+    /// Returns the shape of the actor's own state. `None` if there are only reminders.
+    pub fn state_shape(&self) -> Option<u64> {
+        match self.split() {
+            Some((state, _)) => state.map(|(shape, _)| shape),
+            None => Some(self.shape),
+        }
+    }
+
+    /// Returns the actor's own state and the encoded reminders. Damaged bytes count as a state,
+    /// which no type reads.
+    pub fn into_parts(self) -> (Option<Self>, Option<Vec<u8>>) {
+        match self.split() {
+            Some((state, extras)) => (state.map(owned), Some(extras.to_vec())),
+            None => (Some(self), None),
+        }
+    }
+
+    /// Undoes [`into_parts`](Self::into_parts).
+    pub fn from_parts(state: Option<Self>, reminders: Option<Vec<u8>>) -> Option<Self> {
+        let Some(extras) = reminders else {
+            return state;
+        };
+        let (shape, mut bytes) = (Self::PACKED_SHAPE, vec![state.is_some().into()]);
+        if let Some(state) = &state {
+            put_state(&mut bytes, state);
+        }
+        bytes.reserve_exact(extras.len());
+        bytes.extend(extras);
+        Some(Self { shape, bytes })
+    }
+
+    fn is_packed(&self) -> bool {
+        self.shape == Self::PACKED_SHAPE
+    }
+
+    fn extras(&self) -> Option<Extras> {
+        Extras::decode(self.split()?.1)
+    }
+
+    /// Returns the state and the extras. `None` if this is not packed, or damaged.
+    pub(super) fn split(&self) -> Option<(Option<BorrowedState<'_>>, &[u8])> {
+        let mut input = self.is_packed().then_some(Input(&self.bytes))?;
+        let state = match input.array()? {
+            [0] => None,
+            [1] => Some(input.state()?),
+            _ => return None,
+        };
+        Some((state, input.0))
+    }
+}
+
+/// The shape and the bytes of a state.
+type BorrowedState<'a> = (u64, &'a [u8]);
+
+fn owned((shape, bytes): BorrowedState<'_>) -> StoredState {
+    let bytes = bytes.to_vec();
+    StoredState { shape, bytes }
+}
+
+fn put_state(out: &mut Vec<u8>, state: &StoredState) {
+    out.extend(state.shape.to_le_bytes());
+    put_bytes(out, &state.bytes);
+}
+
+fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    let length = u32::try_from(bytes.len()).expect("the offsets in an archive have 32 bits");
+    out.extend(length.to_le_bytes());
+    out.extend(bytes);
+}
+
+/// The bytes that are not read yet.
+struct Input<'a>(&'a [u8]);
+
+impl<'a> Input<'a> {
+    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+        self.0.split_off(..N)?.try_into().ok()
+    }
+
+    fn bytes(&mut self) -> Option<&'a [u8]> {
+        let length = u32::from_le_bytes(self.array()?);
+        self.0.split_off(..usize::try_from(length).ok()?)
+    }
+
+    fn text(&mut self) -> Option<String> {
+        String::from_utf8(self.bytes()?.to_vec()).ok()
+    }
+
+    fn state(&mut self) -> Option<BorrowedState<'a>> {
+        Some((u64::from_le_bytes(self.array()?), self.bytes()?))
+    }
+}

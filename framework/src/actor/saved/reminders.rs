@@ -1,0 +1,221 @@
+//! Reminders: messages that an actor saves for itself, and their delivery.
+//!
+//! A reminder never waits in the mailbox. The message loop reads it from the saved contents when
+//! its turn begins, so a reminder that was cancelled or replaced cannot run.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::time::{Duration, SystemTime};
+
+use rkyv::util::AlignedVec;
+
+use super::packed::{Reminder, SavedMessage};
+use super::storage::Change;
+use super::{SaveError, Saving, StoredState};
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::context::Context;
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{IncomingMethod, Method, Request};
+use crate::header::exit::log_failure;
+use crate::header::{Header, panics};
+use crate::lease::fencing::FencingToken;
+use crate::message::form::Form;
+use crate::message::{Body, FrameBuf};
+
+/// The largest archive of the arguments of a reminder.
+const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
+
+impl<A: Actor> Context<A> {
+    /// Saves a message that this actor gets after a delay, even if it has ended or moved by then.
+    ///
+    /// A reminder of the same name is replaced; others stay. [`Saving::remind`] sets one in the
+    /// same write as the state.
+    ///
+    /// - **At least once.** The reminder is removed when its handler has returned, or by
+    ///   [`Saving::done`]. If the handler panics or returns `Err`, the reminder comes again: after
+    ///   2 s, then twice as late each time, at most an hour apart.
+    /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
+    ///   one actor come in the order of their times.
+    /// - **Never dropped.** If a later program lacks the method or has changed its arguments, the
+    ///   reminder counts as failed. `#[reminded(from = OldArguments)]` reads older arguments.
+    ///
+    /// An actor of `quorate-regions` has a store. Any other needs
+    /// [`store`](crate::ChildSpec::store) or [`reminder_store`](crate::ChildSpec::reminder_store).
+    /// The messages of an `#[actor(local)]` cannot be saved, and the build fails.
+    ///
+    /// # Errors
+    /// As for [`save`](Self::save). Nothing is written if an argument has an [`ActorRef`], or
+    /// beyond the bounds: [`REMINDERS_MAX`](crate::REMINDERS_MAX), 256 bytes of a name, 64 KiB of
+    /// arguments.
+    ///
+    /// # Cancel safety
+    /// As for [`save`](Self::save).
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// # use quorate::prelude::*;
+    /// # use std::time::Duration;
+    /// # #[actor] #[derive(Default)] pub struct Trial;
+    /// #[actor]
+    /// impl Trial {
+    ///     pub async fn begin(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    ///         cx.remind("end", |me| me.end(), Duration::from_hours(24 * 30)).await
+    ///     }
+    ///
+    ///     pub fn end(&mut self) {
+    ///         println!("the trial is over");
+    ///     }
+    /// }
+    /// ```
+    pub fn remind<M: Method<Actor = A>>(
+        &mut self,
+        name: &str,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+        after: Duration,
+    ) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).remind(name, message, after)
+    }
+
+    /// Sets a reminder for a time. One of the past is due at once. Otherwise like
+    /// [`remind`](Self::remind).
+    pub fn remind_at<M: Method<Actor = A>>(
+        &mut self,
+        name: &str,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+        at: SystemTime,
+    ) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).remind_at(name, message, at)
+    }
+
+    /// Removes the reminder of this name, if there is one. After `Ok` it does not run, even if it
+    /// is due. Errors and cancel safety are those of [`save`](Self::save).
+    pub fn cancel_reminder(&mut self, name: &str) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).cancel_reminder(name)
+    }
+}
+
+impl SavedMessage {
+    pub(super) fn of<M: Method>(message: &M) -> Result<Self, SaveError> {
+        let wire = const {
+            M::WIRE.expect("a reminder saves its message: remove `local` from `#[actor(local)]`")
+        };
+        let mut bytes = AlignedVec::new();
+        let mut buf = FrameBuf::new(&mut bytes, ARGUMENT_BYTES_MAX);
+        let encoded = Form::Refused.scope(|| (wire.encode)(message, &mut buf));
+        encoded.map_err(|error| {
+            SaveError::Failed(format!("`{}` cannot be a reminder: {error}", M::NAME))
+        })?;
+        let method = method_of::<M::Actor>(M::NAME).expect("an actor lists all its messages");
+        Ok(Self {
+            method: M::NAME.to_owned(),
+            arguments: StoredState {
+                shape: StoredState::shape_for(method.arguments),
+                bytes: bytes.to_vec(),
+            },
+        })
+    }
+
+    /// Returns the message as a cast. `None` if this program cannot read it.
+    fn read<A: Actor>(&self) -> Option<A::Envelope> {
+        let method = method_of::<A>(&self.method)?;
+        let body = Body::new(self.arguments.bytes.clone().into());
+        let is_saved = |shape| StoredState::shape_for(shape) == self.arguments.shape;
+        if is_saved(method.arguments) {
+            return (method.decode)(&body, RemotePort::none()).ok();
+        }
+        let older = method.older.iter().find(|it| is_saved(it.shape))?;
+        (older.decode)(&body).ok()
+    }
+}
+
+fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
+    A::WIRE?.methods.iter().find(|method| method.name == name)
+}
+
+/// Runs the handler of the next reminder, which is due, and saves the outcome.
+pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
+    cx.reset_alarm();
+    let Some(storage) = cx.storage() else { return };
+    let Some(reminder) = storage.saved.extras.next().cloned() else {
+        return;
+    };
+    (storage.serving, storage.has_handler_failed) = (Some(reminder.number), false);
+    // A panic waits until the later time is saved. Otherwise each restart would panic at once.
+    let was_read = {
+        let mut handler = pin!(handle(actor, cx, &reminder.message));
+        poll_fn(|task| panics::poll_caught(handler.as_mut(), task)).await
+    };
+    let has_failed = cx.starts_anew() || cx.storage().is_some_and(|it| it.has_handler_failed);
+    let outcome = if was_read == Ok(true) && !has_failed {
+        Change::Done
+    } else {
+        let is_stuck = was_read == Ok(false);
+        log_failed(cx.header(), &reminder, is_stuck);
+        Change::Postpone { is_stuck }
+    };
+    let is_saved = save_outcome(cx, reminder.number, outcome).await.is_some();
+    if let Some(storage) = cx.storage() {
+        storage.serving = None;
+        storage.unsaved_attempts = if is_saved {
+            0
+        } else {
+            storage.unsaved_attempts + 1
+        };
+    }
+    if let Err(panic) = was_read {
+        panics::pass_on(panic);
+    }
+}
+
+/// Runs the method. Returns false if this program cannot read the message.
+async fn handle<A: Actor>(actor: &mut A, cx: &mut Context<A>, message: &SavedMessage) -> bool {
+    let Some(envelope) = message.read::<A>() else {
+        return false;
+    };
+    cx.set_caller(FencingToken::NONE);
+    cx.header().set_handling(A::method_index(&envelope));
+    if A::is_async(&envelope) {
+        actor.handle(envelope, cx).0.as_mut().await;
+    } else {
+        actor.handle_now(envelope, cx);
+    }
+    true
+}
+
+/// Changes the reminder with this number, unless its handler has removed or replaced it.
+async fn save_outcome<A: Actor>(cx: &mut Context<A>, number: u64, outcome: Change) -> Option<()> {
+    let is_in_doubt = cx.starts_anew();
+    let storage = cx.storage()?;
+    if is_in_doubt {
+        storage.load().await.ok()?;
+    }
+    let reminders = &storage.saved.extras.reminders;
+    if reminders.iter().any(|it| it.number == number) {
+        Saving::new(cx, vec![outcome]).await.ok()?;
+    }
+    Some(())
+}
+
+fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool) {
+    let (reminder, method) = (&failed.name, &failed.message.method);
+    if is_stuck {
+        log_failure!(
+            header,
+            ERROR,
+            "a reminder is kept for later: its method is gone or has other arguments; bring the \
+             method back, or give it `#[reminded(from = OldArguments)]`",
+            reminder,
+            method
+        );
+    } else {
+        log_failure!(
+            header,
+            WARN,
+            "the handler of a reminder has failed",
+            reminder,
+            method
+        );
+    }
+}

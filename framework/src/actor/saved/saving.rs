@@ -1,0 +1,161 @@
+//! [`Saving`]: one write of an actor, with its state, its reminders, or both.
+
+use std::fmt;
+use std::pin::Pin;
+use std::task::{self, Poll};
+use std::time::{Duration, SystemTime};
+
+use super::clock::millis_of;
+use super::packed::{Contents, SavedMessage};
+use super::storage::{Change, DueTime};
+use super::{SaveError, Storing};
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::context::Context;
+use crate::actor::request::{Method, Request};
+use crate::header::Header;
+use crate::header::exit::log_failure;
+
+/// The longest name of a reminder.
+const NAME_BYTES_MAX: usize = 256;
+
+/// The future of [`Context::save`] and [`Context::remind`]. Its methods add to the same write, so
+/// that all changes are saved or none.
+///
+/// # Panics
+/// The methods panic once the future has been polled.
+#[must_use = "a state is saved by `.await`"]
+pub struct Saving<'c, A: Actor> {
+    cx: &'c mut Context<A>,
+    progress: Progress,
+}
+
+enum Progress {
+    /// The changes so far, or the error of the first change that cannot be saved.
+    Collecting(Result<Vec<Change>, SaveError>),
+    Writing(Storing<Contents>),
+    Ended,
+}
+
+impl<'c, A: Actor> Saving<'c, A> {
+    pub(super) fn new(cx: &'c mut Context<A>, changes: Vec<Change>) -> Self {
+        let progress = Progress::Collecting(Ok(changes));
+        Self { cx, progress }
+    }
+
+    /// Sets a reminder in this write, as [`Context::remind`] does.
+    pub fn remind<M: Method<Actor = A>>(
+        self,
+        name: &str,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+        after: Duration,
+    ) -> Self {
+        self.with_reminder(name, message, DueTime::After(after))
+    }
+
+    /// Sets a reminder in this write, as [`Context::remind_at`] does.
+    pub fn remind_at<M: Method<Actor = A>>(
+        self,
+        name: &str,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+        at: SystemTime,
+    ) -> Self {
+        self.with_reminder(name, message, DueTime::At(millis_of(at)))
+    }
+
+    /// Removes the reminder of this name in this write, if there is one.
+    pub fn cancel_reminder(self, name: &str) -> Self {
+        self.with(Ok(Change::Cancel(name.to_owned())))
+    }
+
+    /// Removes the reminder that this handler serves, in this write. So the reminder changes the
+    /// saved state exactly once. Does nothing in a handler that no reminder has started.
+    pub fn done(self) -> Self {
+        self.with(Ok(Change::Done))
+    }
+
+    fn with_reminder<M: Method<Actor = A>>(
+        self,
+        name: &str,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+        due: DueTime,
+    ) -> Self {
+        if name.len() > NAME_BYTES_MAX {
+            let why = format!("the name of a reminder has at most {NAME_BYTES_MAX} bytes");
+            return self.with(Err(SaveError::Failed(why)));
+        }
+        let message = SavedMessage::of(&message(&self.cx.me()).into_method());
+        self.with(message.map(|message| Change::Remind(name.to_owned(), message, due)))
+    }
+
+    fn with(mut self, change: Result<Change, SaveError>) -> Self {
+        let Progress::Collecting(collected) = &mut self.progress else {
+            panic!("a save was changed after it had begun");
+        };
+        match (collected.as_mut(), change) {
+            (Ok(changes), Ok(change)) => changes.push(change),
+            (Ok(_), Err(error)) => *collected = Err(error),
+            (Err(_), _) => {}
+        }
+        self
+    }
+
+    fn poll_write(&mut self, task: &mut task::Context<'_>) -> Poll<Result<(), SaveError>> {
+        let storage = self.cx.storage().ok_or_else(no_store)?;
+        if let Progress::Collecting(changes) = &mut self.progress {
+            let changes = std::mem::replace(changes, Ok(Vec::new()))?;
+            self.progress = Progress::Writing(storage.write(changes));
+        }
+        let Progress::Writing(writing) = &mut self.progress else {
+            panic!("a save was polled after its end");
+        };
+        let saved = task::ready!(writing.as_mut().poll(task))?;
+        let due_before = storage.next_due();
+        storage.saved = saved;
+        if storage.next_due() != due_before {
+            self.cx.reset_alarm();
+        }
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl<A: Actor> Future for Saving<'_, A> {
+    type Output = Result<(), SaveError>;
+
+    fn poll(mut self: Pin<&mut Self>, task: &mut task::Context<'_>) -> Poll<Self::Output> {
+        let saved = task::ready!(self.poll_write(task));
+        self.progress = Progress::Ended;
+        if let Err(error) = &saved {
+            log_not_saved(self.cx.header(), error);
+            self.cx.start_anew();
+        }
+        Poll::Ready(saved)
+    }
+}
+
+fn no_store() -> SaveError {
+    let why = "the actor has no store, or could not be made anew; a spec gets one by `store` or \
+               `reminder_store`";
+    SaveError::Failed(why.to_owned())
+}
+
+fn log_not_saved(header: &Header, error: &SaveError) {
+    log_failure!(header, WARN, "an actor starts again from its last saved state", %error);
+}
+
+impl<A: Actor> Drop for Saving<'_, A> {
+    fn drop(&mut self) {
+        if !matches!(self.progress, Progress::Ended) {
+            self.cx.start_anew();
+            if let Some(storage) = self.cx.storage() {
+                storage.store.abandon();
+            }
+        }
+    }
+}
+
+impl<A: Actor> fmt::Debug for Saving<'_, A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Saving")
+    }
+}

@@ -1,0 +1,180 @@
+//! [`Storage`]: the store of one incarnation, and the contents that the store has confirmed last.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::clock::{ClockFuture, millis, millis_of, time_of};
+use super::packed::{Contents, Reminder, SavedMessage};
+use super::{SaveError, StateStore, StoredState, Storing};
+use crate::header::exit::ExitReason;
+
+/// The greatest number of reminders of one actor. Each save writes all of them.
+pub const REMINDERS_MAX: usize = 1_024;
+
+/// The wait after the first failure of a reminder. It doubles with each further one. With less, one
+/// panicking reminder would come near the default restart limit of a supervisor.
+const BACKOFF_MIN: Duration = Duration::from_secs(2);
+const BACKOFF_MAX: Duration = Duration::from_hours(1);
+
+pub(crate) struct Storage {
+    pub(super) store: Arc<dyn StateStore>,
+    /// A write that changes only reminders must repeat the state, so the state is kept too.
+    pub(super) saved: Contents,
+    /// The number of the reminder whose handler runs.
+    pub(super) serving: Option<u64>,
+    /// Whether that handler has returned an `Err`.
+    pub(super) has_handler_failed: bool,
+    /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
+    /// run in a busy loop without a back-off in memory.
+    pub(super) unsaved_attempts: u32,
+}
+
+/// A part of one write.
+pub(super) enum Change {
+    State(StoredState),
+    Forget,
+    Remind(String, SavedMessage, DueTime),
+    Cancel(String),
+    /// Removes the reminder that is served.
+    Done,
+    /// Gives the reminder that is served a later time.
+    Postpone {
+        is_stuck: bool,
+    },
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum DueTime {
+    At(u64),
+    After(Duration),
+}
+
+/// The timer of an actor's next reminder.
+pub(crate) struct Alarm {
+    pub(crate) sleep: ClockFuture<()>,
+    /// Whether the actor must not end by idleness, as nothing would start it at the right time.
+    pub(crate) keeps_alive: bool,
+}
+
+impl Storage {
+    pub(crate) fn new(store: Arc<dyn StateStore>) -> Self {
+        Self {
+            store,
+            saved: Contents::default(),
+            serving: None,
+            has_handler_failed: false,
+            unsaved_attempts: 0,
+        }
+    }
+
+    /// Reads the store, and returns the actor's own state.
+    pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
+        let stored = self.store.load().await.map_err(ExitReason::error)?;
+        self.saved = Contents::unpack(stored).ok_or_else(|| {
+            ExitReason::error(
+                "its saved reminders are damaged, or of a later release of quorate; the saved \
+                 state was not changed",
+            )
+        })?;
+        Ok(self.saved.state.clone())
+    }
+
+    /// Writes these changes at once. The future returns the new contents.
+    pub(super) fn write(&self, changes: Vec<Change>) -> Storing<Contents> {
+        let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
+        let mut next = Contents {
+            state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
+            extras: self.saved.extras.clone(),
+        };
+        let (store, serving) = (Arc::clone(&self.store), self.serving);
+        Box::pin(async move {
+            let mut now = 0;
+            if changes.iter().any(Change::needs_time) {
+                now = millis_of(store.clock().now().await);
+            }
+            for change in changes {
+                change.apply(&mut next, now, serving);
+            }
+            if next.extras.reminders.len() > REMINDERS_MAX {
+                return Err(SaveError::Failed(format!(
+                    "an actor has at most {REMINDERS_MAX} reminders; keep the list in its state, \
+                     and one reminder for the earliest entry"
+                )));
+            }
+            store.save(next.pack()).await.map(|()| next)
+        })
+    }
+
+    /// Notes that a handler has returned `Err`. Returns whether the handler serves a reminder.
+    pub(crate) fn fail_reminder(&mut self) -> bool {
+        self.has_handler_failed = true;
+        self.serving.is_some()
+    }
+
+    /// Returns the time of the next reminder.
+    pub(super) fn next_due(&self) -> Option<u64> {
+        self.saved.extras.next().map(|it| it.due)
+    }
+
+    /// Returns the timer for the next reminder, if there is one.
+    pub(crate) fn alarm(&self) -> Option<Alarm> {
+        let (due, store) = (time_of(self.next_due()?), Arc::clone(&self.store));
+        let pause = self.unsaved_attempts.checked_sub(1).map(backoff);
+        Some(Alarm {
+            keeps_alive: pause.is_some() || !store.wakes_actor(),
+            sleep: Box::pin(async move {
+                if let Some(pause) = pause {
+                    tokio::time::sleep(pause).await;
+                }
+                store.clock().sleep_until(due).await;
+            }),
+        })
+    }
+}
+
+impl Change {
+    fn needs_time(&self) -> bool {
+        matches!(
+            self,
+            Self::Remind(.., DueTime::After(_)) | Self::Postpone { .. }
+        )
+    }
+
+    fn apply(self, to: &mut Contents, now: u64, serving: Option<u64>) {
+        let reminders = &mut to.extras.reminders;
+        let after = |delay| now.saturating_add(millis(delay));
+        match self {
+            Self::State(state) => to.state = Some(state),
+            Self::Forget => *to = Contents::default(),
+            Self::Remind(name, message, due) => {
+                // The served reminder may be removed already. Its number must not be used again.
+                let highest = reminders.iter().map(|it| it.number).chain(serving).max();
+                reminders.retain(|it| it.name != name);
+                reminders.push(Reminder {
+                    number: highest.unwrap_or(0).wrapping_add(1),
+                    due: match due {
+                        DueTime::At(time) => time,
+                        DueTime::After(delay) => after(delay),
+                    },
+                    failures: 0,
+                    is_stuck: false,
+                    name,
+                    message,
+                });
+            }
+            Self::Cancel(name) => reminders.retain(|it| it.name != name),
+            Self::Done => reminders.retain(|it| Some(it.number) != serving),
+            Self::Postpone { is_stuck } => {
+                if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
+                    failed.due = after(backoff(failed.failures));
+                    failed.failures = failed.failures.saturating_add(1);
+                    failed.is_stuck = is_stuck;
+                }
+            }
+        }
+    }
+}
+
+fn backoff(earlier_failures: u32) -> Duration {
+    (BACKOFF_MIN * 2u32.saturating_pow(earlier_failures)).min(BACKOFF_MAX)
+}

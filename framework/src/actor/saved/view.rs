@@ -1,0 +1,37 @@
+//! [`StateView`]: a saved state as JSON text, for a database that shows it to SQL.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::{Stateful, StoredState};
+use crate::actor::system::System;
+use crate::message::Message;
+use crate::runtime::panics;
+
+type ViewFn = dyn Fn(&System, &StoredState) -> Option<String> + Send + Sync;
+
+/// The function of [`ChildSpec::view`](crate::ChildSpec::view), without the type of the state.
+#[derive(Clone)]
+pub struct StateView(Arc<ViewFn>);
+
+impl StateView {
+    pub(crate) fn new<A: Stateful<S>, S: Message, V: fmt::Display>(
+        view: impl Fn(&S) -> V + Send + Sync + 'static,
+    ) -> Self {
+        Self(Arc::new(move |system, saved| {
+            let state = system.read_saved(|| saved.read().or_else(|| A::read_older(saved)));
+            Some(view(&state?.ok()?).to_string())
+        }))
+    }
+
+    /// Returns the text. `None` if there is no readable state, or the function panics.
+    pub fn of(&self, system: &System, saved: &StoredState) -> Option<String> {
+        panics::caught(|| (self.0)(system, saved)).ok()?
+    }
+}
+
+impl fmt::Debug for StateView {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StateView")
+    }
+}
