@@ -144,7 +144,7 @@
 //!
 //! - `lease` uses no module but `id`: no store, no network, no actor.
 //! - Pure modules take `now` and return commands. They read no clock, random source or socket.
-//! - No code of this crate reads a wall clock.
+//! - No lease depends on a wall clock. A node reads it only for reminders and lifetimes.
 //! - Every queue has a bound, and there is no unsafe code.
 
 #![forbid(unsafe_code)]

@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 21] = [
+const PURE: [&str; 22] = [
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -39,6 +39,7 @@ const PURE: [&str; 21] = [
     "regions/src/config/schema",
     "regions/src/config/values",
     "regions/src/discovery/cache",
+    "regions/src/storage/clock_table",
     "regions/src/formation",
     "regions/src/lease",
     "regions/src/placement",
@@ -151,19 +152,20 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 }
 
 #[test]
-fn nothing_in_the_regions_reads_a_wall_clock_but_the_command() {
+fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
-        let is_in_regions = source.is_in("regions/src") && !source.is_in("regions/src/cli");
-        source.lines_with(|line| {
-            is_in_regions
-                && (line.contains("SystemTime::now") || line.contains("ClockId::Realtime"))
-        })
+        let readers = ["cli", "os/wall_clock", "rpc/voter", "storage/clock"];
+        let may_read = |place| source.is_in(&format!("regions/src/{place}"));
+        let is_bound = source.is_in("regions/src") && !readers.into_iter().any(may_read);
+        let reads = ["SystemTime::now", "ClockId::Realtime", "wall_clock::"];
+        source.lines_with(|line| is_bound && reads.iter().any(|it| line.contains(it)))
     };
     keeps(
         rule,
         &[
             ("regions/src/os/clock.rs", "SystemTime::now()"),
             ("regions/src/os/clock.rs", "nanos(ClockId::Realtime)"),
+            ("regions/src/node/guard.rs", "wall_clock::now()"),
         ],
     );
 }

@@ -258,7 +258,9 @@ mod tests {
             let granted = Lease::new("jobs", 1, Arc::clone(&cell) as _);
             let log = Arc::new(SharedLog::new("jobs"));
             let lease = ShardLease::new(&granted, Arc::clone(&cell), log);
-            let store = LeaseStore::new(Arc::clone(&cell), |_| Box::pin(async {}));
+            let clock =
+                crate::storage::RegionsClock::new([], tokio::sync::watch::Sender::default());
+            let store = LeaseStore::new(Arc::clone(&cell), clock, |_| Box::pin(async {}));
             let data = ShardData::new(Arc::new(store), Shapes::default());
             let actors = ShardActors::<Shard>::new(System::new("test"), lease, data);
             let mut is_closed = Box::pin(actors.is_closed());

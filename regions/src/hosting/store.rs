@@ -3,10 +3,11 @@
 use std::pin::Pin;
 use std::sync::Arc;
 
-use quorate::{SaveError, StateStore, StoredState, Storing};
+use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
 use crate::os::clock::ValidityCell;
+use crate::storage::RegionsClock;
 
 use super::shapes::Shapes;
 
@@ -24,16 +25,18 @@ pub(crate) enum StoreRequest {
 /// The store of one actor under one lease.
 pub(crate) struct LeaseStore {
     pub(super) cell: Arc<ValidityCell>,
+    pub(super) clock: RegionsClock,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
 impl LeaseStore {
     pub(crate) fn new(
         cell: Arc<ValidityCell>,
+        clock: RegionsClock,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         let send = Box::new(send);
-        Self { cell, send }
+        Self { cell, clock, send }
     }
 
     /// Returns whether the shard moves to a node that reads these shapes.
@@ -63,6 +66,10 @@ impl StateStore for LeaseStore {
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
         let save = |done| StoreRequest::Save(state, done);
         self.ask(save, Err(SaveError::InDoubt))
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        Arc::new(self.clock.clone())
     }
 
     fn abandon(&self) {

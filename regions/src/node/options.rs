@@ -3,6 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use crate::config::Overrun;
 
 pub(crate) struct JoinOptions {
@@ -15,6 +17,8 @@ pub(crate) struct JoinOptions {
     pub(crate) lock_timeout: Duration,
     /// Gets the address of the listener, before the node connects to any other.
     pub(crate) listens: Box<dyn Fn(SocketAddr) + Send + Sync>,
+    /// The time by which the clock of the regions is ahead of the wall clocks.
+    pub(crate) skipped: watch::Sender<Duration>,
 }
 
 impl Default for JoinOptions {
@@ -24,6 +28,7 @@ impl Default for JoinOptions {
             lock_timeout: Duration::ZERO,
             poll_interval: Duration::from_millis(500),
             listens: Box::new(drop),
+            skipped: watch::Sender::default(),
         }
     }
 }

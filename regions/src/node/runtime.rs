@@ -11,7 +11,7 @@ use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
 use crate::config::{Config, DiscoveryConfig, RegionConfig, SingletonConfig};
-use crate::discovery::Discovery;
+use crate::discovery::{Contacts, Discovery};
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::hosting::SingletonHost;
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
@@ -29,7 +29,7 @@ use crate::singleton::{
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches,
     SingletonManager,
 };
-use crate::storage::Stores;
+use crate::storage::{RegionsClock, Stores};
 use crate::store::{Freed, RaftTiming, StartError};
 
 use super::connections::{ACCEPTED, Connections, load_credentials};
@@ -54,6 +54,7 @@ pub(crate) struct NodeRuntime {
     /// The process of this node that ran on this machine before.
     dead_process: Option<ProcessId>,
     pub(crate) app: System,
+    pub(crate) clock: RegionsClock,
     lease: System,
     pub(super) own_node: OwnNode,
     connections: Connections,
@@ -172,6 +173,11 @@ impl NodeRuntime {
             own_node.clone(),
             voter.clone(),
         ));
+        let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
+        let asking = clock
+            .clone()
+            .run(contacts(&discoveries), Arc::clone(&actors));
+        store_thread.handle().spawn(asking);
         let contacts = discoveries
             .get(&config.node.region)
             .map(Discovery::contacts);
@@ -199,6 +205,7 @@ impl NodeRuntime {
         Ok(Self {
             process,
             dead_process,
+            clock,
             lease,
             own_node,
             app_sessions: connections.sessions(app.clone(), APP),
@@ -270,9 +277,7 @@ impl NodeRuntime {
             let release = tokio::time::timeout(timing.term, release);
             self.lease_thread.handle().spawn(release);
         }
-        let contacts = self.discoveries.iter();
-        let contacts = contacts.map(|(region, discovery)| (region.clone(), discovery.contacts()));
-        let contacts: BTreeMap<_, _> = contacts.collect();
+        let contacts = contacts(&self.discoveries);
         let will = keep_will(
             config.clone(),
             self.process,
@@ -285,7 +290,8 @@ impl NodeRuntime {
         let is_witness = config.own_region().is_some_and(|region| region.witness);
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
-        let mut actors = HostedActors::new(Arc::clone(&self.app_sessions), sender.clone());
+        let sessions = Arc::clone(&self.app_sessions);
+        let mut actors = HostedActors::new(sessions, self.clock.clone(), sender.clone());
         let own = NodeFacts {
             process: self.process,
             name: MemberName {
@@ -411,6 +417,13 @@ pub(super) async fn release_dead(
         Some(async move { client.call(request, RELEASE_TIMEOUT).await })
     };
     join_all(config.regions.iter().filter_map(release)).await;
+}
+
+fn contacts(
+    of: &BTreeMap<RegionName, Discovery>,
+) -> BTreeMap<RegionName, watch::Receiver<Contacts>> {
+    let contacts = of.iter().map(|(name, it)| (name.clone(), it.contacts()));
+    contacts.collect()
 }
 
 pub(super) fn clients(

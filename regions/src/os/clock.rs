@@ -3,7 +3,7 @@
 //!
 //! [`LeaseClock`] turns the readings into time. A node has one [`HostClock`] for the leases that it
 //! holds and one for its replica of the region. [`ValidityCell`] says until when an actor may act.
-//! Wall clocks are never read.
+//! Wall clocks have no part in this.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -5,9 +5,11 @@
 //! - `random`: random numbers for ids and jitter.
 //! - `signals`: whether this process ignores or handles a signal.
 //! - `thread`: a thread with its own tokio runtime.
+//! - `wall_clock`: the time of day, for reminders and lifetimes.
 
 pub(crate) mod child;
 pub(crate) mod clock;
 pub(crate) mod random;
 pub(crate) mod signals;
 pub(crate) mod thread;
+pub(crate) mod wall_clock;

@@ -16,6 +16,8 @@ use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
 use crate::id::{MemberName, NodeName, ProcessId};
 use crate::lease::{OPS_MAX, Request};
+use crate::os::wall_clock;
+use crate::records::WallTime;
 use crate::store::{Admission, GroupError, ProposeError, RaftId, RaftNode, RegionStore, RpcKind};
 
 /// The most requests that are under way, for lease requests and for Raft messages each.
@@ -79,6 +81,16 @@ pub(crate) enum JoinReply {
     Refused(String),
     /// This node cannot answer now. The caller may ask again, or ask another node.
     Unavailable,
+}
+
+/// The wall clock of a node.
+#[message]
+pub(crate) struct TimeReply {
+    /// Milliseconds since 1970.
+    pub(crate) millis: u64,
+    pub(crate) node: String,
+    /// The names and addresses of the voters of the node's region.
+    pub(crate) voters: Vec<(String, String)>,
 }
 
 /// A formation request from another node, for the group's task.
@@ -224,6 +236,18 @@ impl Voter {
             .and_then(|replica| replica.read(|acceptor, _, _| RegionView::of(acceptor)));
         view.and_then(|view| format::encode(FormatVersion::OLDEST, &view).ok())
             .unwrap_or_default()
+    }
+
+    /// Returns this node's time. `None` while it has no leader, as its voters may be out of date.
+    pub(crate) fn time(&mut self) -> Option<TimeReply> {
+        let replica = self.config.replica.borrow();
+        let status = replica.as_ref().filter(|it| it.is_led())?.status();
+        let voters = status.voters.into_values();
+        Some(TimeReply {
+            millis: WallTime::from(wall_clock::now()).0,
+            node: self.config.own.node.to_string(),
+            voters: voters.map(|it| (it.name.to_string(), it.address)).collect(),
+        })
     }
 
     /// Returns the node that calls. `None` for a cast, which does not say who sent it.

@@ -1,15 +1,19 @@
 //! The stores that keep one record for each key, as the holder of a shard uses them.
 //!
+//! - `clock`, `clock_table`: the time that a majority of the regions has passed.
 //! - `interface`: the promises of every store.
 //! - `postgres`: records in a database of the user.
 //! - `stores`: the stores of a node, by name.
 
 #![allow(dead_code, unused_imports)]
 
+mod clock;
+mod clock_table;
 mod interface;
 #[cfg(feature = "postgres")]
 mod postgres;
 mod stores;
 
+pub(crate) use clock::RegionsClock;
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, SavedShapes, ShardStore};
 pub(crate) use stores::{StoreIdentity, Stores, View};

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use tempfile::TempDir;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::config::{Config, ConfigBuilder};
@@ -26,6 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(Debug)]
 pub struct TestCluster {
     regions: BTreeMap<String, Vec<TestNode>>,
+    skipped: watch::Sender<Duration>,
     // Dropped last: the nodes write into it.
     _folder: TempDir,
 }
@@ -88,6 +90,7 @@ impl TestCluster {
                 .set(&format!("regions.{region}.initial_voters"), names);
         }
         let (common, mut regions) = (configure(common), BTreeMap::<_, Vec<_>>::new());
+        let skipped = watch::Sender::default();
         for (region, node, address) in nodes {
             let data = folder.path().join(format!("{region}-{node}"));
             let file = data.with_extension("toml");
@@ -97,11 +100,13 @@ impl TestCluster {
             config.build().map_err(TestClusterError::Config)?;
             std::fs::write(&file, config.to_string())?;
             let name = format!("{region}/{node}");
-            let node = TestNode::new(name, file, Arc::clone(&network), Arc::clone(program));
+            let (network, program) = (Arc::clone(&network), Arc::clone(program));
+            let node = TestNode::new(name, file, network, program, skipped.clone());
             regions.entry(region.to_owned()).or_default().push(node);
         }
         Ok(Self {
             regions,
+            skipped,
             _folder: folder,
         })
     }
@@ -158,6 +163,15 @@ impl TestCluster {
     /// Ends all cuts.
     pub fn heal(&self) {
         self.nodes().for_each(TestNode::heal);
+    }
+
+    /// Moves the clock of the regions forward, also for nodes that are down or cut off.
+    ///
+    /// Reminders and lifetimes follow this clock. Leases, timeouts and idle times do not. The
+    /// reminders that become due run soon after this returns: wait for their effect.
+    pub async fn pass(&self, time: Duration) {
+        self.skipped.send_modify(|it| *it = it.saturating_add(time));
+        tokio::task::yield_now().await;
     }
 
     /// Waits until the nodes that run and are not cut off know each other, and run all their

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use quorate::{Actor, ActorRef, Message, Name};
 use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::watch;
 
 use crate::config::{Config, Overrun};
 use crate::node::{Cluster, ClusterBuilder, ClusterSupervisor, JoinOptions, KeyedActors};
@@ -28,6 +29,7 @@ pub struct TestNode {
     name: String,
     file: PathBuf,
     network: Arc<Network>,
+    skipped: watch::Sender<Duration>,
     state: Mutex<NodeState>,
 }
 
@@ -42,12 +44,14 @@ impl TestNode {
         file: PathBuf,
         network: Arc<Network>,
         program: Program,
+        skipped: watch::Sender<Duration>,
     ) -> Self {
         let running = None;
         Self {
             name,
             file,
             network,
+            skipped,
             state: Mutex::new(NodeState { program, running }),
         }
     }
@@ -137,12 +141,14 @@ impl TestNode {
         let (network, name) = (Arc::clone(&self.network), self.name.clone());
         let listens = move |at| network.change(&name, |host| host.listens_at = Some(at));
         let runtime = AppRuntime::start(&self.name)?;
+        let skipped = self.skipped.clone();
         let joined = runtime.run(async move {
             let joining = program(builder).join_with(JoinOptions {
                 overrun: Some(Overrun::Alarm),
                 lock_timeout: WAIT_MAX / 2,
                 poll_interval: POLL_INTERVAL,
                 listens: Box::new(listens),
+                skipped,
             });
             tokio::time::timeout(WAIT_MAX, joining).await
         });

@@ -18,6 +18,7 @@ use crate::rpc::Sessions;
 use crate::singleton::message::{HostCommand, LeaseEvent};
 use crate::singleton::search::TargetSearch;
 use crate::singleton::surroundings::SingletonFacts;
+use crate::storage::RegionsClock;
 
 use super::event::Event;
 
@@ -29,6 +30,7 @@ pub(crate) struct HostedActors {
     user: Handle,
     /// The sessions from the user's system to other nodes.
     sessions: Arc<Sessions>,
+    clock: RegionsClock,
     manager: mpsc::Sender<Event>,
 }
 
@@ -48,11 +50,16 @@ impl HostedActors {
     /// # Panics
     ///
     /// Outside of a tokio runtime. That runtime later runs the actors.
-    pub(crate) fn new(sessions: Arc<Sessions>, manager: mpsc::Sender<Event>) -> Self {
+    pub(crate) fn new(
+        sessions: Arc<Sessions>,
+        clock: RegionsClock,
+        manager: mpsc::Sender<Event>,
+    ) -> Self {
         Self {
             singletons: BTreeMap::new(),
             user: Handle::current(),
             sessions,
+            clock,
             manager,
         }
     }
@@ -98,8 +105,10 @@ impl HostedActors {
                 // The full name has the scope: singletons of two scopes may share a short name.
                 let lease = Lease::new(&resource.to_string(), epoch.0, Arc::clone(&cell) as _);
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
+                let clock = self.clock.of(&resource);
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
-                self.user.spawn(run_actor(host, lease, cell, reporter));
+                self.user
+                    .spawn(run_actor(host, lease, cell, clock, reporter));
             }
             HostCommand::ShutDown => drop(self.user.spawn(host.shut_down())),
             HostCommand::Expire => {
@@ -171,10 +180,11 @@ async fn run_actor(
     host: Arc<dyn SingletonHost>,
     lease: Lease,
     cell: Arc<ValidityCell>,
+    clock: RegionsClock,
     reporter: Reporter,
 ) {
     let requests = reporter.clone();
-    let store = LeaseStore::new(Arc::clone(&cell), move |request| {
+    let store = LeaseStore::new(Arc::clone(&cell), clock, move |request| {
         Box::pin(requests.send(match request {
             StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
             StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),

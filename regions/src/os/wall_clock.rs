@@ -1,0 +1,7 @@
+//! Reads the wall clock of this host, as one vote on the time of the regions. No lease uses it.
+
+use std::time::SystemTime;
+
+pub(crate) fn now() -> SystemTime {
+    SystemTime::now()
+}

@@ -1,0 +1,221 @@
+//! [`RegionsClock`]: the time for reminders and lifetimes. Drives a [`ClockTable`].
+//!
+//! From its first use on, it asks all voters twice a minute. In between, and while they are silent,
+//! this node's monotonic clock counts on from their last answers.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use futures_util::future::join_all;
+use quorate::{ClockFuture, WallClock};
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::config::HostPort;
+use crate::discovery::Contacts;
+use crate::id::{RegionName, ResourceId};
+use crate::os::wall_clock;
+use crate::records::WallTime;
+use crate::rpc::{RemoteActors, Voter};
+
+use super::clock_table::{ClockSample, ClockTable};
+
+/// The time between two rounds of requests to a region.
+const ROUND_INTERVAL: Duration = Duration::from_secs(30);
+/// The same while this node does not know the time.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// Time limit for the connection to a node, and for its answer.
+const ASK_TIMEOUT: Duration = Duration::from_secs(2);
+/// The most nodes of a region that are asked at once.
+const ASKED_MAX: usize = 5;
+/// How long after the first use [`RegionsClock::now`] still waits for answers.
+const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The time that a majority of the regions has passed. Clones share their knowledge.
+#[derive(Clone)]
+pub(crate) struct RegionsClock {
+    shared: Arc<Shared>,
+    /// The only region whose clocks count.
+    scope: Option<RegionName>,
+}
+
+struct Shared {
+    table: Mutex<ClockTable>,
+    /// The origin of the table's instants.
+    first_use: OnceLock<Instant>,
+    used: Notify,
+    /// Changes when sleepers must look at the table again.
+    news: watch::Sender<()>,
+    /// The time that a test has skipped.
+    skipped: watch::Sender<Duration>,
+}
+
+impl RegionsClock {
+    /// Creates a clock that knows no time until it [runs](Self::run).
+    pub(crate) fn new(
+        regions: impl IntoIterator<Item = RegionName>,
+        skipped: watch::Sender<Duration>,
+    ) -> Self {
+        let shared = Arc::new(Shared {
+            table: Mutex::new(ClockTable::new(regions)),
+            first_use: OnceLock::new(),
+            used: Notify::new(),
+            news: watch::Sender::default(),
+            skipped,
+        });
+        Self {
+            shared,
+            scope: None,
+        }
+    }
+
+    /// Returns the clock of the regions that vote about this resource.
+    pub(crate) fn of(&self, resource: &ResourceId) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            scope: resource.scope.region().cloned(),
+        }
+    }
+
+    /// Returns the time from which a delay counts. It may be a round trip ahead, so only
+    /// [`passed`](Self::passed) says what is due.
+    ///
+    /// Only the first calls wait. Until a majority has answered, this is the node's own time.
+    pub(crate) async fn now(&self) -> WallTime {
+        let (origin, scope) = (self.origin(), self.scope.as_ref());
+        let deadline = origin + FIRST_ANSWERS_TIMEOUT;
+        if Instant::now() < deadline {
+            let mut news = self.shared.news.subscribe();
+            let settled = news.wait_for(|()| self.table().is_settled(origin.elapsed(), scope));
+            drop(timeout_at(deadline, settled).await);
+        }
+        let own = wall_clock::now().into();
+        let latest = self.table().latest(origin.elapsed(), scope, own);
+        self.with_skipped(latest)
+    }
+
+    /// Returns the time that has surely passed. It is near 0 until a majority has answered.
+    pub(crate) fn passed(&self) -> WallTime {
+        let now = self.origin().elapsed();
+        let passed = self.table().passed(now, self.scope.as_ref());
+        self.with_skipped(passed)
+    }
+
+    /// Completes when this time has [passed](Self::passed).
+    pub(crate) async fn sleep_until(&self, time: WallTime) {
+        let mut news = self.shared.news.subscribe();
+        let mut skipped = self.shared.skipped.subscribe();
+        while let left @ 1.. = time.0.saturating_sub(self.passed().0) {
+            // Half of a long wait at a time, or this node's drift would add up.
+            let left = Duration::from_millis(left);
+            tokio::select! {
+                () = sleep(left.min(ROUND_INTERVAL + left / 2)) => {}
+                _ = news.changed() => {}
+                _ = skipped.changed() => {}
+            }
+        }
+    }
+
+    /// Asks the voters for their time, from the first use of the clock on. Never returns.
+    pub(crate) async fn run(
+        self,
+        contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
+        actors: Arc<RemoteActors<Voter>>,
+    ) {
+        self.shared.used.notified().await;
+        let regions = contacts.iter();
+        join_all(regions.map(|(region, contacts)| self.follow(region, contacts, &actors))).await;
+    }
+
+    async fn follow(
+        &self,
+        region: &RegionName,
+        contacts: &watch::Receiver<Contacts>,
+        actors: &RemoteActors<Voter>,
+    ) {
+        let is_settled = |scope| self.table().is_settled(self.origin().elapsed(), scope);
+        let mut voters: Vec<HostPort> = Vec::new();
+        loop {
+            let mut asked = BTreeSet::new();
+            loop {
+                // Any node can name the voters, and a voter may have another address by now.
+                let others = (!is_settled(Some(region))).then(|| contacts.borrow().targets());
+                let nodes = voters.iter().cloned().chain(others.into_iter().flatten());
+                let nodes = nodes.filter(|it| asked.insert(it.clone())).take(ASKED_MAX);
+                let requests: Vec<_> = nodes.map(|it| self.ask(region, it, actors)).collect();
+                if requests.is_empty() {
+                    break;
+                }
+                let answers = join_all(requests).await;
+                voters = answers.into_iter().flatten().next().unwrap_or(voters);
+            }
+            let is_known = is_settled(Some(region));
+            sleep(if is_known {
+                ROUND_INTERVAL
+            } else {
+                RETRY_INTERVAL
+            })
+            .await;
+        }
+    }
+
+    /// Notes the time of one node. Returns the addresses of its region's voters.
+    async fn ask(
+        &self,
+        region: &RegionName,
+        node: HostPort,
+        actors: &RemoteActors<Voter>,
+    ) -> Option<Vec<HostPort>> {
+        let voter = actors.get_in(region, &node, ASK_TIMEOUT).await.ok()?;
+        let asked = self.origin().elapsed();
+        let reply = voter.time().timeout(ASK_TIMEOUT).await.ok()??;
+        let sample = ClockSample {
+            time: WallTime(reply.millis),
+            asked,
+            answered: self.origin().elapsed(),
+        };
+        let (names, addresses): (Vec<_>, Vec<_>) = reply.voters.into_iter().unzip();
+        let is_news = self
+            .table()
+            .handle_answer(region, &reply.node, names, sample);
+        if is_news {
+            self.shared.news.send_replace(());
+        }
+        Some(
+            addresses
+                .iter()
+                .filter_map(|it| HostPort::parse(it))
+                .collect(),
+        )
+    }
+
+    fn origin(&self) -> Instant {
+        *self.shared.first_use.get_or_init(|| {
+            self.shared.used.notify_one();
+            Instant::now()
+        })
+    }
+
+    fn with_skipped(&self, time: WallTime) -> WallTime {
+        let skipped = u64::try_from(self.shared.skipped.borrow().as_millis());
+        WallTime(time.0.saturating_add(skipped.unwrap_or(u64::MAX)))
+    }
+
+    fn table(&self) -> MutexGuard<'_, ClockTable> {
+        let table = self.shared.table.lock();
+        table.unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl WallClock for RegionsClock {
+    fn now(&self) -> ClockFuture<SystemTime> {
+        let clock = self.clone();
+        Box::pin(async move { clock.now().await.into() })
+    }
+
+    fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {
+        let clock = self.clone();
+        Box::pin(async move { clock.sleep_until(time.into()).await })
+    }
+}
