@@ -195,13 +195,14 @@ pub mod testing;
 pub use config::Config;
 #[doc(inline)]
 pub use format::FormatVersion;
+pub use hosting::{ForgetError, KeyCursor, ReadError};
 #[doc(inline)]
 pub use id::{ConfigVersion, Epoch, GroupId, MemberName, RaftNode, ResourceId, Scope};
 #[doc(inline)]
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
     CertificatesError, Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents,
-    ClusterSupervisor, FindError, JoinError, KeyedActors, MainError, StartChildError,
+    ClusterSupervisor, FindError, JoinError, KeyedActors, MainError, Nearby, StartChildError,
     StopChildError, generate_secret, guard,
 };
 pub use report::{

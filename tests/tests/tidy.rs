@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 22] = [
+const PURE: [&str; 24] = [
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -41,6 +41,8 @@ const PURE: [&str; 22] = [
     "regions/src/discovery/cache",
     "regions/src/storage/clock_table",
     "regions/src/formation",
+    "regions/src/hosting/keyed/schedule",
+    "regions/src/hosting/saved/marker",
     "regions/src/lease",
     "regions/src/placement",
     "regions/src/records",

@@ -12,6 +12,7 @@ use std::ptr::NonNull;
 
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::header::exit::ExitReason;
+use crate::header::ref_name::RefName;
 use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
 use crate::lease::Lease;
@@ -215,6 +216,11 @@ pub(crate) fn is_set() -> bool {
 /// True in a turn of this actor.
 pub(crate) fn is(actor: ActorId) -> bool {
     with(|header, frame| !frame.is_beside && header.id == actor).unwrap_or(false)
+}
+
+/// True while the caller runs on behalf of the actor with this name.
+pub(super) fn has_name(name: &RefName) -> bool {
+    with(|header, _| header.named().is_some_and(|it| it.name == *name)).unwrap_or(false)
 }
 
 /// Returns the id of the actor on whose behalf the caller runs.

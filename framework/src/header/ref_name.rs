@@ -25,6 +25,11 @@ impl RefName {
         Self(format!("{name}{SEPARATOR}{key}").into())
     }
 
+    /// Returns whether the caller is a handler or a task of the actor with this name.
+    pub fn is_current(&self) -> bool {
+        super::current::has_name(self)
+    }
+
     /// Returns the name and the key.
     pub(crate) fn parts(&self) -> (&str, &str) {
         self.0.split_once(SEPARATOR).unwrap_or((&self.0, ""))

@@ -8,25 +8,30 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
-use quorate::{ExitReason, StartError, System};
+use quorate::{ExitReason, StartError, StateStore as _, System};
 use tokio::sync::watch;
+
+use crate::records::WallTime;
 
 use super::host::START_MAX;
 use super::lease::{Revocation, ShardLease};
 use super::readers::ShardData;
+use super::saved::{DueTimes, KeyStore};
 use super::shard::{KeyAddress, Opened};
-use super::states::KeyStore;
 
-/// The pause before another look at a lease that has run out and has not ended.
-const LAPSE_RETRY: Duration = Duration::from_millis(100);
 /// The longest time for which an actor of a lost lease delays the end of the next actor.
 const DROP_WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// Hears the times of a keyed actor that does not run, and must be woken or deleted then.
+type Asleep = Arc<dyn Fn(DueTimes) + Send + Sync>;
 
 /// The actors of one shard.
 pub(super) struct ShardActors<A: Actor> {
     pub(super) system: System,
     lease: ShardLease,
-    pub(super) data: ShardData,
+    pub(super) data: Arc<ShardData>,
+    /// `None` for children, which always run.
+    asleep: Option<Asleep>,
     known: Mutex<Known<A>>,
 }
 
@@ -41,6 +46,7 @@ pub(super) struct Running<A: Actor> {
     pub(super) actor: ActorRef<A>,
     /// `None` until the start has ended. Closed when another actor may start for this key.
     started: watch::Receiver<Option<Result<(), StartError>>>,
+    due: watch::Receiver<Option<DueTimes>>,
 }
 
 impl<A: Actor> Running<A> {
@@ -68,25 +74,46 @@ impl<A: Actor> Running<A> {
         }
     }
 
+    /// Waits until no reminder is due by `now`. Returns false if the actor ends before.
+    pub(super) async fn delivered(&self, now: WallTime) -> bool {
+        let is_done =
+            |due: &Option<DueTimes>| due.is_some_and(|it| it.remind_at.is_none_or(|at| at > now));
+        let mut due = self.due.clone();
+        tokio::select! {
+            _ = due.wait_for(is_done) => {}
+            () = self.clone().removed() => {}
+        }
+        is_done(&self.due.borrow())
+    }
+
     /// Waits until the actor has ended and another one may start for its key.
-    async fn removed(mut self) {
+    pub(super) async fn removed(mut self) {
         while self.started.changed().await.is_ok() {}
     }
 }
 
 impl<A: Actor> Clone for Running<A> {
     fn clone(&self) -> Self {
-        let (actor, started) = (self.actor.clone(), self.started.clone());
-        Self { actor, started }
+        Self {
+            actor: self.actor.clone(),
+            started: self.started.clone(),
+            due: self.due.clone(),
+        }
     }
 }
 
 impl<A: Actor> ShardActors<A> {
-    pub(super) fn new(system: System, lease: ShardLease, data: ShardData) -> Arc<Self> {
+    pub(super) fn new(
+        system: System,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+        asleep: Option<Asleep>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             system,
             lease,
             data,
+            asleep,
             known: Mutex::new(Known {
                 is_closed: false,
                 actors: HashMap::new(),
@@ -101,14 +128,22 @@ impl<A: Actor> ShardActors<A> {
     /// Returns whether no actor will ever start again. When the lease has run out, waits until the
     /// manager has ended or renewed it.
     pub(super) async fn is_closed(&self) -> bool {
-        while !self.is_closed_now() && !self.lease.is_valid() {
-            tokio::time::sleep(LAPSE_RETRY).await;
-        }
-        self.is_closed_now()
+        self.lease.is_over(|| self.is_closed_now()).await
     }
 
     fn is_closed_now(&self) -> bool {
         self.lease.has_ended() || self.known().is_closed || self.system.is_shutting_down()
+    }
+
+    /// Returns whether a key has an actor. The end of that actor will be noted.
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.known().actors.contains_key(key)
+    }
+
+    pub(super) fn note_asleep(&self, due: DueTimes) {
+        if let Some(asleep) = &self.asleep {
+            asleep(due);
+        }
     }
 
     /// Returns the actor of a key. Waits for the end of one that is ending.
@@ -134,9 +169,18 @@ impl<A: Actor> ShardActors<A> {
     ) -> Result<Running<A>, StartError> {
         let abandoned = Revocation::default();
         spec = spec.lease(self.lease.of_key(key, abandoned.clone()));
-        if spec.needs_store() {
-            let store = KeyStore::new(key, Arc::clone(&self.data.states), abandoned);
-            spec = spec.with_store(Arc::new(store));
+        let (records, clock) = (Arc::clone(&self.data.records), self.data.store.clock());
+        let is_keyed = self.asleep.is_some();
+        let store = Arc::new(KeyStore::new(
+            key,
+            records,
+            spec.lifetime(),
+            clock,
+            abandoned,
+            is_keyed,
+        ));
+        if !spec.has_store() {
+            spec = spec.with_store(Arc::clone(&store) as _);
         }
         let mut known = self.known();
         if known.is_closed {
@@ -148,7 +192,11 @@ impl<A: Actor> ShardActors<A> {
         };
         let (actor, starting) = self.system.begin_spawn(spec)?;
         let (report, started) = watch::channel(None);
-        let begun = Running { actor, started };
+        let begun = Running {
+            actor,
+            started,
+            due: store.due(),
+        };
         entry.insert(begun.clone());
         drop(known);
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
@@ -160,9 +208,15 @@ impl<A: Actor> ShardActors<A> {
             let too_slow = || format!("its start took longer than {START_MAX:?}");
             let result =
                 result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
+            let has_started = result.is_ok();
             report.send_replace(Some(result));
             ActorRef::gone(&actor).await;
             actors.known().actors.remove(&key);
+            store.release();
+            // A start that always fails must not cause the next one at once.
+            if let Some(due) = store.due().borrow().filter(|_| has_started) {
+                actors.note_asleep(due);
+            }
         });
         Ok(begun)
     }
@@ -210,6 +264,7 @@ impl<A: Actor> ShardActors<A> {
     /// number of actors. One task drops the actors afterwards.
     pub(super) fn expire_lease(self: &Arc<Self>) {
         self.lease.end();
+        self.data.records.close();
         let actors = Arc::clone(self);
         tokio::spawn(async move { actors.shut_down().await });
     }
@@ -237,41 +292,6 @@ impl<A: Actor> ShardActors<A> {
         }
         for actor in &actors {
             ActorRef::gone(actor).await;
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use quorate::__private::SharedLog;
-    use quorate::Lease;
-
-    use super::*;
-    use crate::hosting::{LeaseStore, Shapes, Shard};
-    use crate::lease::{ClockRole, Drift};
-    use crate::os::clock::{HostClock, ValidityCell};
-
-    #[tokio::test(start_paused = true)]
-    async fn a_lease_that_has_run_out_closes_the_shard_only_when_it_ends() {
-        for ends in [false, true] {
-            let cell = Arc::new(ValidityCell::default());
-            let granted = Lease::new("jobs", 1, Arc::clone(&cell) as _);
-            let log = Arc::new(SharedLog::new("jobs"));
-            let lease = ShardLease::new(&granted, Arc::clone(&cell), log);
-            let clock =
-                crate::storage::RegionsClock::new([], tokio::sync::watch::Sender::default());
-            let store = LeaseStore::new(Arc::clone(&cell), clock, |_| Box::pin(async {}));
-            let data = ShardData::new(Arc::new(store), Shapes::default());
-            let actors = ShardActors::<Shard>::new(System::new("test"), lease, data);
-            let mut is_closed = Box::pin(actors.is_closed());
-            assert_eq!((&mut is_closed).now_or_never(), None);
-            if ends {
-                actors.expire_lease();
-            } else {
-                let (_, now) = HostClock::start(ClockRole::Holder, Drift::DEFAULT).read();
-                cell.set_end(now, Duration::from_hours(1));
-            }
-            assert_eq!(is_closed.await, ends);
         }
     }
 }

@@ -2,11 +2,15 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use quorate::__private::SharedLog;
 use quorate::{Lease, Validity};
 
 use crate::os::clock::ValidityCell;
+
+/// The pause before another look at a lease that has run out and has not ended.
+const LAPSE_RETRY: Duration = Duration::from_millis(100);
 
 /// The lease of a shard on this node.
 #[derive(Clone)]
@@ -54,6 +58,18 @@ impl ShardLease {
         !self.ended.is_valid()
     }
 
+    /// Returns whether the lease has ended or the shard is closed. When the lease has run out,
+    /// waits until the manager has ended or renewed it.
+    pub(super) async fn is_over(&self, is_closed: impl Fn() -> bool) -> bool {
+        while !self.has_ended() && !is_closed() {
+            if self.is_valid() {
+                return false;
+            }
+            tokio::time::sleep(LAPSE_RETRY).await;
+        }
+        true
+    }
+
     /// Returns whether the actors may act now. False is not final: the manager may be about to
     /// publish a renewal.
     pub(super) fn is_valid(&self) -> bool {
@@ -74,5 +90,33 @@ impl Revocation {
 impl Validity for Revocation {
     fn is_valid(&self) -> bool {
         !self.0.load(Ordering::Acquire)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+    use crate::lease::{ClockRole, Drift};
+    use crate::os::clock::HostClock;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_lease_that_has_run_out_closes_the_shard_only_when_it_ends() {
+        for ends in [false, true] {
+            let cell = Arc::new(ValidityCell::default());
+            let granted = Lease::new("jobs", 1, Arc::clone(&cell) as _);
+            let log = Arc::new(SharedLog::new("jobs"));
+            let lease = ShardLease::new(&granted, Arc::clone(&cell), log);
+            let mut is_over = Box::pin(lease.is_over(|| false));
+            assert_eq!((&mut is_over).now_or_never(), None);
+            if ends {
+                lease.end();
+            } else {
+                let (_, now) = HostClock::start(ClockRole::Holder, Drift::DEFAULT).read();
+                cell.set_end(now, Duration::from_hours(1));
+            }
+            assert_eq!(is_over.await, ends);
+        }
     }
 }

@@ -2,29 +2,39 @@
 //! The manager says when; no code here knows the manager.
 //!
 //! - `host`: starts and stops the actor of one singleton; `store` takes its saves.
-//! - `shard`: a singleton that runs the `actors` of many keys under one `lease`.
-//! - `keyed`: starts an actor when its key is asked for.
+//! - `shard`: a singleton that runs the `actors` of many keys under one `lease`. The manager sees a
+//!   `hosted_shard`; other nodes ask through `client`.
+//! - `keyed`: starts an actor when its key is asked for, or its reminder is due.
 //! - `children`: starts the actors in a saved list, and restarts them.
-//! - `states`: the saved states of all actors of a shard, as one state.
+//! - `saved`: the records of a shard, and their moves between stores.
+//! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `readers`: keeps shards on nodes that can read them; `shapes` tells which nodes can.
+
+#![allow(dead_code, unused_imports)]
 
 mod actors;
 mod children;
+mod client;
 mod host;
+mod hosted_shard;
 mod keyed;
 mod lease;
+mod limits;
+mod name;
 mod readers;
+mod saved;
 mod shapes;
 mod shard;
-mod states;
 mod store;
 
 pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
+pub use client::{ForgetError, KeyCursor, ReadError};
+pub(crate) use client::{NamedRecords, ask};
 pub(crate) use host::{HostedSingleton, START_MAX, SingletonHost};
+pub(crate) use hosted_shard::HostedShard;
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
+pub(crate) use name::{HostedName, NodeStores};
+pub(crate) use saved::{ShapedBytes, ShardStorage, stored};
 pub use shapes::Shapes;
-pub(crate) use shard::{
-    HostedShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory,
-};
-pub(crate) use states::ShapedBytes;
+pub(crate) use shard::{KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory};
 pub(crate) use store::{LeaseStore, StoreRequest};

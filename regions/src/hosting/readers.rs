@@ -4,6 +4,7 @@
 //!   read. A node that drains prefers a reader.
 //! - After a fail-over, any node may have the shard. When that node cannot read the data of a key,
 //!   it hands the shard to a node that can, and calls wait meanwhile.
+//! - A node whose file does not fit the marker hands the shard on in the same way, at once.
 //!
 //! The target must also read all data of the shard that the holder reads. So two programs that
 //! cannot read each other's data do not pass a shard back and forth.
@@ -11,21 +12,25 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use super::saved::ShardRecords;
 use super::shapes::Shapes;
-use super::states::{SavedStates, ShardStates};
+use super::shard::Refused;
 use super::store::LeaseStore;
 
 /// The time for which a shard reuses the result of a search, so that failing calls stay cheap.
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
+/// The pause between the searches of a shard that may not run here and gets no calls.
+const LEAVE_PAUSE: Duration = Duration::from_secs(5);
 
 /// The saved data of a shard under one lease, with the shapes that this node reads.
 pub(crate) struct ShardData {
-    pub(super) states: Arc<ShardStates>,
+    pub(super) records: Arc<ShardRecords>,
     pub(super) readable: Shapes,
-    store: Arc<LeaseStore>,
+    pub(super) store: Arc<LeaseStore>,
     last_search: Mutex<Option<Search>>,
 }
 
@@ -36,29 +41,59 @@ struct Search {
 }
 
 impl ShardData {
-    pub(super) fn new(store: Arc<LeaseStore>, readable: Shapes) -> Self {
+    pub(super) fn new(
+        records: Arc<ShardRecords>,
+        store: Arc<LeaseStore>,
+        readable: Shapes,
+    ) -> Self {
         Self {
-            states: Arc::new(ShardStates::new(Arc::clone(&store) as _)),
+            records,
             readable,
             store,
             last_search: Mutex::default(),
         }
     }
 
+    /// Refuses a request if this node's file does not fit the marker, and tries to move the shard.
+    pub(super) async fn check_store(&self) -> Result<(), Refused> {
+        let Some((marker, why)) = self.records.refusal().await else {
+            return Ok(());
+        };
+        if self
+            .move_to_reader(Shapes::default().with_marker(Some(marker)))
+            .await
+        {
+            return Err(Refused::Moving);
+        }
+        Err(Refused::NotSaved(SaveError::Failed(why)))
+    }
+
+    /// Looks for another node for as long as this one may not run the shard. Children and reminders
+    /// must not wait for a call.
+    pub(super) async fn leave_if_refused(self: Arc<Self>) {
+        while self.check_store().await.is_err() {
+            tokio::time::sleep(LEAVE_PAUSE).await;
+        }
+    }
+
     /// Moves the shard if this node cannot read the data of `key`, or `arguments` of this shape,
     /// and another node can. Returns whether the shard moves.
     pub(super) async fn move_if_unreadable(&self, key: &str, arguments: Option<u64>) -> bool {
-        let mut wanted = self.states.peek(|all| all.shapes_of(key));
-        wanted.arguments.extend(arguments);
-        if self.readable.contains(&wanted) {
-            return false;
+        let mut wanted = Shapes::default();
+        if let Ok(Some(record)) = self.records.load(key).await.map(|it| it.record) {
+            wanted = Shapes::of_record(&record);
         }
+        wanted.arguments.extend(arguments);
+        !self.readable.contains(&wanted) && self.move_to_reader(wanted).await
+    }
+
+    async fn move_to_reader(&self, wanted: Shapes) -> bool {
         let mut last = self.last_search.lock().await;
         let is_fresh = |it: &&Search| it.wanted == wanted && it.ended.elapsed() < SEARCH_PAUSE;
         if let Some(search) = last.as_ref().filter(is_fresh) {
             return search.is_found;
         }
-        let saved = self.states.peek(SavedStates::shapes);
+        let saved = self.records.shapes();
         let needed = wanted.clone().with_common(&saved, &self.readable);
         let is_found = self.store.move_to_reader(needed).await;
         let ended = Instant::now();

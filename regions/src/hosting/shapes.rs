@@ -1,8 +1,20 @@
 //! Sets of shapes, which tell whether a program can read the saved data of a shard or singleton.
 //!
 //! A shape identifies the structure of a type. Two versions of a program may read different ones.
+//!
+//! A few fixed numbers among the states are *capabilities*: they stand for a store that a node can
+//! use, or for reminders. So one search finds a node with the right program and the right file.
 
 use quorate::{Actor, StoredState, message};
+
+use crate::config::StoreKind;
+use crate::records::Record;
+use crate::storage::SavedShapes;
+
+use super::saved::Marker;
+
+/// The capabilities for stores differ from this number in the last byte only.
+const STORE_SHAPES: u64 = 0x5354_4f52_4500_0000;
 
 /// The shapes that saved data has, or that a program reads.
 #[message]
@@ -28,16 +40,56 @@ impl Shapes {
         Self { states, arguments }
     }
 
+    /// Returns the shapes of the state and the arguments of one key.
+    pub(super) fn of_record(record: &Record) -> Self {
+        Self {
+            states: record.shape.into_iter().collect(),
+            arguments: record.arguments.iter().map(|it| it.shape).collect(),
+        }
+    }
+
+    /// Adds the capabilities that a shard with this marker needs.
+    pub(super) fn with_marker(mut self, marker: Option<Marker>) -> Self {
+        self.states.extend(marker.map(|it| saves_in(it.store)));
+        self.states
+            .extend(marker.and_then(|it| it.source()).map(reads_from));
+        self
+    }
+
+    /// Adds the capabilities of a node that reaches these stores. Its file may name one of them.
+    pub(super) fn with_stores(
+        mut self,
+        reached: impl Iterator<Item = StoreKind>,
+        named: Option<StoreKind>,
+    ) -> Self {
+        self.states.push(StoredState::PACKED_SHAPE);
+        for store in reached {
+            self.states.push(reads_from(store));
+            if named.is_none_or(|named| named == store) {
+                self.states.push(saves_in(store));
+            }
+        }
+        self
+    }
+
+    fn without_capabilities(&self) -> Self {
+        let mut types = self.clone();
+        let is_type = |it: &u64| it & !0xff != STORE_SHAPES && *it != StoredState::PACKED_SHAPE;
+        types.states.retain(is_type);
+        types
+    }
+
     /// Guesses the shapes that the program before this one reads: all but the changed types.
     pub(crate) fn before_upgrade(&self) -> Self {
+        let types = self.without_capabilities();
         let older = |shapes: &[u64]| shapes[usize::from(shapes.len() > 1)..].to_vec();
-        let (states, arguments) = (older(&self.states), older(&self.arguments));
+        let (states, arguments) = (older(&types.states), older(&types.arguments));
         Self { states, arguments }
     }
 
     /// Returns the shapes that this program saves.
     pub(crate) fn written(&self) -> Self {
-        let mut written = self.clone();
+        let mut written = self.without_capabilities();
         written.states.truncate(1);
         written.arguments.truncate(1);
         written
@@ -60,6 +112,28 @@ impl Shapes {
     }
 }
 
+impl From<SavedShapes> for Shapes {
+    fn from(saved: SavedShapes) -> Self {
+        Self {
+            states: saved.states.into_iter().collect(),
+            arguments: saved.arguments.into_iter().collect(),
+        }
+    }
+}
+
+/// Returns the capability to copy records from a store. Nodes send it, so it never changes.
+fn reads_from(store: StoreKind) -> u64 {
+    match store {
+        StoreKind::Regions => STORE_SHAPES,
+        StoreKind::Postgres => STORE_SHAPES + 2,
+    }
+}
+
+/// Returns the capability to run a shard whose marker names this store.
+fn saves_in(store: StoreKind) -> u64 {
+    reads_from(store) + 1
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -73,5 +147,11 @@ mod tests {
         assert_eq!(shapes(&[1], &[]).before_upgrade(), shapes(&[1], &[]));
         assert_eq!(shapes(&[2, 1], &[5]).before_upgrade(), shapes(&[1], &[5]));
         assert_eq!(shapes(&[], &[6, 5]).before_upgrade(), shapes(&[], &[5]));
+        for types in [shapes(&[], &[]), shapes(&[1], &[])] {
+            let node = types
+                .clone()
+                .with_stores([StoreKind::Regions].into_iter(), None);
+            assert_eq!([&node.before_upgrade(), &node.written()], [&types; 2]);
+        }
     }
 }

@@ -4,29 +4,36 @@
 //! The keys of one name are divided among 64 shards. Each shard is a singleton, so it has a
 //! lease and one holder, and the actors of its keys run there under this lease.
 //!
-//! Other nodes ask the actor [`Shard`]. The manager starts and stops a [`HostedShard`].
+//! Other nodes ask the actor [`Shard`].
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use quorate::__private::SharedLog;
 use quorate::prelude::*;
-use quorate::remote::{ActorAddress, Peer};
-use quorate::{Lease, SaveError, StartError, System};
-use tokio::runtime::Handle;
+use quorate::remote::ActorAddress;
+use quorate::{CallError, ExitReason, SaveError};
+use serde::Serialize;
 use tokio::task::JoinSet;
 
-use crate::id::Epoch;
+use crate::format::{self, FormatVersion};
+use crate::records::Record;
 
 use super::children::ChildEntry;
-use super::host::{HostedSingleton, SingletonHost};
 use super::lease::ShardLease;
+use super::name::HostedName;
 use super::readers::ShardData;
+use super::saved::{ShapedBytes, ShardRecords};
 use super::shapes::Shapes;
-use super::states::ShapedBytes;
-use super::store::{LeaseStore, Task};
+use super::store::Task;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
+/// The time between two full lists of an agenda, in which a save in doubt may have appeared.
+pub(super) const RELIST_INTERVAL: Duration = Duration::from_mins(1);
+
+/// An answer in the encoding of [`format::encode`].
+pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
 
 /// The place where an actor runs.
 #[message]
@@ -48,7 +55,7 @@ pub(crate) enum Opened {
     Moving,
 }
 
-/// Reason why a shard did not start, stop or list children.
+/// Reason why a shard did not carry out a request.
 #[message]
 pub(crate) enum Refused {
     /// There is a child with this id.
@@ -57,7 +64,7 @@ pub(crate) enum Refused {
     NotFound,
     /// The child did not start, for this reason, and is not in the list.
     NotStarted(String),
-    /// The list was not saved, and is as before.
+    /// The store has failed, and the record is as before.
     NotSaved(SaveError),
     /// The shard is moving to another node, or the child is being stopped. Nothing has changed,
     /// and the caller asks again.
@@ -66,10 +73,58 @@ pub(crate) enum Refused {
     InDoubt,
 }
 
+impl Refused {
+    /// Converts the error of a request that has changed nothing.
+    pub(super) fn unread(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::Moving,
+            error => Self::NotSaved(error),
+        }
+    }
+
+    pub(crate) fn into_call_error(self) -> CallError {
+        CallError::Exited(ExitReason::error(self.reason()))
+    }
+
+    pub(crate) fn reason(self) -> String {
+        match self {
+            Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
+            Self::NotSaved(error) => error.to_string(),
+            Self::AlreadyStarted => "there is a child with this id".to_owned(),
+            Self::NotFound => "there is no child with this id".to_owned(),
+            Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
+        }
+    }
+}
+
+impl From<SaveError> for Refused {
+    fn from(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::InDoubt,
+            error => Self::NotSaved(error),
+        }
+    }
+}
+
+impl From<Refused> for Opened {
+    fn from(refused: Refused) -> Self {
+        match refused {
+            Refused::Moving | Refused::InDoubt => Self::Moving,
+            refused => Self::Failed(refused.reason()),
+        }
+    }
+}
+
 /// The actors of one shard that run on this node under one lease, without their type.
 pub(crate) trait HeldShard: Send + Sync + 'static {
     /// Returns the address of the key's actor.
     fn open(self: Arc<Self>, key: String) -> Task<Opened>;
+
+    /// Stops a keyed actor, and deletes its record.
+    fn forget(self: Arc<Self>, _key: String) -> Task<Result<(), Refused>> {
+        let why = "the node that answers has a supervisor under this name, and no keyed actors";
+        Box::pin(async move { Err(Refused::NotStarted(why.to_owned())) })
+    }
 
     /// Adds a child to the list, and starts it.
     fn start_child(
@@ -121,7 +176,20 @@ fn no_supervisor<T: Send + 'static>() -> Task<Result<T, Refused>> {
 
 /// Makes the actors of a shard when this node has won its lease. Runs on the user's runtime.
 pub(crate) trait ShardFactory: Send + Sync + 'static {
-    fn create(&self, lease: ShardLease, data: ShardData) -> Arc<dyn HeldShard>;
+    fn create(
+        &self,
+        name: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard>;
+
+    /// Returns the lifetime in the spec of a key.
+    fn lifetime(&self, _key: &str) -> Option<Duration> {
+        None
+    }
+
+    /// Returns the JSON that the spec of a key makes of its state.
+    fn view(&self, key: &str, record: &Record) -> Option<String>;
 
     /// Returns the shapes of the states and arguments that this program reads.
     fn readable_shapes(&self) -> Shapes;
@@ -132,10 +200,10 @@ pub(crate) trait ShardFactory: Send + Sync + 'static {
 
 /// The actors of the present lease; `None` while this node does not hold the shard.
 #[derive(Clone, Default)]
-struct Held(Arc<Mutex<Option<Arc<dyn HeldShard>>>>);
+pub(super) struct HeldActors(Arc<Mutex<Option<Arc<dyn HeldShard>>>>);
 
-impl Held {
-    fn lock(&self) -> MutexGuard<'_, Option<Arc<dyn HeldShard>>> {
+impl HeldActors {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Option<Arc<dyn HeldShard>>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -151,7 +219,7 @@ pub(crate) struct Shard {
 #[actor(name = "quorate-regions::Shard")]
 impl Shard {
     #[init]
-    fn new(held: Held) -> Option<Self> {
+    pub(super) fn new(held: HeldActors) -> Option<Self> {
         let held = held.lock().clone()?;
         let requests = JoinSet::new();
         Some(Self { held, requests })
@@ -170,6 +238,9 @@ impl Shard {
     pub(crate) fn open(&mut self, key: String, reply: ReplyPort<Opened>) {
         let held = Arc::clone(&self.held);
         let opened = async move {
+            if let Err(refused) = held.data().check_store().await {
+                return refused.into();
+            }
             let opened = Arc::clone(&held).open(key.clone()).await;
             let has_failed = matches!(opened, Opened::Failed(_));
             if has_failed && held.data().move_if_unreadable(&key, None).await {
@@ -177,7 +248,7 @@ impl Shard {
             }
             opened
         };
-        self.answer(Box::pin(opened), reply);
+        self.spawn(async move { reply.send(opened.await) });
     }
 
     /// See [`HeldShard::start_child`].
@@ -212,130 +283,74 @@ impl Shard {
             reply,
         );
     }
+
+    /// See [`HeldShard::forget`].
+    pub(crate) fn forget(&mut self, key: String, reply: ReplyPort<Result<(), Refused>>) {
+        self.answer(Arc::clone(&self.held).forget(key), reply);
+    }
+
+    /// Returns the record of a key, if it has one.
+    pub(crate) fn record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            Ok(records.load(&key).await?.record)
+        });
+    }
+
+    /// Returns a page of keys, and the first key of the next page.
+    pub(crate) fn keys(&mut self, from: String, limit: u16, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            let page = records.keys(&from, limit).await?;
+            Ok((page.keys, page.next))
+        });
+    }
+
+    /// See [`ShardRecords::storage`].
+    pub(crate) fn storage(&mut self, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move { records.storage().await });
+    }
+
+    /// See [`ShardRecords::move_to`].
+    pub(crate) fn move_records(&mut self, to: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            let unknown = |_| SaveError::Failed(format!("the holder knows no store {to:?}"));
+            records.move_to(to.parse().map_err(unknown)?).await
+        });
+    }
 }
 
 impl Shard {
-    /// Answers when the work is done.
-    fn answer<T: Send + 'static>(&mut self, work: Task<T>, reply: ReplyPort<T>) {
-        while self.requests.try_join_next().is_some() {}
-        self.requests.spawn(async move { reply.send(work.await) });
-    }
-}
-
-/// One shard, as the manager sees it.
-pub(crate) struct HostedShard {
-    singleton: Arc<HostedSingleton<Shard>>,
-    /// `None` when this node only calls the actors.
-    actors: Option<Arc<dyn ShardFactory>>,
-    held: Held,
-    runtime: Handle,
-}
-
-impl HostedShard {
-    /// # Panics
-    ///
-    /// Outside of a tokio runtime. That runtime later runs the actors.
-    pub(crate) fn new(
-        name: Name<Shard>,
-        actors: Option<Arc<dyn ShardFactory>>,
-        system: &System,
-    ) -> Self {
-        let held = Held::default();
-        let spec = actors.as_ref().map(|_| Shard::spec(held.clone()));
-        Self {
-            singleton: Arc::new(HostedSingleton::new(name, spec, system.clone())),
-            actors,
-            held,
-            runtime: Handle::current(),
-        }
-    }
-
-    /// Returns the ref that leads to the present holder of the shard.
-    pub(crate) fn actor(&self) -> ActorRef<Shard> {
-        self.singleton.actor()
-    }
-
-    /// Stops the actors of the present lease after `first`. A later lease is not affected, however
-    /// late this runs.
-    fn shut_down_after(&self, first: Task<()>) -> Task<()> {
-        let (held, all) = (self.held.lock().clone(), self.held.clone());
-        Box::pin(async move {
-            first.await;
-            if let Some(held) = held {
-                Arc::clone(&held).shut_down().await;
-                all.lock().take_if(|present| Arc::ptr_eq(present, &held));
-            }
-        })
-    }
-}
-
-impl SingletonHost for HostedShard {
-    fn can_host(&self) -> bool {
-        self.singleton.can_host()
-    }
-
-    fn needs_store(&self) -> bool {
-        // Only the spec of a key says whether its actor saves anything.
-        self.can_host()
-    }
-
-    fn is_shard(&self) -> bool {
-        true
-    }
-
-    fn readable_shapes(&self) -> Shapes {
-        let actors = self.actors.as_ref();
-        actors.map(|it| it.readable_shapes()).unwrap_or_default()
-    }
-
-    fn shard_shapes(&self) -> Option<Shapes> {
-        let held = self.held.lock().clone();
-        held.map(|it| it.data().states.shapes().clone())
-    }
-
-    fn start(
-        self: Arc<Self>,
-        lease: Lease,
-        store: Arc<LeaseStore>,
-    ) -> Task<Result<(), StartError>> {
-        let Some(actors) = &self.actors else {
-            return Box::pin(std::future::ready(Err(StartError::Ignored)));
+    fn answer_encoded<T: Serialize, F>(
+        &mut self,
+        reply: ReplyPort<EncodedAnswer>,
+        work: impl FnOnce(Arc<ShardRecords>) -> F,
+    ) where
+        F: Future<Output = Result<T, SaveError>> + Send + 'static,
+    {
+        let work = work(Arc::clone(&self.held.data().records));
+        let encoded = async move {
+            let encoded = format::encode(FormatVersion::RECORDS, &work.await?);
+            encoded.map_err(|error| SaveError::Failed(error.to_string()).into())
         };
-        let data = ShardData::new(Arc::clone(&store), actors.readable_shapes());
-        let lease = ShardLease::new(&lease, Arc::clone(&store.cell), actors.log());
-        let held = actors.create(lease.clone(), data);
-        *self.held.lock() = Some(Arc::clone(&held));
-        let started = Arc::clone(&self.singleton).start(lease.of_shard(), store);
-        Box::pin(async move {
-            let started = started.await;
-            if started.is_err() {
-                held.expire_lease();
-            }
-            started
-        })
+        self.answer(Box::pin(encoded), reply);
     }
 
-    fn exited(&self) -> Task<()> {
-        self.shut_down_after(self.singleton.exited())
+    /// Answers when the work is done, unless this node may not run the shard.
+    fn answer<T: Send + 'static>(
+        &mut self,
+        work: Task<Result<T, Refused>>,
+        reply: ReplyPort<Result<T, Refused>>,
+    ) {
+        let held = Arc::clone(&self.held);
+        self.spawn(async move {
+            reply.send(match held.data().check_store().await {
+                Ok(()) => work.await,
+                Err(refused) => Err(refused),
+            });
+        });
     }
 
-    fn shut_down(&self) -> Task<()> {
-        self.shut_down_after(self.singleton.shut_down())
-    }
-
-    fn expire_lease(&self) {
-        if let Some(held) = self.held.lock().clone() {
-            let _runtime = self.runtime.enter();
-            held.expire_lease();
-        }
-        self.singleton.expire_lease();
-    }
-
-    fn redirect(self: Arc<Self>, epoch: Epoch, peer: Arc<Peer>) -> Task<bool> {
-        Arc::clone(&self.singleton).redirect(epoch, peer)
-    }
-
-    fn clear_location(&self) {
-        self.singleton.clear_location();
+    fn spawn(&mut self, request: impl Future<Output = ()> + Send + 'static) {
+        while self.requests.try_join_next().is_some() {}
+        self.requests.spawn(request);
     }
 }

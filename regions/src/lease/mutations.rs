@@ -75,6 +75,8 @@ pub enum Mutation {
     IgnoresBinding,
     /// A region drops tombstones and raises no floor (breaks K11).
     NoFloor,
+    /// A delete leaves nothing that hides the key in the source of a move (breaks K14).
+    DeletesWithoutBlank,
 }
 
 /// The faults of one state machine: none, or one.

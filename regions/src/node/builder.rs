@@ -10,8 +10,8 @@ use quorate::{Actor, ChildSpec, Message, Name, System};
 
 use crate::config::{Config, SingletonScope};
 use crate::hosting::{
-    ChildrenFactory, HostedShard, HostedSingleton, KeyedFactory, MakeSpec, ShardFactory,
-    SingletonHost,
+    ChildrenFactory, HostedName, HostedShard, HostedSingleton, KeyedFactory, MakeSpec,
+    NamedRecords, NodeStores, ShardFactory, SingletonHost,
 };
 use crate::id::{ResourceId, ResourceName, SHARD_SUFFIX, SHARDS};
 use crate::singleton::Event;
@@ -31,12 +31,47 @@ use super::waiting::with_warnings;
 
 type Registration = (
     &'static str,
-    Box<dyn FnOnce(&System, &OlderArguments) -> Registered + Send>,
+    Box<dyn FnOnce(&Registrar<'_>) -> Result<Registered, JoinError> + Send>,
 );
 
+/// The parts of a starting node that a registration needs.
+struct Registrar<'a> {
+    config: &'a Config,
+    system: System,
+    older: OlderArguments,
+    stores: Arc<NodeStores>,
+}
+
+impl<'a> Registrar<'a> {
+    fn new(config: &'a Config, node: &NodeRuntime, older: OlderArguments) -> Self {
+        let stores = Arc::new(NodeStores {
+            stores: Arc::clone(&node.stores),
+            replica: node.replica.clone(),
+            limits: Arc::default(),
+        });
+        Self {
+            config,
+            system: node.app.clone(),
+            older,
+            stores,
+        }
+    }
+
+    /// Returns the resource `own`, which is the singleton `name` or one of its shards.
+    fn resource(&self, name: &'static str, own: &str) -> Result<ResourceId, JoinError> {
+        let own = ResourceName::new(own).map_err(|error| JoinError::Name(name, error))?;
+        Ok(match self.config.singleton(name).scope {
+            SingletonScope::Global => ResourceId::global(own),
+            SingletonScope::Regional => ResourceId::regional(self.config.node.region.clone(), own),
+        })
+    }
+}
+
 struct Registered {
-    /// The names of the singletons with their hosts: one, or the shards of keyed actors.
-    hosts: Vec<(String, Arc<dyn SingletonHost>)>,
+    /// The singletons with their hosts: one, or the shards of keyed actors.
+    hosts: Vec<(ResourceId, Arc<dyn SingletonHost>)>,
+    /// `None` for a singleton.
+    records: Option<NamedRecords>,
     /// The `Arc<HostedSingleton<A>>`, or the `KeyedActors<A>`.
     typed: Box<dyn Any + Send + Sync>,
 }
@@ -78,13 +113,14 @@ impl ClusterBuilder {
 
     fn register<A: Actor>(mut self, name: Name<A>, spec: Option<ChildSpec<A>>) -> Self {
         let names = RefNames::new(&self.config, name.as_str());
-        let make = move |system: &System, _: &OlderArguments| {
-            let hosted = Arc::new(HostedSingleton::new(name, spec, system.clone()));
-            names.follow_singleton(system, &hosted);
-            Registered {
-                hosts: vec![(name.as_str().to_owned(), hosted.clone())],
+        let make = move |node: &Registrar<'_>| {
+            let hosted = Arc::new(HostedSingleton::new(name, spec, node.system.clone()));
+            names.follow_singleton(&node.system, &hosted);
+            Ok(Registered {
+                hosts: vec![(node.resource(name.as_str(), name.as_str())?, hosted.clone())],
+                records: None,
                 typed: Box::new(hosted),
-            }
+            })
         };
         self.singletons.push((name.as_str(), Box::new(make)));
         self
@@ -186,23 +222,29 @@ impl ClusterBuilder {
         typed: impl FnOnce(KeyedActors<A>) -> T + Send + 'static,
     ) -> Self {
         let names = RefNames::new(&self.config, name);
-        let make = move |system: &System, older: &OlderArguments| {
-            let actors = actors(system.clone(), older);
-            let shards = (0..SHARDS).map(|number| {
+        let make = move |node: &Registrar<'_>| {
+            let (system, actors) = (&node.system, actors(node.system.clone(), &node.older));
+            let own = (0..SHARDS).map(|number| format!("{name}{SHARD_SUFFIX}{number}"));
+            let resources = own.clone().map(|own| node.resource(name, &own));
+            let resources = resources.collect::<Result<Vec<_>, _>>()?;
+            let hosted = HostedName::new(name, resources.clone(), actors.is_some(), &node.stores);
+            let hosted = Arc::new(hosted);
+            let shards = own.enumerate().map(|(number, own)| {
                 // Names in a system are static. This leaks a few kilobytes for each cluster that a
                 // process joins.
-                let name: &str = Box::leak(format!("{name}{SHARD_SUFFIX}{number}").into());
-                let shard = HostedShard::new(Name::new(name), actors.clone(), system);
-                (name.to_owned(), Arc::new(shard))
+                let own = Name::new(Box::leak(own.into()));
+                HostedShard::new(Arc::clone(&hosted), number, own, actors.clone(), system)
             });
             let shards: Vec<_> = shards.collect();
-            let refs = shards.iter().map(|(_, shard)| shard.actor()).collect();
-            let typed = typed(KeyedActors::new(name, names, refs, system.clone()));
-            let hosts = shards.into_iter();
-            Registered {
-                hosts: hosts.map(|(name, shard)| (name, shard as _)).collect(),
-                typed: Box::new(typed),
-            }
+            let records =
+                NamedRecords::new(hosted, shards.iter().map(HostedShard::actor).collect());
+            let keyed = KeyedActors::new(name, names, records.clone(), system.clone());
+            let hosts = shards.into_iter().map(|shard| Arc::new(shard) as _);
+            Ok(Registered {
+                hosts: resources.into_iter().zip(hosts).collect(),
+                records: Some(records),
+                typed: Box::new(typed(keyed)),
+            })
         };
         self.singletons.push((name, Box::new(make)));
         self
@@ -251,26 +293,20 @@ impl ClusterBuilder {
             older,
         } = self;
         let mut admin = Admin::start(&config).await?;
-        let node = NodeRuntime::start(&config, &options).await?;
+        let mut node = NodeRuntime::start(&config, &options).await?;
+        let registrar = Registrar::new(&config, &node, older);
         let mut typed = BTreeMap::new();
         let mut resources = BTreeMap::new();
         let mut singletons = Vec::new();
         for (name, make) in registrations {
             let mut settings = config.singleton(name);
-            let registered = make(&node.app, &older);
+            let registered = make(&registrar)?;
+            node.names.extend(registered.records);
             settings.overrun = options.overrun.unwrap_or(settings.overrun);
             if typed.insert(name, registered.typed).is_some() {
                 return Err(JoinError::NameTwice(name));
             }
-            for (own, host) in registered.hosts {
-                let resource = ResourceName::new(&own);
-                let resource = resource.map_err(|error| JoinError::Name(name, error))?;
-                let resource = match settings.scope {
-                    SingletonScope::Global => ResourceId::global(resource),
-                    SingletonScope::Regional => {
-                        ResourceId::regional(config.node.region.clone(), resource)
-                    }
-                };
+            for (resource, host) in registered.hosts {
                 if !host.is_shard() {
                     if node.stores.configured(name).is_some() {
                         return Err(JoinError::StoreOfSingleton(name));
@@ -311,6 +347,7 @@ impl ClusterBuilder {
         });
         node.app.find_nodes_by(finder);
         Ok(Cluster {
+            _stores: registrar.stores,
             joined,
             sessions: Arc::clone(&node.app_sessions),
             node,

@@ -10,7 +10,7 @@ use quorate::remote::LookupError;
 use quorate::{Actor, ActorRef, Message, Name, NodeId, System};
 
 use crate::config::Config;
-use crate::hosting::{HostedSingleton, SingletonHost};
+use crate::hosting::{HostedSingleton, NodeStores, SingletonHost};
 use crate::id::ResourceId;
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MemberStatus, Status};
 use crate::rpc::Sessions;
@@ -43,6 +43,8 @@ impl Drop for ExpireOnDrop {
 /// singletons are dropped at their next await, and their leases expire. Other nodes take over after
 /// the lease term. Other actors of the node's system go on.
 pub struct Cluster {
+    /// The only strong reference: refs that outlive the cluster must not keep its files open.
+    pub(super) _stores: Arc<NodeStores>,
     pub(super) node: NodeRuntime,
     /// Answers over HTTP until the cluster is dropped.
     pub(super) admin: Admin,

@@ -5,10 +5,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use quorate::remote::RefName;
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
-use crate::hosting::{KEY_BYTES_MAX, KeyAddress, Opened, Shard, too_long};
+use crate::hosting::{KEY_BYTES_MAX, KeyAddress, NamedRecords, Opened, Shard, too_long};
 use crate::id::shard_of;
 
 use super::known_keys::KnownKeys;
@@ -26,7 +27,7 @@ pub struct KeyedActors<A: Actor>(Arc<Inner<A>>);
 struct Inner<A: Actor> {
     name: &'static str,
     names: RefNames,
-    shards: Vec<ActorRef<Shard>>,
+    records: NamedRecords,
     system: System,
     runtime: Handle,
     /// One table for each shard, so that callers seldom wait for each other.
@@ -40,15 +41,15 @@ impl<A: Actor> KeyedActors<A> {
     pub(super) fn new(
         name: &'static str,
         names: RefNames,
-        shards: Vec<ActorRef<Shard>>,
+        records: NamedRecords,
         system: System,
     ) -> Self {
         let table = |_| Mutex::new(KnownKeys::new(Instant::now()));
-        let known = shards.iter().map(table).collect();
+        let known = records.shards().iter().map(table).collect();
         let inner = Arc::new(Inner {
             name,
             names,
-            shards,
+            records,
             system,
             runtime: Handle::current(),
             known,
@@ -117,12 +118,24 @@ impl<A: Actor> KeyedActors<A> {
 
     /// Returns the shard of a key.
     pub(super) fn shard(&self, key: &str) -> &ActorRef<Shard> {
-        &self.0.shards[shard_of(key)]
+        &self.shards()[shard_of(key)]
     }
 
     /// Returns all shards.
     pub(super) fn shards(&self) -> &[ActorRef<Shard>] {
-        &self.0.shards
+        self.0.records.holders()
+    }
+
+    pub(super) fn records(&self) -> &NamedRecords {
+        &self.0.records
+    }
+
+    pub(super) fn system(&self) -> &System {
+        &self.0.system
+    }
+
+    pub(super) fn ref_name(&self, key: &str) -> RefName {
+        self.0.names.of(key)
     }
 }
 

@@ -5,7 +5,7 @@
 //! - `events`: tells the program which nodes and regions come and go.
 //! - `keyed`: refs to actors that are found by a key; `supervisor` starts and stops actors anywhere
 //!   in the cluster, and `arguments` reads their saved arguments.
-//! - `known_keys`: remembers where the actors of keys run.
+//! - `known_keys`: remembers where the actors of keys run; `keyed_records` reads their states.
 //! - `ref_names`: the names with which refs are sent and saved.
 //! - `admin`: starts the answers over HTTP.
 //! - `client`: a program outside of the cluster; `lookup` finds actors for both.
@@ -44,6 +44,7 @@ mod group_calls;
 mod guard;
 mod identity;
 mod keyed;
+mod keyed_records;
 mod known_keys;
 mod lookup;
 mod main_error;
@@ -65,6 +66,7 @@ pub(crate) use explorer::Explorer;
 pub use guard::guard;
 pub use identity::{CertificatesError, generate_secret};
 pub use keyed::KeyedActors;
+pub use keyed_records::Nearby;
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use options::JoinOptions;

@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 use crate::config::{Config, DiscoveryConfig, RegionConfig, SingletonConfig};
 use crate::discovery::{Contacts, Discovery};
 use crate::formation::{ClusterSettings, FormationSettings};
-use crate::hosting::SingletonHost;
+use crate::hosting::{NamedRecords, SingletonHost};
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq, Timing};
 use crate::os::clock::HostClock;
@@ -63,7 +63,9 @@ pub(crate) struct NodeRuntime {
     voter: ActorRef<Voter>,
     discoveries: BTreeMap<RegionName, Discovery>,
     pub(crate) stores: Arc<Stores>,
-    replica: Replica,
+    /// The names of keyed actors and cluster supervisors that the program has registered.
+    pub(super) names: Vec<NamedRecords>,
+    pub(super) replica: Replica,
     group: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) group_events: mpsc::Sender<GroupEvent>,
     /// The reason why certificates keep this node from its cluster.
@@ -215,6 +217,7 @@ impl NodeRuntime {
             discoveries,
             replica,
             stores: Arc::new(Stores::new(config, None).map_err(JoinError::Postgres)?),
+            names: Vec::new(),
             group: group_failed,
             group_events: events_sender,
             rejection: watch::Sender::default(),
@@ -306,6 +309,7 @@ impl NodeRuntime {
             singletons: singletons.into_iter().map(|it| actors.add(it)).collect(),
         };
         let watches = NodeWatches {
+            names: self.names.clone(),
             replica: self.replica.clone(),
             contacts,
             tls: self.connections.credentials.tls(),

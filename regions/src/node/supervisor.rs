@@ -2,20 +2,13 @@
 
 use std::fmt;
 use std::marker::PhantomData;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate::{Actor, ActorRef, CallError, Message, SaveError, StoredState};
-use tokio::time::Instant;
 
-use crate::hosting::{ChildEntry, Refused, ShapedBytes, Shard};
+use crate::hosting::{ChildEntry, Refused, ShapedBytes, Shard, ask};
 
 use super::keyed::KeyedActors;
-
-/// Time limit for one request, which includes the start or the end of the child.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
-/// The pause before a shard that was moving is asked again.
-const MOVING_PAUSE: Duration = Duration::from_millis(50);
 
 /// A supervisor whose children run somewhere in the cluster, each until it is stopped.
 /// [`Cluster::supervisor`](super::Cluster::supervisor) returns it. `T` is the type of a child's
@@ -30,8 +23,7 @@ const MOVING_PAUSE: Duration = Duration::from_millis(50);
 /// - A transient child that ends as expected has done its work, and is removed from the list. So is
 ///   a temporary child after any end, also when it would have to move.
 /// - When a node joins, some children move there: they are stopped and start again.
-/// - The ids are divided into 64 shards. The arguments and saved states of one shard have at most
-///   1 MiB together.
+/// - The arguments and the saved state of one child have at most 1 MiB together.
 ///
 /// ```no_run
 /// use quorate::prelude::*;
@@ -140,6 +132,9 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
         let (stopped, was_in_doubt) = ask(stop).await;
         match stopped.map_err(StopChildError::InDoubt)? {
             Ok(()) => Ok(()),
+            Err(failed @ Refused::NotSaved(_)) => {
+                Err(StopChildError::InDoubt(failed.into_call_error()))
+            }
             // An earlier attempt has stopped it.
             Err(_) if was_in_doubt => Ok(()),
             Err(_) => Err(StopChildError::NotFound),
@@ -157,7 +152,8 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     ///
     /// # Errors
     ///
-    /// A part of the list was not found within 30 s.
+    /// A part of the list was not found within 30 s. [`CallError::Exited`] has the reason why the
+    /// store of the list cannot be used.
     ///
     /// # Cancel safety
     ///
@@ -178,35 +174,13 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     }
 }
 
-/// Repeats a request while its shard moves or fails over, for up to [`REQUEST_TIMEOUT`]. Returns
-/// the last answer, and whether an earlier attempt may have been carried out.
-async fn ask<T, F>(request: impl Fn(Duration) -> F) -> (Result<Result<T, Refused>, CallError>, bool)
-where
-    F: IntoFuture<Output = Result<Result<T, Refused>, CallError>>,
-{
-    let (deadline, mut is_in_doubt) = (Instant::now() + REQUEST_TIMEOUT, false);
-    while Instant::now() < deadline {
-        match request(deadline - Instant::now()).await {
-            Ok(Err(Refused::Moving)) | Err(CallError::Gone | CallError::Full) => {}
-            Ok(Err(Refused::InDoubt))
-            | Err(
-                CallError::NodeDown
-                | CallError::Exited(_)
-                | CallError::LeaseExpired
-                | CallError::NoReply
-                | CallError::Overloaded,
-            ) => is_in_doubt = true,
-            answer => return (answer, is_in_doubt),
-        }
-        tokio::time::sleep(MOVING_PAUSE).await;
-    }
-    (Err(CallError::Timeout), is_in_doubt)
-}
-
 /// Lists the children of one shard.
 async fn list(shard: ActorRef<Shard>) -> Result<Vec<ChildEntry>, CallError> {
     let (listed, _) = ask(|timeout| shard.list().timeout(timeout)).await;
-    listed.map(Result::unwrap_or_default)
+    match listed? {
+        Err(failed @ Refused::NotSaved(_)) => Err(failed.into_call_error()),
+        listed => Ok(listed.unwrap_or_default()),
+    }
 }
 
 impl<A: Actor, T> Clone for ClusterSupervisor<A, T> {

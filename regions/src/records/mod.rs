@@ -16,8 +16,8 @@ pub use message::{
     RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
 };
 pub use record::{
-    Agenda, BUCKETS, BucketSet, BucketSummary, Head, Record, ShardTotals, Versioned, WallTime,
-    bucket_of,
+    Agenda, BUCKETS, BucketSet, BucketSummary, Head, MARKER_SHAPE, Record, ShardTotals, Versioned,
+    WallTime, bucket_of,
 };
 pub use region::RecordRegion;
 pub use table::{MemoryTable, RowIter, RowTable, RowTableMut};

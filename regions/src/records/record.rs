@@ -11,6 +11,9 @@ use crate::lease::{SaveLabel, State};
 /// The number of buckets of a shard. Regions are compared bucket by bucket. It never changes.
 pub const BUCKETS: u8 = 64;
 
+/// The shape of a shard's saved state once its keys have records (K14). It never changes.
+pub const MARKER_SHAPE: u64 = u64::from_be_bytes(*b"Qrecords");
+
 /// Returns the bucket of a key. It uses other bits of the hash than the key's shard.
 pub fn bucket_of(key: &str) -> u8 {
     (hash(&[key]) / SHARDS % u64::from(BUCKETS)) as u8
@@ -19,6 +22,16 @@ pub fn bucket_of(key: &str) -> u8 {
 /// Milliseconds since 1970 in UTC, by the clocks of the regions.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct WallTime(pub u64);
+
+impl WallTime {
+    /// Returns a later time, or the last one that there is.
+    pub(crate) fn after(self, time: Duration) -> Self {
+        Self(
+            self.0
+                .saturating_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
+        )
+    }
+}
 
 impl From<SystemTime> for WallTime {
     fn from(time: SystemTime) -> Self {

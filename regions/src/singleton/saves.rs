@@ -12,6 +12,7 @@ use crate::id::{Epoch, MemberName, RegionName, ResourceId, name_of};
 use crate::lease::{
     Answer, RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, WonAttempt,
 };
+use crate::records::MARKER_SHAPE;
 
 use super::context::ManagerContext;
 use super::machines::{Machine, Machines};
@@ -204,7 +205,8 @@ impl Saves {
 
     /// Returns a sentence for each name whose saves may soon be refused for their size.
     pub(super) fn nearly_full(&self, around: &Surroundings) -> BTreeSet<String> {
-        let is_large = |(_, bytes)| bytes > STATE_BYTES_MAX * WARN_PERCENT / 100;
+        let is_large =
+            |(shape, bytes)| shape != MARKER_SHAPE && bytes > STATE_BYTES_MAX * WARN_PERCENT / 100;
         let full = self
             .0
             .iter()

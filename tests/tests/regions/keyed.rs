@@ -246,7 +246,7 @@ async fn a_cart_whose_saves_fail_disturbs_no_other_one() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_shard_is_a_problem_while_it_is_nearly_full() {
+async fn a_record_is_a_problem_while_it_is_nearly_full() {
     let site = TestCluster::start(&[("east", 1)], program).await;
     let site = site.expect("it starts");
     let node = site.node("east", 0);
@@ -255,9 +255,9 @@ async fn a_shard_is_a_problem_while_it_is_nearly_full() {
             node.keyed(CARTS).get("a").annotate(bytes).await.ok()?.ok()
         })
         .await;
-        until("the status follows the size of the shard", async || {
+        until("the status follows the size of the record", async || {
             let problems = node.cluster().status().await?.problems().join("\n");
-            (problems.contains("a shard of global/carts has saved") == is_problem).then_some(())
+            (problems.contains("a key of carts has saved") == is_problem).then_some(())
         })
         .await;
     }

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use crate::config::SurvivalGoal;
 use crate::discovery::Contacts;
+use crate::hosting::NamedRecords;
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::report::{ClusterView, Lateness, Status, Trust};
@@ -20,6 +21,7 @@ use super::calls::NodeCalls;
 
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
+    pub(crate) names: Vec<NamedRecords>,
     pub(crate) replica: Replica,
     /// The nodes of each region that discovery has found.
     pub(crate) contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
@@ -133,6 +135,7 @@ impl Inspection {
                 ));
             }
         }
+        problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
         problems
     }
 }

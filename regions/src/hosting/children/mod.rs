@@ -1,8 +1,8 @@
 //! The children of a cluster supervisor on this node.
 //!
-//! The list of children, with their arguments, is saved state of the shard. The holder of the shard
-//! starts every child in the list. A child that fails is restarted by the rules of its spec. When
-//! it fails too often, it is started again after a pause.
+//! Each child has a record with its arguments and its state; `list` reads and writes these. The
+//! holder of the shard starts every child in the list. A child that fails is restarted by the rules
+//! of its spec. When it fails too often, it is started again after a pause.
 //!
 //! ```text
 //!   start --> saved in the list --> runs <--> restarts in place
@@ -13,8 +13,10 @@
 //!   stopped, or ended for good --> removed from the list
 //! ```
 
+mod list;
+
+use std::any::Any;
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -27,20 +29,22 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::records::Record;
+
+use self::list::{ListResult, Removal};
 use super::actors::ShardActors;
 use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
+use super::name::HostedName;
 use super::readers::ShardData;
+use super::saved::{KeyLocks, ShapedBytes, stored};
 use super::shapes::Shapes;
 use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
-use super::states::{Removal, SavedStates, ShapedBytes};
 use super::store::Task;
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_mins(1);
-/// The pause before another attempt to save the list.
-const SAVE_RETRY: Duration = Duration::from_millis(100);
 /// The pause before another look whether the shard has begun to move.
 const MOVE_RETRY: Duration = Duration::from_millis(100);
 
@@ -71,18 +75,34 @@ impl<A: Actor> ShardFactory for ChildrenFactory<A> {
         Shapes::read_by::<A>(self.arguments.clone())
     }
 
-    fn create(&self, lease: ShardLease, data: ShardData) -> Arc<dyn HeldShard> {
-        let (listed, is_listed) = watch::channel(false);
+    fn view(&self, id: &str, record: &Record) -> Option<String> {
+        let (arguments, state) = (stored(record.arguments.clone()?), record.state.clone()?);
+        let spec = caught(|| self.system.read_saved(|| (self.spec)(id, arguments)));
+        spec.ok()?
+            .ok()?
+            .state_view()?
+            .of(&self.system, &stored(state))
+    }
+
+    fn create(
+        &self,
+        _: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard> {
+        let (report, listed) = watch::channel(None);
         let shard = Arc::new(ShardChildren {
             log: self.log(),
             node: self.system.node().name.to_string(),
             spec: Arc::clone(&self.spec),
-            actors: ShardActors::new(self.system.clone(), lease, data),
+            actors: ShardActors::new(self.system.clone(), lease, data, None),
+            turns: KeyLocks::default(),
             children: Mutex::default(),
             next_number: AtomicU64::new(0),
-            is_listed,
+            listed,
         });
-        tokio::spawn(Arc::clone(&shard).start_listed(listed));
+        let following = Arc::clone(&shard).follow_list(report);
+        shard.data().records.spawn(following);
         shard
     }
 }
@@ -106,12 +126,21 @@ struct ShardChildren<A: Actor> {
     actors: Arc<ShardActors<A>>,
     children: Mutex<BTreeMap<String, Child>>,
     next_number: AtomicU64,
-    /// Becomes true when the children of the saved list have begun to start.
-    is_listed: watch::Receiver<bool>,
+    /// Held from the load of an id without a child until the id is in `children`, or written.
+    turns: KeyLocks,
+    listed: watch::Receiver<ListResult>,
 }
 
 /// The caller that starts a child.
 type Starter = oneshot::Sender<Result<KeyAddress, Refused>>;
+
+/// The reason why a child begins to run.
+enum Origin {
+    /// The saved list has the child.
+    Listed,
+    /// A caller starts the child. The record has the state that a stop has kept.
+    Started(Starter, Option<Box<Record>>),
+}
 
 struct Child {
     /// Differs from that of an earlier child with the same id.
@@ -122,6 +151,8 @@ struct Child {
     task: Option<JoinHandle<()>>,
     /// Why the child waits for its next start.
     failure: Option<String>,
+    /// Keeps the record as this holder knows it, also between two starts.
+    _pin: Box<dyn Any + Send + Sync>,
 }
 
 impl<A: Actor> ShardChildren<A> {
@@ -129,77 +160,48 @@ impl<A: Actor> ShardChildren<A> {
         self.children.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Starts the children of the saved list.
-    async fn start_listed(self: Arc<Self>, listed: watch::Sender<bool>) {
-        let mut pause = SAVE_RETRY;
-        let saved = loop {
-            match self.data().states.read(|all| all.children.clone()).await {
-                Ok(saved) => break saved,
-                Err(_) if self.actors.is_closed().await => return,
-                Err(error) => {
-                    let message =
-                        "the list of children could not be read; trying again after the pause";
-                    self.warn(message, None, &error, pause);
-                    tokio::time::sleep(pause).await;
-                    pause = PAUSE_MAX.min(pause * 2);
-                }
-            }
-        };
-        for (id, arguments) in saved {
-            // Nothing else has started a child yet, so no id is taken.
-            let _started = self.keep(id, arguments, None);
-        }
-        listed.send_replace(true);
-    }
-
     fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<ChildSpec<A>, String> {
         let make = || (self.spec)(id, arguments.into());
-        caught(|| self.actors.system.read_saved(make))?
+        let spec = caught(|| self.actors.system.read_saved(make))??;
+        if spec.lifetime().is_some() {
+            return Err("its spec has `forget_after`, which is for keyed actors only; remove that, and stop the child when its work is done".to_owned());
+        }
+        Ok(spec)
     }
 
-    /// Begins to run a child, unless there is one with this id. `starter` hears of its first start.
-    /// A child from the saved list has none.
+    /// Begins to run a child. The caller has the turn of this id, which has no child yet.
     fn keep(
         self: &Arc<Self>,
-        id: String,
+        id: &str,
         arguments: ShapedBytes,
-        starter: Option<Starter>,
-    ) -> Result<(), Refused> {
+        pin: Box<dyn Any + Send + Sync>,
+        origin: Origin,
+    ) {
         let mut children = self.children();
-        let Entry::Vacant(entry) = children.entry(id.clone()) else {
-            return Err(Refused::AlreadyStarted);
-        };
-        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        let shape = arguments.shape;
-        let run = Arc::clone(self).run(id, arguments, starter);
-        entry.insert(Child {
-            number,
-            shape,
-            task: Some(tokio::spawn(run)),
+        let child = Child {
+            number: self.next_number.fetch_add(1, Ordering::Relaxed),
+            shape: arguments.shape,
+            task: Some(tokio::spawn(Arc::clone(self).run(
+                id.to_owned(),
+                arguments,
+                origin,
+            ))),
             failure: None,
-        });
-        Ok(())
+            _pin: pin,
+        };
+        children.insert(id.to_owned(), child);
     }
 
     /// Runs a child until it has ended for good, or the shard is closed.
-    async fn run(
-        self: Arc<Self>,
-        id: String,
-        arguments: ShapedBytes,
-        mut starter: Option<Starter>,
-    ) {
-        let mut pause = PAUSE_MIN;
-        // A start that is refused must not delete the state that a stop has kept.
-        let mut refusal = Removal::KeepState;
-        if starter.is_some() {
-            let (key, entry) = (id.clone(), arguments.clone());
-            let change = |all: &mut SavedStates| {
-                if !all.has_state(&key) {
-                    refusal = Removal::WithState;
-                }
-                all.insert(|all| &mut all.children, key, entry)
-            };
-            if let Err(error) = self.data().states.change(change).await {
+    async fn run(self: Arc<Self>, id: String, arguments: ShapedBytes, origin: Origin) {
+        let (mut pause, mut starter, mut refusal) = (PAUSE_MIN, None, Removal::WithState);
+        if let Origin::Started(caller, kept) = origin {
+            starter = Some(caller);
+            if kept.is_some() {
+                // A start that is refused must not delete the state that a stop has kept.
+                refusal = Removal::KeepState;
+            }
+            if let Err(error) = self.add(&id, arguments.clone(), kept.map(|it| *it)).await {
                 return self
                     .refuse(&id, refusal, starter, Refused::NotSaved(error))
                     .await;
@@ -314,35 +316,9 @@ impl<A: Actor> ShardChildren<A> {
         }
     }
 
-    /// Removes a child that does not run any more. Tries until this is saved.
-    /// Returns false when the shard was closed before.
-    async fn remove(&self, id: &str, removal: Removal) -> bool {
-        let change = |all: &mut SavedStates| {
-            all.remove_child(id, removal);
-            Ok(())
-        };
-        while let Err(error) = self.data().states.change(change).await {
-            if self.actors.is_closed().await {
-                return false;
-            }
-            let message = "the end of a child was not saved; trying again after the pause";
-            self.warn(message, Some(id), &error, SAVE_RETRY);
-            tokio::time::sleep(SAVE_RETRY).await;
-        }
-        self.children().remove(id);
-        true
-    }
-
-    /// Waits until the saved list is known.
-    async fn listed(&self) -> Result<(), Refused> {
-        let mut is_listed = self.is_listed.clone();
-        let listed = is_listed.wait_for(|listed| *listed).await;
-        listed.map(drop).map_err(|_| Refused::Moving)
-    }
-
     async fn open(&self, id: &str) -> Opened {
-        if self.listed().await.is_err() {
-            return Opened::Moving;
+        if let Err(refused) = self.listed().await {
+            return refused.into();
         }
         match self.children().get(id) {
             None => return Opened::Failed("there is no child with this id".to_owned()),
@@ -378,16 +354,34 @@ impl<A: Actor> ShardChildren<A> {
             return Err(Refused::NotStarted(why));
         }
         let (starter, started) = oneshot::channel();
-        self.keep(id, arguments, Some(starter))?;
+        let turn = self.turns.lock(&id).await;
+        let free = self.adopt(&id).await.map_err(Refused::unread)?;
+        let free = free.ok_or(Refused::AlreadyStarted)?;
+        self.keep(
+            &id,
+            arguments,
+            free.pin,
+            Origin::Started(starter, free.record.map(Box::new)),
+        );
+        drop(turn);
         // Without an answer, the child was stopped meanwhile.
         started.await.unwrap_or(Err(Refused::NotFound))
     }
 
-    async fn stop(&self, id: &str, arguments: Option<u64>) -> Result<(), Refused> {
-        self.listed().await?;
-        if !self.children().contains_key(id) {
+    async fn stop(self: Arc<Self>, id: &str, arguments: Option<u64>) -> Result<(), Refused> {
+        if id.len() > KEY_BYTES_MAX {
             return Err(Refused::NotFound);
         }
+        self.listed().await?;
+        let turn = self.turns.lock(id).await;
+        if let Some(_pinned) = self.adopt(id).await.map_err(Refused::unread)? {
+            // Without this write, a start that an earlier holder left in doubt could appear later.
+            self.save_removal(id, Removal::KeepState)
+                .await
+                .map_err(Refused::unread)?;
+            return Err(Refused::NotFound);
+        }
+        drop(turn);
         let reads_caller = arguments.is_none_or(|it| self.data().readable.arguments.contains(&it));
         let removal = if reads_caller && !self.has_unknown_arguments(id) {
             Removal::WithState
@@ -400,7 +394,7 @@ impl<A: Actor> ShardChildren<A> {
             let child = children.get_mut(id).ok_or(Refused::NotFound)?;
             // Without a task, an earlier request stops the child. `NotFound` would tell a caller
             // that has repeated its request that the child has ended.
-            Ok((child.number, child.task.take().ok_or(Refused::Moving)?))
+            Ok::<_, Refused>((child.number, child.task.take().ok_or(Refused::Moving)?))
         };
         let (number, task) = child(&mut self.children())?;
         task.abort();

@@ -1,0 +1,242 @@
+//! Keyed actors on this node: a request for the key starts the actor, and so does a due reminder.
+//!
+//! - `schedule`: decides when reminders and lifetimes are looked at; `agenda` carries that out.
+
+mod agenda;
+mod schedule;
+
+use std::collections::HashMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate::__private::SharedLog;
+use quorate::prelude::*;
+use quorate::{ActorId, StartError, System};
+
+use crate::records::{Agenda, Record, WallTime};
+
+use self::agenda::{ActForKey, AgendaDriver};
+use super::actors::ShardActors;
+use super::lease::ShardLease;
+use super::name::HostedName;
+use super::readers::ShardData;
+use super::saved::{DueTimes, KeyLocks, stored};
+use super::shapes::Shapes;
+use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
+use super::store::Task;
+
+/// The longest time for which a woken actor with a slow handler delays the waking of others.
+const DELIVERY_WAIT_MAX: Duration = Duration::from_secs(2);
+/// The longest time for which callers wait for the end of a woken actor.
+const STOP_WAIT_MAX: Duration = Duration::from_secs(5);
+/// How long an actor lives without a message, if its spec does not say otherwise.
+const IDLE_DEFAULT: Duration = Duration::from_mins(10);
+
+/// Makes the spec of a key's actor.
+pub(crate) type MakeSpec<A> = Arc<dyn Fn(&str) -> ChildSpec<A> + Send + Sync>;
+
+/// Makes the keyed actors of the shards that this node wins.
+pub(crate) struct KeyedFactory<A: Actor> {
+    pub(crate) log: Arc<SharedLog>,
+    pub(crate) spec: MakeSpec<A>,
+    pub(crate) system: System,
+}
+
+impl<A: Actor> ShardFactory for KeyedFactory<A> {
+    fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.log)
+    }
+
+    fn readable_shapes(&self) -> Shapes {
+        Shapes::read_by::<A>(Vec::new())
+    }
+
+    fn lifetime(&self, key: &str) -> Option<Duration> {
+        caught(|| (self.spec)(key)).ok()?.lifetime()
+    }
+
+    fn view(&self, key: &str, record: &Record) -> Option<String> {
+        let state = record.state.clone()?;
+        let view = caught(|| (self.spec)(key)).ok()?.state_view()?;
+        view.of(&self.system, &stored(state))
+    }
+
+    fn create(
+        &self,
+        name: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard> {
+        let drivers = [Agenda::Reminders, Agenda::Expiries].map(AgendaDriver::new);
+        let [reminders, expiries] = drivers.clone();
+        let asleep = Arc::new(move |due: DueTimes| {
+            reminders.note(due.remind_at);
+            expiries.note(due.expires_at.filter(|_| due.remind_at.is_none()));
+        });
+        let shard = Arc::new(KeyedShard {
+            name: Arc::clone(name),
+            spec: Arc::clone(&self.spec),
+            actors: ShardActors::new(self.system.clone(), lease, Arc::clone(&data), Some(asleep)),
+            turns: KeyLocks::default(),
+            woken: Mutex::default(),
+        });
+        let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
+        let acts: [ActForKey; 2] = [
+            Box::new(move |key, now| Box::pin(Arc::clone(&waking).wake(key, now))),
+            Box::new(move |key, now| Box::pin(Arc::clone(&expiring).expire(key, now))),
+        ];
+        for (driver, act) in drivers.into_iter().zip(acts) {
+            data.records
+                .spawn(driver.run(Arc::clone(name), Arc::clone(&data), act));
+        }
+        shard
+    }
+}
+
+/// The keyed actors of one shard.
+struct KeyedShard<A: Actor> {
+    name: Arc<HostedName>,
+    spec: MakeSpec<A>,
+    actors: Arc<ShardActors<A>>,
+    /// Held to start an actor, so that none starts while its key is being deleted.
+    turns: KeyLocks,
+    /// The actors that a reminder has started, and whose address no caller has asked for.
+    woken: Mutex<HashMap<String, ActorId>>,
+}
+
+impl<A: Actor> KeyedShard<A> {
+    fn spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
+        if key.len() > KEY_BYTES_MAX {
+            return Err(too_long(key));
+        }
+        let spec = caught(|| (self.spec)(key))?.restart(Restart::Transient);
+        Ok(match spec.policy().stop_after_idle {
+            Some(_) => spec,
+            None => spec.stop_after_idle(IDLE_DEFAULT),
+        })
+    }
+
+    /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
+    /// delivers its reminders itself. Returns false if the key must be tried again.
+    async fn wake(self: Arc<Self>, key: String, now: WallTime) -> bool {
+        if self.actors.has(&key) {
+            return true;
+        }
+        let turn = self.turns.lock(&key).await;
+        let Ok(loaded) = self.data().records.load(&key).await else {
+            return false;
+        };
+        let due = loaded.record.as_ref().map(DueTimes::of).unwrap_or_default();
+        if due.remind_at.is_none_or(|at| at > now) || self.actors.has(&key) {
+            self.actors.note_asleep(due);
+            return true;
+        }
+        let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
+            return false;
+        };
+        let id = ActorRef::id(&running.actor);
+        self.woken().insert(key.clone(), id);
+        drop(turn);
+        let delivered = tokio::time::timeout(DELIVERY_WAIT_MAX, running.delivered(now)).await;
+        let stop = Self::stop_woken(Arc::downgrade(&self), key.clone(), id);
+        self.name.limits.add_woken(Box::pin(stop));
+        if delivered == Ok(false) {
+            self.data().move_if_unreadable(&key, None).await;
+            return false;
+        }
+        true
+    }
+
+    /// Ends a woken actor after its present message, unless it was called since.
+    async fn stop_woken(shard: Weak<Self>, key: String, id: ActorId) {
+        let Some(shard) = shard.upgrade() else {
+            return;
+        };
+        let _turn = shard.turns.lock(&key).await;
+        if shard.woken().get(&key) != Some(&id) {
+            return;
+        }
+        shard.woken().remove(&key);
+        if let Some(running) = shard.actors.find(&key).await
+            && running.started().await.is_ok()
+        {
+            ActorRef::stop(&running.actor);
+            // A restart may swallow the signal, and callers must not wait for the idle end then.
+            let _ = tokio::time::timeout(STOP_WAIT_MAX, running.removed()).await;
+        }
+    }
+
+    /// Deletes a key whose lifetime has ended by `now`, unless its actor runs (K12). Returns false
+    /// if the key must be tried again.
+    async fn expire(self: Arc<Self>, key: String, now: WallTime) -> bool {
+        let _turn = self.turns.lock(&key).await;
+        if self.actors.has(&key) {
+            return true;
+        }
+        let Ok(loaded) = self.data().records.load(&key).await else {
+            return false;
+        };
+        if let Some(record) = &loaded.record
+            && record.due(Agenda::Expiries).is_none_or(|at| at > now)
+        {
+            self.actors.note_asleep(DueTimes::of(record));
+            return true;
+        }
+        self.data().records.delete(&key).await.is_ok()
+    }
+
+    fn woken(&self) -> MutexGuard<'_, HashMap<String, ActorId>> {
+        self.woken.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<A: Actor> HeldShard for KeyedShard<A> {
+    fn open(self: Arc<Self>, key: String) -> Task<Opened> {
+        Box::pin(async move {
+            let turn = self.turns.lock(&key).await;
+            self.woken().remove(&key);
+            let running: Result<_, StartError> = match self.actors.find(&key).await {
+                Some(running) => Ok(running),
+                None => match self.spec(&key) {
+                    Ok(spec) => self.actors.start(&key, spec),
+                    Err(why) => return Opened::Failed(why),
+                },
+            };
+            drop(turn);
+            self.actors.opened(running).await
+        })
+    }
+
+    fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
+        Box::pin(async move {
+            let _turn = self.turns.lock(&key).await;
+            self.actors.stop(&key).await;
+            Ok(self.data().records.delete(&key).await?)
+        })
+    }
+
+    fn data(&self) -> &ShardData {
+        &self.actors.data
+    }
+
+    fn expire_lease(&self) {
+        self.actors.expire_lease();
+    }
+
+    fn shut_down(self: Arc<Self>) -> Task<()> {
+        Box::pin(async move { self.actors.shut_down().await })
+    }
+}
+
+/// Describes a key that is longer than [`KEY_BYTES_MAX`].
+pub(crate) fn too_long(key: &str) -> String {
+    let length = key.len();
+    format!("its key has {length} bytes; the longest key has {KEY_BYTES_MAX}")
+}
+
+/// Runs the user's function that makes a spec. A panic there is an error of the start.
+pub(super) fn caught<T>(make: impl FnOnce() -> T) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(make))
+        .map_err(|_| "the function that makes its spec has panicked; the log has the place".into())
+}

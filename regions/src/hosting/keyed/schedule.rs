@@ -1,0 +1,159 @@
+//! Decides when a shard lists one agenda, and for which keys it acts (K13). Pure code.
+//!
+//! The schedule keeps one time, not the agenda: all entries before that time are dealt with. So its
+//! memory does not grow with the keys, and a shard lists nothing while nothing is due.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::records::{DuePage, WallTime};
+
+/// The pause before another attempt for a key. It doubles up to the maximum.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
+/// The most failing keys with a pause of their own. The others wait for the next full list.
+const FAILING_MAX: usize = 256;
+
+/// The entry after which a list begins; `None` for the start of the agenda.
+type Cursor = Option<(WallTime, String)>;
+
+/// The progress of one shard through one agenda.
+#[derive(Debug, Default)]
+pub(super) struct AgendaSchedule {
+    /// The earliest time that a new list must cover.
+    next: Option<WallTime>,
+    /// The last entry of a page after which more entries may be due.
+    unfinished: Cursor,
+    /// The time of the next attempt, and the pause before it.
+    failing: BTreeMap<String, (WallTime, Duration)>,
+}
+
+/// The next piece of work.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum AgendaStep {
+    /// List a page, and pass it to [`AgendaSchedule::handle_page`].
+    List(Cursor),
+    /// Act for these keys again.
+    Retry(Vec<String>),
+    /// Wait until this time, or for a note.
+    Wait(Option<WallTime>),
+}
+
+impl AgendaSchedule {
+    /// Notes the time of a key whose actor does not run. Returns whether the deadline is earlier.
+    pub(super) fn note(&mut self, time: WallTime) -> bool {
+        let is_earlier = self.next.is_none_or(|next| time < next);
+        if is_earlier {
+            self.next = Some(time);
+        }
+        is_earlier
+    }
+
+    /// Lets the next list cover the whole agenda.
+    pub(super) fn list_all(&mut self) {
+        self.note(WallTime(0));
+    }
+
+    pub(super) fn next_step(&mut self, now: WallTime) -> AgendaStep {
+        if let Some(last) = self.unfinished.take() {
+            return AgendaStep::List(Some(last));
+        }
+        // The older work goes first, so that neither kind can starve the other.
+        let retry_at = self.failing.values().map(|it| it.0).min();
+        match self.next.into_iter().chain(retry_at).min() {
+            Some(first) if first <= now && self.next == Some(first) => {
+                self.next = None;
+                AgendaStep::List(
+                    first
+                        .0
+                        .checked_sub(1)
+                        .map(|it| (WallTime(it), String::new())),
+                )
+            }
+            Some(first) if first <= now => {
+                let due = self.failing.iter().filter(|(_, (at, _))| *at <= now);
+                AgendaStep::Retry(due.map(|(key, _)| key.clone()).collect())
+            }
+            deadline => AgendaStep::Wait(deadline),
+        }
+    }
+
+    /// Returns the keys to act for.
+    pub(super) fn handle_page(&mut self, now: WallTime, page: DuePage) -> Vec<String> {
+        let (due, later): (Vec<_>, Vec<_>) = page.entries.into_iter().partition(|it| it.0 <= now);
+        if let Some((time, _)) = later.first() {
+            self.note(*time);
+        } else if page.has_more {
+            self.unfinished = due.last().cloned();
+        }
+        let keys = due.into_iter().map(|(_, key)| key);
+        keys.filter(|key| !self.failing.contains_key(key)).collect()
+    }
+
+    pub(super) fn handle_success(&mut self, key: &str) {
+        self.failing.remove(key);
+    }
+
+    pub(super) fn handle_failure(&mut self, now: WallTime, key: String) {
+        let last = self.failing.remove(&key);
+        let pause = last.map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(2 * pause));
+        if self.failing.len() < FAILING_MAX {
+            self.failing.insert(key, (now.after(pause), pause));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AgendaStep::{List, Retry, Wait};
+    use super::*;
+
+    fn entry(time: u64, key: &str) -> (WallTime, String) {
+        (WallTime(time), key.to_owned())
+    }
+
+    fn page(entries: &[(u64, &str)], has_more: bool) -> DuePage {
+        let entries = entries.iter().map(|it| entry(it.0, it.1)).collect();
+        DuePage { entries, has_more }
+    }
+
+    #[test]
+    fn a_list_ends_at_the_future_and_misses_no_key_that_has_ended_meanwhile() {
+        let (mut schedule, now) = (AgendaSchedule::default(), WallTime(10));
+        schedule.list_all();
+        assert_eq!(schedule.next_step(now), List(None));
+        assert_eq!(schedule.handle_page(now, page(&[(5, "a")], true)), ["a"]);
+        assert!(schedule.note(WallTime(3)) && !schedule.note(WallTime(4)));
+        assert_eq!(schedule.next_step(now), List(Some(entry(5, "a"))));
+        assert_eq!(
+            schedule.handle_page(now, page(&[(10, "b"), (11, "c")], true)),
+            ["b"]
+        );
+        assert_eq!(schedule.next_step(now), List(Some(entry(2, ""))));
+        assert_eq!(
+            schedule.handle_page(now, page(&[(3, ""), (11, "c")], true)),
+            [""]
+        );
+        assert_eq!(schedule.next_step(now), Wait(Some(WallTime(11))));
+    }
+
+    #[test]
+    fn a_failing_key_waits_ever_longer_and_delays_no_other() {
+        let (mut schedule, mut now) = (AgendaSchedule::default(), WallTime(10));
+        for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600] {
+            schedule.handle_failure(now, "bad".to_owned());
+            assert_eq!(
+                schedule.handle_page(now, page(&[(1, "bad"), (2, "b")], false)),
+                ["b"]
+            );
+            let next = now.after(Duration::from_secs(seconds));
+            assert_eq!(schedule.next_step(now), Wait(Some(next)));
+            now = next;
+            assert_eq!(schedule.next_step(now), Retry(vec!["bad".to_owned()]));
+        }
+        schedule.handle_success("bad");
+        assert_eq!(schedule.next_step(now), Wait(None));
+        (0..=FAILING_MAX).for_each(|key| schedule.handle_failure(now, key.to_string()));
+        assert_eq!(schedule.failing.len(), FAILING_MAX);
+    }
+}

@@ -1,0 +1,223 @@
+//! One name of keyed actors or supervised children on this node: its stores, and its problems.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate::{SaveError, Storing};
+use tokio::sync::Semaphore;
+
+use crate::config::StoreKind;
+use crate::id::{Epoch, ResourceId, shard_of};
+use crate::lease::Mutations;
+use crate::records::{Record, WallTime};
+use crate::rpc::Replica;
+use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
+
+use super::lease::ShardLease;
+use super::limits::BackgroundLimits;
+use super::saved::{Marker, MoveStage, ShardBackend, ShardRecords};
+use super::shapes::Shapes;
+use super::shard::ShardFactory;
+use super::store::{LeaseStore, Task};
+
+/// The parts of a node that its shards use.
+pub(crate) struct NodeStores {
+    pub(crate) stores: Arc<Stores>,
+    pub(crate) replica: Replica,
+    pub(crate) limits: Arc<BackgroundLimits>,
+}
+
+/// The facts that the shards of one name share.
+pub(crate) struct HostedName {
+    pub(super) name: &'static str,
+    pub(super) shards: Vec<ResourceId>,
+    pub(super) limits: Arc<BackgroundLimits>,
+    /// Weak, so that a ref which outlives its node does not keep the data directory open.
+    node: Weak<NodeStores>,
+    /// The store that the node's file names.
+    named: Option<StoreKind>,
+    /// The stores that the node's file describes.
+    reached: Vec<StoreKind>,
+    can_host: bool,
+    /// The records of the last lease of each shard.
+    held: Mutex<BTreeMap<usize, Weak<ShardRecords>>>,
+    /// Whether the log has the present problem of each kind.
+    logged: [AtomicBool; 4],
+}
+
+impl HostedName {
+    pub(crate) fn new(
+        name: &'static str,
+        shards: Vec<ResourceId>,
+        can_host: bool,
+        node: &Arc<NodeStores>,
+    ) -> Self {
+        let mut reached = vec![StoreKind::Regions, StoreKind::Postgres];
+        reached.retain(|it| node.stores.get(*it, StoreIdentity::default(), None).is_ok());
+        Self {
+            name,
+            shards,
+            limits: Arc::clone(&node.limits),
+            node: Arc::downgrade(node),
+            named: node.stores.configured(name),
+            reached,
+            can_host,
+            held: Mutex::default(),
+            logged: Default::default(),
+        }
+    }
+
+    /// Adds the capabilities of this node to the shapes that its program reads.
+    pub(super) fn readable(&self, program: Shapes) -> Shapes {
+        program.with_stores(self.reached.iter().copied(), self.named)
+    }
+
+    /// Opens the records of a shard whose lease this node has won.
+    pub(super) fn open(
+        self: &Arc<Self>,
+        number: usize,
+        lease: ShardLease,
+        store: Arc<LeaseStore>,
+        actors: Arc<dyn ShardFactory>,
+    ) -> Arc<ShardRecords> {
+        let backend = Arc::new(NodeBackend {
+            name: Arc::clone(self),
+            shard: self.shards[number].clone(),
+            clock: store.clock.clone(),
+            lease,
+            actors,
+        });
+        let records = ShardRecords::open(store, backend, Mutations::default());
+        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.insert(number, Arc::downgrade(&records));
+        records
+    }
+
+    /// Reads a record from the nearest copy. `None` if only the holder knows where the record is.
+    pub(super) async fn load_nearby(&self, key: &str) -> Option<Result<Option<Record>, SaveError>> {
+        let shard = &self.shards[shard_of(key)];
+        let marker = self
+            .marker(shard)
+            .filter(|it| it.stage == MoveStage::Settled)?;
+        let store = self
+            .node
+            .upgrade()?
+            .stores
+            .get(marker.store, marker.identity, None)
+            .ok()?;
+        let loaded = store.load_nearby(shard, key).await;
+        // A move may have emptied the store meanwhile.
+        (self.marker(shard) == Some(marker)).then_some(loaded)
+    }
+
+    /// Returns at most one sentence for each kind of problem, and logs those that are new.
+    pub(super) fn review(&self) -> Vec<String> {
+        let name = self.name;
+        let held: Vec<_> = {
+            let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+            held.values().filter_map(Weak::upgrade).collect()
+        };
+        let mut hosted = self.shards.iter().filter(|_| self.can_host);
+        let failure = held.iter().find_map(|it| it.failure());
+        let stuck = held.iter().find_map(|it| it.stuck_reminder());
+        let large = held.iter().find_map(|it| it.large_key());
+        let problems = [
+            hosted.find_map(|shard| self.refusal(&self.marker(shard)?)),
+            failure.map(|why| format!("the records of {name} cannot be opened or moved, and this node tries again: {why}")),
+            stuck.map(|(key, why)| format!("{name} cannot deliver a reminder, which is kept: {why} (key {key:?})")),
+            large.map(|key| format!("a key of {name} has saved more than 80 % of 1 MiB, and saves beyond that are refused; save less (key {key:?})")),
+        ];
+        for (problem, logged) in problems.iter().zip(&self.logged) {
+            if !logged.swap(problem.is_some(), Ordering::Relaxed)
+                && let Some(problem) = problem
+            {
+                tracing::warn!("{problem}");
+            }
+        }
+        problems.into_iter().flatten().collect()
+    }
+
+    /// Returns the marker of a shard in this node's replica, which may lag behind.
+    fn marker(&self, shard: &ResourceId) -> Option<Marker> {
+        let replica = self.node.upgrade()?.replica.borrow().clone()?;
+        let state = replica.read(|acceptor, _, _| acceptor.saved(shard)?.state.clone())?;
+        Marker::peek(state.shape, &state.bytes)
+    }
+
+    fn refusal(&self, marker: &Marker) -> Option<String> {
+        let (name, store) = (self.name, marker.store);
+        if let Some(named) = self.named.filter(|named| *named != store) {
+            return Some(format!(
+                "the node does not run {name} with records in {store}, because its file has `store = \"{named}\"`; \
+                 remove that line from [singletons.{name}]; only `quorate move-records` changes the store"
+            ));
+        }
+        let mut needed = marker.source().into_iter().chain([store]);
+        let missing = needed.find(|it| !self.reached.contains(it))?;
+        Some(format!(
+            "the node does not run {name} with records in {missing}, because its file has no section [{missing}]; add the section"
+        ))
+    }
+}
+
+/// The backend of one shard under one lease.
+struct NodeBackend {
+    name: Arc<HostedName>,
+    shard: ResourceId,
+    clock: RegionsClock,
+    lease: ShardLease,
+    actors: Arc<dyn ShardFactory>,
+}
+
+impl ShardBackend for NodeBackend {
+    fn ready(&self) -> Task<()> {
+        Box::pin(std::future::pending())
+    }
+
+    fn first_store(&self) -> StoreKind {
+        self.name.named.unwrap_or(StoreKind::Regions)
+    }
+
+    fn refusal(&self, marker: &Marker) -> Option<String> {
+        self.name.refusal(marker)
+    }
+
+    fn claim(&self, store: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity> {
+        let Some(node) = self.name.node.upgrade() else {
+            return Box::pin(std::future::ready(Err(SaveError::InDoubt)));
+        };
+        node.stores
+            .claim(store, &self.shard, Epoch(self.lease.epoch()), known)
+    }
+
+    fn open(
+        &self,
+        store: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
+        let actors = Arc::clone(&self.actors);
+        let view = move |key: &str, record: &Record| actors.view(key, record);
+        let store = node.stores.get(store, identity, Some(Arc::new(view)))?;
+        Ok(store.open(&self.shard, Epoch(self.lease.epoch())))
+    }
+
+    fn now(&self) -> Task<WallTime> {
+        let clock = self.clock.clone();
+        Box::pin(async move { clock.now().await })
+    }
+
+    fn lifetime(&self, key: &str) -> Option<Duration> {
+        self.actors.lifetime(key)
+    }
+
+    fn is_lease_valid(&self) -> bool {
+        self.lease.is_valid()
+    }
+
+    fn move_permits(&self) -> &Semaphore {
+        &self.name.limits.moves
+    }
+}

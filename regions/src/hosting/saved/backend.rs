@@ -1,0 +1,47 @@
+//! The services of a node on which the records of a shard rest.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::{SaveError, Storing};
+use tokio::sync::Semaphore;
+
+use crate::config::StoreKind;
+use crate::hosting::store::Task;
+use crate::records::WallTime;
+use crate::storage::{ShardStore, StoreIdentity};
+
+use super::marker::Marker;
+
+/// The stores, the clock and the lease of one shard.
+pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
+    /// Completes when the regions write the format that has records.
+    fn ready(&self) -> Task<()>;
+
+    /// Returns the store for a shard without a marker.
+    fn first_store(&self) -> StoreKind;
+
+    /// Returns the reason why this node may not run a shard with this marker.
+    fn refusal(&self, marker: &Marker) -> Option<String>;
+
+    /// Prepares a store before a marker names it. Returns the identity for that marker.
+    fn claim(&self, store: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity>;
+
+    /// Opens the shard in a store. Fails if the node's file does not describe the store.
+    fn open(
+        &self,
+        store: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError>;
+
+    /// Returns the time for a save.
+    fn now(&self) -> Task<WallTime>;
+
+    /// Returns the lifetime in the spec of a key.
+    fn lifetime(&self, key: &str) -> Option<Duration>;
+
+    fn is_lease_valid(&self) -> bool;
+
+    /// Returns the permits for copying or deleting a key, which all shards of the node share.
+    fn move_permits(&self) -> &Semaphore;
+}

@@ -1,0 +1,72 @@
+//! A lock for each key, which takes memory only while it is held or awaited.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::OwnedMutexGuard;
+
+/// The lock of each key in use, with the number of its users.
+type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize)>;
+
+/// Lets one task at a time work on a key, in the order of arrival.
+#[derive(Default)]
+pub(in crate::hosting) struct KeyLocks(Mutex<Locks>);
+
+/// Releases the key when it is dropped.
+pub(crate) struct KeyGuard<'a> {
+    locks: &'a KeyLocks,
+    key: &'a str,
+    held: Option<OwnedMutexGuard<()>>,
+}
+
+impl KeyLocks {
+    pub(crate) async fn lock<'a>(&'a self, key: &'a str) -> KeyGuard<'a> {
+        let lock = {
+            let mut locks = self.locks();
+            let (lock, users) = locks.entry(key.to_owned()).or_default();
+            *users += 1;
+            Arc::clone(lock)
+        };
+        // The guard exists before the wait, so a task that stops waiting is counted out too.
+        let mut guard = KeyGuard {
+            locks: self,
+            key,
+            held: None,
+        };
+        guard.held = Some(lock.lock_owned().await);
+        guard
+    }
+
+    fn locks(&self) -> MutexGuard<'_, Locks> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for KeyGuard<'_> {
+    fn drop(&mut self) {
+        let mut locks = self.locks.locks();
+        match locks.get_mut(self.key) {
+            Some((_, users @ 2..)) => *users -= 1,
+            _ => drop(locks.remove(self.key)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt as _;
+
+    use super::*;
+
+    #[test]
+    fn a_key_has_one_holder_and_leaves_nothing_behind() {
+        let locks = KeyLocks::default();
+        let held = locks.lock("a").now_or_never().expect("it is free");
+        for _ in 0..2 {
+            assert!(locks.lock("a").now_or_never().is_none());
+            assert!(locks.lock("b").now_or_never().is_some());
+        }
+        drop(held);
+        assert!(locks.locks().is_empty());
+    }
+}

@@ -1,0 +1,158 @@
+//! The store of one keyed actor or supervised child: the record of its key.
+
+use std::any::Any;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate::{StateStore, StoredState, Storing, WallClock};
+use tokio::sync::watch;
+
+use crate::hosting::lease::Revocation;
+use crate::lease::State;
+use crate::records::{Record, WallTime};
+
+use super::records::ShardRecords;
+
+/// The store of one actor, for all its incarnations.
+pub(in crate::hosting) struct KeyStore {
+    shared: Arc<Shared>,
+    clock: Arc<dyn WallClock>,
+    /// Ends the lease of an actor that has dropped a save.
+    abandoned: Revocation,
+    is_keyed: bool,
+}
+
+struct Shared {
+    key: String,
+    records: Arc<ShardRecords>,
+    lifetime: Option<Duration>,
+    loaded: Mutex<Loaded>,
+    due: watch::Sender<Option<DueTimes>>,
+}
+
+#[derive(Default)]
+struct Loaded {
+    /// The arguments of a child, which each save writes again.
+    arguments: Option<State>,
+    pin: Option<Box<dyn Any + Send + Sync>>,
+}
+
+/// The times at which the holder must act for a key whose actor does not run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct DueTimes {
+    pub(crate) remind_at: Option<WallTime>,
+    pub(crate) expires_at: Option<WallTime>,
+}
+
+impl DueTimes {
+    pub(crate) fn of(record: &Record) -> Self {
+        Self {
+            remind_at: record.remind_at,
+            expires_at: record.expires_at,
+        }
+    }
+}
+
+impl KeyStore {
+    pub(in crate::hosting) fn new(
+        key: &str,
+        records: Arc<ShardRecords>,
+        lifetime: Option<Duration>,
+        clock: Arc<dyn WallClock>,
+        abandoned: Revocation,
+        is_keyed: bool,
+    ) -> Self {
+        let shared = Arc::new(Shared {
+            key: key.to_owned(),
+            records,
+            lifetime,
+            loaded: Mutex::default(),
+            due: watch::Sender::default(),
+        });
+        Self {
+            shared,
+            clock,
+            abandoned,
+            is_keyed,
+        }
+    }
+
+    /// Follows the times of the last load or confirmed save; `None` before the first load.
+    pub(crate) fn due(&self) -> watch::Receiver<Option<DueTimes>> {
+        self.shared.due.subscribe()
+    }
+
+    /// Frees the record when the actor has ended. A ref to the actor may keep this store for long.
+    pub(crate) fn release(&self) {
+        *self.shared.loaded() = Loaded::default();
+    }
+}
+
+impl Shared {
+    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl StateStore for KeyStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        let own = Arc::clone(&self.shared);
+        Box::pin(async move {
+            let found = own.records.load(&own.key).await?;
+            let record = found.record.unwrap_or_default();
+            own.due.send_replace(Some(DueTimes::of(&record)));
+            let state = record.state.map(stored);
+            own.records.note_reminders(&own.key, state.as_ref());
+            let mut loaded = own.loaded();
+            (loaded.arguments, loaded.pin) = (record.arguments, Some(found.pin));
+            Ok(state)
+        })
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        let own = Arc::clone(&self.shared);
+        Box::pin(async move {
+            own.records.note_reminders(&own.key, state.as_ref());
+            let record = record_of(state, own.loaded().arguments.clone());
+            let due = DueTimes {
+                remind_at: record.remind_at,
+                expires_at: own.records.save(&own.key, record, own.lifetime).await?,
+            };
+            own.due.send_replace(Some(due));
+            Ok(())
+        })
+    }
+
+    fn abandon(&self) {
+        self.abandoned.set();
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        Arc::clone(&self.clock)
+    }
+
+    fn wakes_actor(&self) -> bool {
+        self.is_keyed
+    }
+}
+
+/// Returns a record without the time of its save.
+pub(crate) fn record_of(state: Option<StoredState>, arguments: Option<State>) -> Record {
+    let remind_at = state.as_ref().and_then(StoredState::next_reminder);
+    Record {
+        shape: state.as_ref().and_then(StoredState::state_shape),
+        remind_at: remind_at.map(WallTime::from),
+        state: state.map(|StoredState { shape, bytes }| State {
+            shape,
+            bytes: bytes.into(),
+        }),
+        arguments,
+        ..Record::default()
+    }
+}
+
+/// Converts a part of a record to the framework's type.
+pub(crate) fn stored(State { shape, bytes }: State) -> StoredState {
+    let bytes = bytes.into();
+    StoredState { shape, bytes }
+}

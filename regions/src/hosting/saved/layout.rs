@@ -1,0 +1,107 @@
+//! The stores of a shard for the time between two saves of its marker.
+//!
+//! During a move, a key without a record in the store has the record of the source. So a delete
+//! must leave something behind, or the source would revive the key: it saves a *blank* record.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::future::try_join;
+use quorate::SaveError;
+
+use crate::records::{Agenda, DuePage, Record, WallTime};
+use crate::storage::{KeyPage, SavedShapes, ShardStore};
+
+use super::map::MapStore;
+use super::marker::{Marker, MoveStage};
+
+/// The time under which [`Agenda::Expiries`] lists blank records, so finding them needs no scan.
+pub(super) const BLANK_EXPIRY: WallTime = WallTime(0);
+
+/// The open stores of a shard.
+pub(super) struct StoreLayout {
+    /// `None` while `store` is the map.
+    pub(super) marker: Option<Marker>,
+    pub(super) store: Arc<dyn ShardStore>,
+    pub(super) source: Option<Arc<dyn ShardStore>>,
+    /// The map, while it is the store or the source.
+    pub(super) map: Option<MapStore>,
+}
+
+impl StoreLayout {
+    pub(super) fn is_moving(&self) -> bool {
+        self.marker.is_some_and(|it| it.stage != MoveStage::Settled)
+    }
+
+    /// Returns whether a key has a record, without copying the record.
+    pub(super) async fn has(&self, key: &str) -> Result<bool, SaveError> {
+        let mut record = self.store.load(key).await?.record;
+        if let (None, Some(source)) = (&record, &self.source) {
+            record = source.load(key).await?.record;
+        }
+        Ok(record.is_some_and(|it| !is_blank(&it)))
+    }
+
+    /// Lists the keys of both stores, also those with a blank record.
+    pub(super) async fn keys(&self, from: &str, limit: u16) -> Result<KeyPage, SaveError> {
+        let own = self.store.keys(from, limit);
+        let Some(source) = &self.source else {
+            return own.await;
+        };
+        let (own, other) = try_join(own, source.keys(from, limit)).await?;
+        // Beyond the end of the shorter page, keys would be missing.
+        let next = own.next.into_iter().chain(other.next).min();
+        let mut keys = union(own.keys, other.keys);
+        keys.retain(|key| next.as_ref().is_none_or(|next| key < next));
+        Ok(KeyPage { keys, next })
+    }
+
+    /// Lists an agenda of both stores. No lifetime ends while blank records must stay.
+    pub(super) async fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Result<DuePage, SaveError> {
+        let Some(source) = &self.source else {
+            return self.store.due(agenda, after, limit).await;
+        };
+        if agenda == Agenda::Expiries {
+            return Ok(DuePage::default());
+        }
+        let own = self.store.due(agenda, after.clone(), limit);
+        let (own, other) = try_join(own, source.due(agenda, after, limit)).await?;
+        let unfinished = [&own, &other].into_iter().filter(|page| page.has_more);
+        let last = unfinished.filter_map(|it| it.entries.last()).min().cloned();
+        let mut entries = union(own.entries, other.entries);
+        entries.retain(|entry| last.as_ref().is_none_or(|last| entry <= last));
+        let has_more = last.is_some();
+        Ok(DuePage { entries, has_more })
+    }
+
+    pub(super) fn shapes(&self) -> SavedShapes {
+        let mut shapes = self.store.shapes();
+        if let Some(more) = self.source.as_ref().map(|source| source.shapes()) {
+            shapes.states.extend(more.states);
+            shapes.arguments.extend(more.arguments);
+        }
+        shapes
+    }
+}
+
+/// Returns the record of a key that is deleted during a move.
+pub(super) fn blank() -> Record {
+    Record {
+        expires_at: Some(BLANK_EXPIRY),
+        ..Record::default()
+    }
+}
+
+pub(super) fn is_blank(record: &Record) -> bool {
+    record.state.is_none() && record.arguments.is_none()
+}
+
+fn union<T: Ord>(a: Vec<T>, b: Vec<T>) -> Vec<T> {
+    let sorted: BTreeSet<_> = a.into_iter().chain(b).collect();
+    sorted.into_iter().collect()
+}

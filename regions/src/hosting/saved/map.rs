@@ -1,0 +1,390 @@
+//! The data of all keys of a shard as one map, which is the saved state of the shard's singleton.
+//!
+//! Releases with format 1 know no other form, so a shard keeps its map until they are gone. Saves
+//! at the same time share one save of the map. The map has no times, so no lifetime ends here.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, message};
+use serde::{Deserialize, Serialize};
+
+use crate::lease::{STATE_BYTES_MAX, State};
+use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore};
+
+use super::key_store::{record_of, stored};
+
+/// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
+const ENTRY_BYTES: usize = 96;
+
+/// The map in its saved form, with the list of children.
+#[message]
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct SavedStates {
+    states: BTreeMap<String, ShapedBytes>,
+    /// The arguments of each child of a cluster supervisor, by its id.
+    children: BTreeMap<String, ShapedBytes>,
+}
+
+/// A [`StoredState`], or the arguments of a child.
+#[message]
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ShapedBytes {
+    pub(crate) shape: u64,
+    bytes: Vec<u8>,
+}
+
+impl From<StoredState> for ShapedBytes {
+    fn from(StoredState { shape, bytes }: StoredState) -> Self {
+        Self { shape, bytes }
+    }
+}
+
+impl From<ShapedBytes> for StoredState {
+    fn from(ShapedBytes { shape, bytes }: ShapedBytes) -> Self {
+        Self { shape, bytes }
+    }
+}
+
+impl From<ShapedBytes> for State {
+    fn from(ShapedBytes { shape, bytes }: ShapedBytes) -> Self {
+        let bytes = bytes.into();
+        Self { shape, bytes }
+    }
+}
+
+impl SavedStates {
+    pub(super) fn decode(state: Option<StoredState>) -> Result<Self, SaveError> {
+        let states = state.map_or(Some(Ok(Self::default())), |it| it.read());
+        let damaged = || SaveError::Failed("the states of the shard are damaged".to_owned());
+        states.and_then(Result::ok).ok_or_else(damaged)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.states.is_empty() && self.children.is_empty()
+    }
+
+    /// Replaces the state and the arguments of a key. Nothing changes if there is no room.
+    pub(super) fn set(&mut self, key: &str, record: Record) -> Result<(), SaveError> {
+        let parts = [record.state, record.arguments];
+        let parts = parts.map(|part| part.map(|it| ShapedBytes::from(stored(it))));
+        let own: usize = parts.iter().flatten().map(|it| entry_bytes(key, it)).sum();
+        if own > STATE_BYTES_MAX {
+            return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
+        }
+        let others = self
+            .states
+            .iter()
+            .chain(&self.children)
+            .filter(|it| it.0 != key);
+        let others: usize = others.map(|(key, it)| entry_bytes(key, it)).sum();
+        if own > 0 && own + others > STATE_BYTES_MAX {
+            return Err(SaveError::Full);
+        }
+        for (entries, part) in [&mut self.states, &mut self.children]
+            .into_iter()
+            .zip(parts)
+        {
+            match part {
+                Some(part) => entries.insert(key.to_owned(), part),
+                None => entries.remove(key),
+            };
+        }
+        Ok(())
+    }
+
+    fn record(&self, key: &str) -> Option<Record> {
+        let state = self.states.get(key).cloned().map(StoredState::from);
+        let arguments = self.children.get(key).cloned().map(State::from);
+        (state.is_some() || arguments.is_some()).then(|| record_of(state, arguments))
+    }
+
+    fn keys(&self) -> BTreeSet<&String> {
+        self.states.keys().chain(self.children.keys()).collect()
+    }
+
+    fn records(&self) -> impl Iterator<Item = (&String, Record)> {
+        self.keys()
+            .into_iter()
+            .filter_map(|key| Some((key, self.record(key)?)))
+    }
+
+    /// Returns the shapes of all entries. The shape of reminders keeps the shard from old nodes.
+    fn shapes(&self) -> SavedShapes {
+        let reminded = self
+            .states
+            .values()
+            .filter(|it| it.shape == StoredState::PACKED_SHAPE);
+        let inner = reminded.filter_map(|it| StoredState::from(it.clone()).state_shape());
+        SavedShapes {
+            states: self
+                .states
+                .values()
+                .map(|it| it.shape)
+                .chain(inner)
+                .collect(),
+            arguments: self.children.values().map(|it| it.shape).collect(),
+        }
+    }
+}
+
+fn entry_bytes(key: &str, entry: &ShapedBytes) -> usize {
+    ENTRY_BYTES + key.len() + entry.bytes.len()
+}
+
+/// A map as a store of records. The caller lets the saves of one key take turns.
+#[derive(Clone)]
+pub(super) struct MapStore(Arc<SharedMap>);
+
+impl MapStore {
+    /// Goes on from the map that was loaded from `store`.
+    pub(super) fn new(store: Arc<dyn StateStore>, states: SavedStates) -> Self {
+        Self(Arc::new(SharedMap {
+            store,
+            shapes: Mutex::new(states.shapes()),
+            map: Mutex::new(Map {
+                states: Some(states),
+                ..Map::default()
+            }),
+            turn: tokio::sync::Mutex::new(()),
+        }))
+    }
+
+    /// Returns a store for reading the map of a marker.
+    pub(super) fn frozen(states: SavedStates) -> Self {
+        Self::new(Arc::new(MemoryStore::default()), states)
+    }
+
+    pub(super) fn contents(&self) -> Storing<SavedStates> {
+        self.read(SavedStates::clone)
+    }
+
+    /// Counts the records, their bytes and their reminders, without waiting for saves.
+    pub(super) fn totals(&self) -> ShardTotals {
+        let mut totals = ShardTotals::default();
+        for (key, record) in self.0.map().states.iter().flat_map(SavedStates::records) {
+            totals.records += 1;
+            totals.bytes += (key.len() + record.size()) as u64;
+            totals.reminded += u64::from(record.remind_at.is_some());
+        }
+        totals
+    }
+
+    fn read<T: 'static>(
+        &self,
+        read: impl FnOnce(&SavedStates) -> T + Send + 'static,
+    ) -> Storing<T> {
+        let map = Arc::clone(&self.0);
+        Box::pin(async move { map.read(read).await })
+    }
+}
+
+impl ShardStore for MapStore {
+    fn load(&self, key: &str) -> Storing<LoadedRecord> {
+        let key = key.to_owned();
+        self.read(move |all| LoadedRecord {
+            record: all.record(&key),
+            pin: Box::new(()),
+        })
+    }
+
+    fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
+        let (map, key) = (Arc::clone(&self.0), key.to_owned());
+        Box::pin(async move {
+            map.change(|all| all.set(&key, record.unwrap_or_default()))
+                .await
+        })
+    }
+
+    fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage> {
+        let from = from.to_owned();
+        self.read(move |all| {
+            let mut rest = all.keys().into_iter().filter(|key| **key >= from).cloned();
+            KeyPage {
+                keys: rest.by_ref().take(limit.into()).collect(),
+                next: rest.next(),
+            }
+        })
+    }
+
+    fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Storing<DuePage> {
+        self.read(move |all| {
+            let due = all
+                .records()
+                .filter_map(|(key, it)| Some((it.due(agenda)?, key.clone())));
+            let mut entries: Vec<_> = due.filter(|it| Some(it) > after.as_ref()).collect();
+            entries.sort();
+            let has_more = entries.len() > limit.into();
+            entries.truncate(limit.into());
+            DuePage { entries, has_more }
+        })
+    }
+
+    fn shapes(&self) -> SavedShapes {
+        self.0.shapes().clone()
+    }
+
+    /// Does nothing, because the requests end with the lease.
+    fn close(&self) {}
+}
+
+struct SharedMap {
+    store: Arc<dyn StateStore>,
+    map: Mutex<Map>,
+    /// Under its own lock, because the manager must not wait while the map is encoded.
+    shapes: Mutex<SavedShapes>,
+    /// Held by the task that loads or saves the map.
+    turn: tokio::sync::Mutex<()>,
+}
+
+#[derive(Default)]
+struct Map {
+    /// `None` after a failed save.
+    states: Option<SavedStates>,
+    /// The number of the last change.
+    changed: u64,
+    /// The last change that is saved.
+    saved: u64,
+    /// The last change before the last failed save. Unsaved changes up to this one may be lost.
+    failed: u64,
+}
+
+impl SharedMap {
+    fn map(&self) -> MutexGuard<'_, Map> {
+        self.map.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Loads the map if it is not there, and saves changes that nobody waits for any more: an actor
+    /// must not start from a state that can be lost. The caller has the turn.
+    async fn settle(&self) -> Result<(), SaveError> {
+        if self.map().states.is_none() {
+            let states = SavedStates::decode(self.store.load().await?)?;
+            *self.shapes() = states.shapes();
+            self.map().states = Some(states);
+        }
+        self.commit().await
+    }
+
+    /// Saves the map if it has changed. The caller has the turn.
+    async fn commit(&self) -> Result<(), SaveError> {
+        let (last, state) = {
+            let map = self.map();
+            match &map.states {
+                Some(states) if map.changed > map.saved => {
+                    *self.shapes() = states.shapes();
+                    (map.changed, StoredState::of(states))
+                }
+                _ => return Ok(()),
+            }
+        };
+        let saved = self.store.save(Some(state)).await;
+        let mut map = self.map();
+        if saved.is_ok() {
+            map.saved = last;
+        } else {
+            map.states = None;
+            (map.saved, map.failed) = (map.changed, map.changed);
+        }
+        saved
+    }
+
+    /// Returns a part of the map, of which all is saved.
+    async fn read<T>(&self, read: impl FnOnce(&SavedStates) -> T) -> Result<T, SaveError> {
+        let _turn = self.turn.lock().await;
+        if self.settle().await.is_err() {
+            // The change of another actor was not saved. Without it, the map is loaded again.
+            self.settle().await?;
+        }
+        let map = self.map();
+        map.states.as_ref().map(read).ok_or(SaveError::InDoubt)
+    }
+
+    /// Returns the shapes in the map at its last load or save.
+    fn shapes(&self) -> MutexGuard<'_, SavedShapes> {
+        self.shapes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes the map and saves it.
+    ///
+    /// # Errors
+    ///
+    /// Those of `change`, which then has changed nothing, and those of the store.
+    async fn change(
+        &self,
+        change: impl FnOnce(&mut SavedStates) -> Result<(), SaveError>,
+    ) -> Result<(), SaveError> {
+        if self.map().states.is_none() {
+            let _turn = self.turn.lock().await;
+            self.settle().await?;
+        }
+        let own = {
+            let mut map = self.map();
+            // Another save has failed in this moment.
+            change(map.states.as_mut().ok_or(SaveError::InDoubt)?)?;
+            map.changed += 1;
+            map.changed
+        };
+        let _turn = self.turn.lock().await;
+        let Map { saved, failed, .. } = *self.map();
+        match own {
+            // Another task has saved it.
+            _ if own <= failed => Err(SaveError::InDoubt),
+            _ if own <= saved => Ok(()),
+            _ => self.commit().await,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::StoreKind;
+    use crate::hosting::saved::{Marker, MoveStage};
+
+    fn record(length: usize) -> Record {
+        let (shape, bytes) = (u64::MAX, vec![255; length]);
+        record_of(Some(StoredState { shape, bytes }), None)
+    }
+
+    #[test]
+    fn a_full_map_fits_into_one_state_also_when_it_is_frozen() {
+        let marker = Marker {
+            store: StoreKind::Postgres,
+            identity: crate::storage::StoreIdentity::default(),
+            stage: MoveStage::Importing,
+        };
+        // The room that the longest identity needs beyond the default one.
+        let identity_bytes = 2 * size_of_val(&marker.identity);
+        for length in [0, 7, 50, 1_000, 500_000, STATE_BYTES_MAX - ENTRY_BYTES - 1] {
+            let mut all = SavedStates::default();
+            // Each `set` counts all entries, so only the last ones take that way.
+            let sure = STATE_BYTES_MAX / (ENTRY_BYTES + 5 + length);
+            let (shape, bytes) = (u64::MAX, vec![255; length]);
+            let entry = ShapedBytes { shape, bytes };
+            all.states
+                .extend((0..sure).map(|it| (it.to_string(), entry.clone())));
+            let mut results =
+                (sure..).map(|it: usize| (it, all.set(&it.to_string(), record(length))));
+            let refused = results.find(|(_, result)| result.is_err());
+            assert_eq!(refused, Some((all.states.len(), Err(SaveError::Full))));
+            assert!(
+                StoredState::of(&all).bytes.len() <= STATE_BYTES_MAX,
+                "{length}"
+            );
+            let frozen = marker.encode(&all).expect("it is encoded").bytes.len();
+            assert!(frozen + identity_bytes <= STATE_BYTES_MAX, "{length}");
+        }
+    }
+
+    #[test]
+    fn an_entry_that_fits_into_no_state_is_refused_by_its_own_size() {
+        let refused = SavedStates::default().set("a", record(STATE_BYTES_MAX));
+        assert_eq!(refused, Err(SaveError::TooLarge(STATE_BYTES_MAX as u64)));
+    }
+}

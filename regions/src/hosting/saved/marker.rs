@@ -1,0 +1,93 @@
+//! The marker: the saved state of a shard's singleton, which says where the records are. Pure code.
+//!
+//! ```text
+//! no state, or an empty map ---------------------------------> Settled
+//! a map ---------------> Importing -------> Cleaning(None) ---> Settled
+//! Settled in store A --> Copying(A) ------> Cleaning(A) ------> Settled in store B
+//! ```
+//!
+//! The bytes are the format version, the marker, and in `Importing` the frozen map. They are stored
+//! for ever. A frozen map is shorter than its old form, so a full map leaves room for the marker.
+
+use quorate::{SaveError, StoredState};
+use serde::{Deserialize, Serialize};
+
+use crate::config::StoreKind;
+use crate::format::{self, FormatVersion};
+use crate::records::MARKER_SHAPE;
+use crate::storage::StoreIdentity;
+
+use super::map::SavedStates;
+
+/// The place of a shard's records.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Marker {
+    /// The store that takes all saves.
+    pub(crate) store: StoreKind,
+    pub(crate) identity: StoreIdentity,
+    pub(crate) stage: MoveStage,
+}
+
+/// The progress of a move to the marker's store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum MoveStage {
+    /// No move is under way.
+    Settled,
+    /// A key without a record is looked up in the frozen map.
+    Importing,
+    /// A key without a record is looked up in this store, which no longer changes.
+    Copying(StoreKind),
+    /// All keys are copied. The blank records are being deleted, and all records of this store.
+    Cleaning(Option<StoreKind>),
+}
+
+impl Marker {
+    /// Returns the store from which records are still read.
+    pub(crate) fn source(&self) -> Option<StoreKind> {
+        match self.stage {
+            MoveStage::Copying(source) => Some(source),
+            _ => None,
+        }
+    }
+
+    /// Returns the marker for the time when the work of this stage is done.
+    pub(super) fn next(self) -> Self {
+        let stage = match self.stage {
+            MoveStage::Importing | MoveStage::Copying(_) => MoveStage::Cleaning(self.source()),
+            MoveStage::Cleaning(_) | MoveStage::Settled => MoveStage::Settled,
+        };
+        Self { stage, ..self }
+    }
+
+    /// Reads the marker in a state without its map, so the cost is the same for all states.
+    pub(crate) fn peek(shape: u64, bytes: &[u8]) -> Option<Self> {
+        format::version(bytes)
+            .ok()
+            .filter(|_| shape == MARKER_SHAPE)?;
+        let ((_version, marker), _map) = postcard::take_from_bytes::<(u16, Self)>(bytes).ok()?;
+        Some(marker)
+    }
+
+    pub(super) fn encode(self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
+        let bytes = format::encode(FormatVersion::RECORDS, &(self, frozen));
+        Ok(StoredState {
+            shape: MARKER_SHAPE,
+            bytes: bytes.map_err(|error| SaveError::Failed(error.to_string()))?,
+        })
+    }
+
+    /// Reads the state of a shard. Without a marker, the map is still in use.
+    pub(super) fn decode(
+        state: Option<StoredState>,
+    ) -> Result<(Option<Self>, SavedStates), SaveError> {
+        match state {
+            Some(state) if state.shape == MARKER_SHAPE => match format::decode(&state.bytes) {
+                Ok((_, (marker, frozen))) => Ok((Some(marker), frozen)),
+                Err(error) => Err(SaveError::Failed(format!(
+                    "this node cannot read the marker of the shard: {error}"
+                ))),
+            },
+            map => Ok((None, SavedStates::decode(map)?)),
+        }
+    }
+}

@@ -1,0 +1,301 @@
+//! Opens the stores of a shard, and takes its records from the map or one store to another (K14).
+//!
+//! Each stage of the marker has work that may be repeated, and ends with the save of the next
+//! marker. So any later holder goes on from the marker alone.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::{SaveError, StateStore};
+use tokio::sync::{mpsc, oneshot};
+
+use crate::config::StoreKind;
+use crate::records::Agenda;
+use crate::storage::{ShardStore, StoreIdentity};
+
+use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
+use super::map::{MapStore, SavedStates};
+use super::marker::{Marker, MoveStage};
+use super::records::{ShardRecords, StoreAccess};
+
+/// The pause after a failed step. It doubles up to the maximum.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The time for which an empty shard waits for format 2, so that a new cluster needs no map.
+const READY_WAIT: Duration = Duration::from_millis(500);
+/// The keys in one page of the work.
+const PAGE_KEYS: u16 = 128;
+
+/// The target of a move, and the sender that learns whether the move has begun.
+pub(super) type MoveRequest = (StoreKind, oneshot::Sender<Result<(), SaveError>>);
+
+/// The only task that saves the marker of a shard. Dropping it closes the stores.
+pub(super) struct Mover {
+    records: Arc<ShardRecords>,
+    /// The store of the shard's singleton.
+    state: Arc<dyn StateStore>,
+    requests: mpsc::Receiver<MoveRequest>,
+    /// A store is opened once in an epoch, because it numbers the saves of that epoch.
+    opened: Vec<(StoreKind, Arc<dyn ShardStore>)>,
+    /// The identity from the last claim, which the marker may not have yet.
+    claimed: Option<StoreIdentity>,
+}
+
+impl Mover {
+    pub(super) fn new(
+        records: Arc<ShardRecords>,
+        state: Arc<dyn StateStore>,
+        requests: mpsc::Receiver<MoveRequest>,
+    ) -> Self {
+        Self {
+            records,
+            state,
+            requests,
+            opened: Vec::new(),
+            claimed: None,
+        }
+    }
+
+    pub(super) async fn run(mut self) {
+        let mut pause = PAUSE_MIN;
+        loop {
+            let result = match self.records.access() {
+                StoreAccess::Opening | StoreAccess::Failed(_) => {
+                    let opened = self.open().await;
+                    self.publish(opened)
+                }
+                StoreAccess::Open(layout) => self.advance(&layout).await,
+                StoreAccess::Refused(..) | StoreAccess::Closed => return,
+            };
+            let Err(error) = result else {
+                self.records.set_failure(None);
+                pause = PAUSE_MIN;
+                continue;
+            };
+            match error {
+                SaveError::Failed(why) => self.records.set_failure(Some(why)),
+                // A few saves in doubt belong to each end of a lease.
+                SaveError::InDoubt if pause < PAUSE_MAX => {}
+                error => self.records.set_failure(Some(error.to_string())),
+            }
+            tokio::time::sleep(pause).await;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    /// Loads the state of the shard. An empty shard gets its marker before its first request.
+    async fn open(&mut self) -> Result<StoreAccess, SaveError> {
+        let (marker, map) = Marker::decode(self.state.load().await?)?;
+        let ready = || tokio::time::timeout(READY_WAIT, self.records.backend.ready());
+        if marker.is_none() && map.is_empty() && ready().await.is_ok() {
+            let marker = self.first_marker().await?;
+            return match self.state.save(Some(marker.encode(&map)?)).await {
+                Ok(()) => self.access(Some(marker), map),
+                Err(_) => self.reload().await,
+            };
+        }
+        self.access(marker, map)
+    }
+
+    /// Does the work of the present stage, and saves the marker of the next one.
+    async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
+        let Some(marker) = layout.marker else {
+            self.records.backend.ready().await;
+            let marker = self.first_marker().await?;
+            return self.switch(marker, layout.map.as_ref()).await;
+        };
+        if let Some(source) = &layout.source {
+            let records = &self.records;
+            let copy =
+                |key: String| async move { records.load_or_copy(layout, &key).await.map(drop) };
+            self.for_all_keys(source, copy).await?;
+        } else if let MoveStage::Cleaning(source) = marker.stage {
+            self.delete_blanks(&layout.store).await?;
+            // A store that the file has dropped keeps its records, until a move back clears it.
+            if let Some(Ok(source)) = source.map(|it| self.store(it, marker.identity)) {
+                self.clear(&source).await?;
+            }
+        } else {
+            let (to, done) = self.requests.recv().await.ok_or(SaveError::InDoubt)?;
+            if to != marker.store && !done.is_closed() {
+                // The operator may have stopped waiting.
+                let _ = done.send(self.begin_move(marker, to).await);
+            }
+            return Ok(());
+        }
+        self.switch(marker.next(), None).await
+    }
+
+    async fn first_marker(&mut self) -> Result<Marker, SaveError> {
+        self.claim(Marker {
+            store: self.records.backend.first_store(),
+            identity: StoreIdentity::default(),
+            stage: MoveStage::Settled,
+        })
+        .await
+    }
+
+    async fn begin_move(&mut self, from: Marker, to: StoreKind) -> Result<(), SaveError> {
+        let marker = Marker {
+            store: to,
+            identity: from.identity,
+            stage: MoveStage::Copying(from.store),
+        };
+        let marker = self.claim(marker).await?;
+        // A record from an earlier time in the target would hide the source's, or revive its key.
+        let target = self.store(to, marker.identity)?;
+        self.clear(&target).await?;
+        self.switch(marker, None).await
+    }
+
+    /// Prepares the store of a new marker, and returns the marker with the store's identity.
+    async fn claim(&mut self, marker: Marker) -> Result<Marker, SaveError> {
+        if let Some(why) = self.records.backend.refusal(&marker) {
+            return Err(SaveError::Failed(why));
+        }
+        let known = self.claimed.unwrap_or(marker.identity);
+        let identity = self.records.backend.claim(marker.store, known).await?;
+        self.claimed = Some(identity);
+        Ok(Marker { identity, ..marker })
+    }
+
+    /// Saves a marker while all requests wait, and freezes `map` in it.
+    async fn switch(
+        &mut self,
+        mut marker: Marker,
+        map: Option<&MapStore>,
+    ) -> Result<(), SaveError> {
+        let records = Arc::clone(&self.records);
+        let _gate = records.gate.write().await;
+        let frozen = match map {
+            Some(map) => map.contents().await?,
+            None => SavedStates::default(),
+        };
+        if !frozen.is_empty() {
+            marker.stage = MoveStage::Importing;
+        }
+        let saved = self.state.save(Some(marker.encode(&frozen)?)).await;
+        let access = match saved {
+            Ok(()) => self.access(Some(marker), frozen),
+            Err(_) => self.reload().await,
+        };
+        self.publish(access).and(saved)
+    }
+
+    /// Settles a save in doubt: no later holder can find another marker than the loaded one (L31).
+    async fn reload(&mut self) -> Result<StoreAccess, SaveError> {
+        let (marker, map) = Marker::decode(self.state.load().await?)?;
+        self.access(marker, map)
+    }
+
+    fn publish(&self, access: Result<StoreAccess, SaveError>) -> Result<(), SaveError> {
+        let published = access.clone().unwrap_or_else(StoreAccess::Failed);
+        self.records.publish(published);
+        access.map(drop)
+    }
+
+    /// Opens the stores that the state of the shard names.
+    fn access(
+        &mut self,
+        marker: Option<Marker>,
+        map: SavedStates,
+    ) -> Result<StoreAccess, SaveError> {
+        let Some(marker) = marker else {
+            let map = MapStore::new(Arc::clone(&self.state), map);
+            return Ok(StoreAccess::Open(Arc::new(StoreLayout {
+                marker: None,
+                store: Arc::new(map.clone()),
+                source: None,
+                map: Some(map),
+            })));
+        };
+        if let Some(why) = self.records.backend.refusal(&marker) {
+            return Ok(StoreAccess::Refused(marker, why));
+        }
+        let map = (marker.stage == MoveStage::Importing).then(|| MapStore::frozen(map));
+        let source = match marker.source() {
+            Some(source) => Some(self.store(source, marker.identity)?),
+            None => map.clone().map(|map| Arc::new(map) as _),
+        };
+        Ok(StoreAccess::Open(Arc::new(StoreLayout {
+            marker: Some(marker),
+            store: self.store(marker.store, marker.identity)?,
+            source,
+            map,
+        })))
+    }
+
+    fn store(
+        &mut self,
+        kind: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        if let Some((_, store)) = self.opened.iter().find(|it| it.0 == kind) {
+            return Ok(Arc::clone(store));
+        }
+        let store = self.records.backend.open(kind, identity)?;
+        self.opened.push((kind, Arc::clone(&store)));
+        Ok(store)
+    }
+
+    /// Deletes all records of a store that no request uses.
+    async fn clear(&self, store: &Arc<dyn ShardStore>) -> Result<(), SaveError> {
+        self.for_all_keys(store, |key| store.save(&key, None)).await
+    }
+
+    async fn delete_blanks(&self, store: &Arc<dyn ShardStore>) -> Result<(), SaveError> {
+        let delete = |key: String| async move {
+            let _turn = self.records.locks.lock(&key).await;
+            match store.load(&key).await?.record {
+                Some(record) if is_blank(&record) => store.save(&key, None).await,
+                _ => Ok(()),
+            }
+        };
+        let mut after = None;
+        loop {
+            let mut page = store.due(Agenda::Expiries, after, PAGE_KEYS).await?;
+            page.entries.retain(|(time, _)| *time == BLANK_EXPIRY);
+            after = page.entries.last().filter(|_| page.has_more).cloned();
+            let keys = page.entries.into_iter().map(|(_, key)| key).collect();
+            self.for_each(keys, &delete).await?;
+            if after.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn for_all_keys<F: Future<Output = Result<(), SaveError>>>(
+        &self,
+        store: &Arc<dyn ShardStore>,
+        work: impl Fn(String) -> F,
+    ) -> Result<(), SaveError> {
+        let mut next = Some(String::new());
+        while let Some(from) = next {
+            let page = store.keys(&from, PAGE_KEYS).await?;
+            self.for_each(page.keys, &work).await?;
+            self.records.set_failure(None);
+            next = page.next;
+        }
+        Ok(())
+    }
+
+    async fn for_each<F: Future<Output = Result<(), SaveError>>>(
+        &self,
+        keys: Vec<String>,
+        work: &impl Fn(String) -> F,
+    ) -> Result<(), SaveError> {
+        let with_permit = |key| async move {
+            let _permit = self.records.backend.move_permits().acquire().await;
+            work(key).await
+        };
+        try_join_all(keys.into_iter().map(with_permit)).await?;
+        Ok(())
+    }
+}
+
+impl Drop for Mover {
+    fn drop(&mut self) {
+        self.opened.iter().for_each(|(_, store)| store.close());
+    }
+}

@@ -1,0 +1,363 @@
+//! The records of one shard under one lease, wherever they are.
+//!
+//! Requests for one key take turns. All requests wait while the marker is saved, so none of them
+//! uses a store that the saved marker does not name.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::{SaveError, StateStore, StoredState};
+use serde::{Deserialize, Serialize};
+use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
+
+use crate::config::StoreKind;
+use crate::hosting::shapes::Shapes;
+use crate::lease::{Mutation, Mutations, STATE_BYTES_MAX};
+use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore as _};
+
+use super::backend::ShardBackend;
+use super::key_locks::KeyLocks;
+use super::layout::{StoreLayout, blank, is_blank};
+use super::map::MapStore;
+use super::marker::Marker;
+use super::mover::{MoveRequest, Mover};
+
+/// A record is a problem in the status above this size.
+const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
+/// The most keys with one kind of problem that a shard remembers.
+const TROUBLED_KEYS_MAX: usize = 64;
+/// The most keys in a page during a move, when listing a key costs a load.
+const MOVING_PAGE_KEYS: u16 = 8;
+/// The longest wait for the first marker of a move. The move may still begin later.
+const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The records of one shard.
+pub(in crate::hosting) struct ShardRecords {
+    pub(super) backend: Arc<dyn ShardBackend>,
+    access: watch::Sender<StoreAccess>,
+    /// Shared by requests, and exclusive while the marker is saved.
+    pub(super) gate: RwLock<()>,
+    pub(super) locks: KeyLocks,
+    moves: mpsc::Sender<MoveRequest>,
+    troubles: Mutex<Troubles>,
+    faults: Mutations,
+}
+
+/// The state of a shard's stores on this node.
+#[derive(Clone)]
+pub(super) enum StoreAccess {
+    Opening,
+    Open(Arc<StoreLayout>),
+    /// The node's file does not fit this marker, for this reason.
+    Refused(Marker, String),
+    /// The mover tries again.
+    Failed(SaveError),
+    Closed,
+}
+
+#[derive(Default)]
+struct Troubles {
+    /// The reason why the last step of the mover failed.
+    mover: Option<String>,
+    /// One undeliverable reminder of each key.
+    stuck: BTreeMap<String, String>,
+    /// The keys whose last save was near the limit.
+    large: BTreeSet<String>,
+}
+
+/// The place of a shard's records, as its holder reports it to operators.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ShardStorage {
+    /// `None` while the shard works on its map.
+    pub(crate) store: Option<StoreKind>,
+    /// The store from which records are being copied.
+    pub(crate) source: Option<StoreKind>,
+    pub(crate) is_moving: bool,
+    /// The contents of the map, until all of them are imported.
+    pub(crate) map: Option<ShardTotals>,
+    /// The keys with a reminder that the program cannot read, up to [`TROUBLED_KEYS_MAX`].
+    pub(crate) undeliverable: u64,
+    /// The reason why the move does not advance.
+    pub(crate) problem: Option<String>,
+}
+
+impl ShardStorage {
+    pub(crate) fn is_settled_in(&self, store: StoreKind) -> bool {
+        self.store == Some(store) && !self.is_moving
+    }
+}
+
+impl ShardRecords {
+    /// Begins to open the records. `state` is the store of the shard's singleton.
+    pub(crate) fn open(
+        state: Arc<dyn StateStore>,
+        backend: Arc<dyn ShardBackend>,
+        faults: Mutations,
+    ) -> Arc<Self> {
+        let (moves, requests) = mpsc::channel(1);
+        let records = Arc::new(Self {
+            backend,
+            access: watch::Sender::new(StoreAccess::Opening),
+            gate: RwLock::default(),
+            locks: KeyLocks::default(),
+            moves,
+            troubles: Mutex::default(),
+            faults,
+        });
+        records.spawn(Mover::new(Arc::clone(&records), state, requests).run());
+        records
+    }
+
+    /// Runs a task that ends when the records are closed.
+    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        let (mut access, work) = (self.access.subscribe(), Box::pin(work));
+        tokio::spawn(async move {
+            tokio::select! {
+                biased;
+                _ = access.wait_for(|it| matches!(it, StoreAccess::Closed)) => {}
+                () = work => {}
+            }
+        });
+    }
+
+    /// Ends all requests with `InDoubt`, and all work in the background.
+    pub(crate) fn close(&self) {
+        self.publish(StoreAccess::Closed);
+        *self.troubles() = Troubles::default();
+    }
+
+    /// Loads a record that cannot be lost any more.
+    pub(crate) async fn load(&self, key: &str) -> Result<LoadedRecord, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let mut loaded = match (self.load_or_copy(&layout, key).await, &layout.map) {
+            // A frozen map has no saves in doubt, so its keys can be read without a copy.
+            (Err(SaveError::Full), Some(map)) => map.load(key).await?,
+            (loaded, _) => loaded?,
+        };
+        loaded.record.take_if(|it| is_blank(it));
+        self.if_valid(loaded)
+    }
+
+    /// Saves a record with the present time. A record without state and arguments is a delete.
+    /// Returns the end of the lifetime.
+    pub(crate) async fn save(
+        &self,
+        key: &str,
+        mut record: Record,
+        lifetime: Option<Duration>,
+    ) -> Result<Option<WallTime>, SaveError> {
+        if record.size() > STATE_BYTES_MAX {
+            return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
+        }
+        let (_gate, layout) = self.enter().await?;
+        let _turn = self.locks.lock(key).await;
+        self.note_size(key, record.size());
+        if is_blank(&record) {
+            let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
+            layout.store.save(key, hides.then(blank)).await?;
+            self.note_reminders(key, None);
+            return self.if_valid(None);
+        }
+        if layout.marker.is_some() {
+            self.stamp(&mut record, lifetime).await;
+        }
+        let expires_at = record.expires_at;
+        layout.store.save(key, Some(record)).await?;
+        self.if_valid(expires_at)
+    }
+
+    /// Deletes a key. This writes also if no record is known, as a save in doubt may appear later.
+    pub(crate) async fn delete(&self, key: &str) -> Result<(), SaveError> {
+        self.save(key, Record::default(), None).await.map(drop)
+    }
+
+    /// Lists about `limit` keys that have a record, from the key `from` on.
+    pub(crate) async fn keys(&self, from: &str, limit: u16) -> Result<KeyPage, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        if !layout.is_moving() {
+            return self.if_valid(layout.keys(from, limit).await?);
+        }
+        let mut page = layout.keys(from, limit.min(MOVING_PAGE_KEYS)).await?;
+        let exist = try_join_all(page.keys.iter().map(|key| layout.has(key))).await?;
+        let mut exist = exist.into_iter();
+        page.keys.retain(|_| exist.next() == Some(true));
+        self.if_valid(page)
+    }
+
+    /// Lists an agenda. An entry may be outdated, so the caller loads the key before it acts.
+    pub(crate) async fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Result<DuePage, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        self.if_valid(layout.due(agenda, after, limit).await?)
+    }
+
+    /// Completes at the next change of the stores after this call. An import begins lifetimes.
+    pub(crate) fn changed(&self) -> impl Future<Output = ()> + use<> {
+        let mut access = self.access.subscribe();
+        async move { drop(access.changed().await) }
+    }
+
+    /// Returns the shapes that a node needs to run this shard. It never waits.
+    pub(crate) fn shapes(&self) -> Shapes {
+        match self.access() {
+            StoreAccess::Open(it) => Shapes::from(it.shapes()).with_marker(it.marker),
+            _ => Shapes::default(),
+        }
+    }
+
+    /// Returns the marker and the reason, if this node may not run the shard.
+    pub(crate) async fn refusal(&self) -> Option<(Marker, String)> {
+        self.opened().await;
+        match self.access() {
+            StoreAccess::Refused(marker, why) => Some((marker, why)),
+            _ => None,
+        }
+    }
+
+    pub(crate) async fn storage(&self) -> Result<ShardStorage, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let map = layout.map.as_ref().map(MapStore::totals);
+        let troubles = self.troubles();
+        Ok(ShardStorage {
+            store: layout.marker.map(|it| it.store),
+            source: layout.marker.and_then(|it| it.source()),
+            is_moving: layout.is_moving(),
+            map,
+            undeliverable: troubles.stuck.len() as u64,
+            problem: troubles.mover.clone(),
+        })
+    }
+
+    /// Begins a move, unless one is under way or the records are there. Returns the progress.
+    pub(crate) async fn move_to(&self, to: StoreKind) -> Result<ShardStorage, SaveError> {
+        let before = self.storage().await?;
+        if before.store.is_none() {
+            let why = "the regions still write format 1; give all nodes the new release first";
+            return Err(SaveError::Failed(
+                before.problem.unwrap_or_else(|| why.to_owned()),
+            ));
+        }
+        if before.is_moving || before.is_settled_in(to) {
+            return Ok(before);
+        }
+        let (done, begun) = oneshot::channel();
+        if self.moves.try_send((to, done)).is_ok()
+            && let Ok(Ok(result)) = tokio::time::timeout(BEGIN_TIMEOUT, begun).await
+        {
+            result?;
+        }
+        self.storage().await
+    }
+
+    /// Returns the reason why the stores do not open, or a move does not advance.
+    pub(crate) fn failure(&self) -> Option<String> {
+        self.troubles().mover.clone()
+    }
+
+    /// Returns a key with an undeliverable reminder, and a phrase about that reminder.
+    pub(crate) fn stuck_reminder(&self) -> Option<(String, String)> {
+        let troubles = self.troubles();
+        let (key, why) = troubles.stuck.first_key_value()?;
+        Some((key.clone(), why.clone()))
+    }
+
+    /// Returns a key whose saves may soon be refused for their size.
+    pub(crate) fn large_key(&self) -> Option<String> {
+        self.troubles().large.first().cloned()
+    }
+
+    fn note_size(&self, key: &str, bytes: usize) {
+        let large = &mut self.troubles().large;
+        large.remove(key);
+        if bytes > LARGE_BYTES && large.len() < TROUBLED_KEYS_MAX {
+            large.insert(key.to_owned());
+        }
+    }
+
+    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+        let why = state.and_then(|it| it.stuck_reminders().pop());
+        let stuck = &mut self.troubles().stuck;
+        stuck.remove(key);
+        if let Some(why) = why.filter(|_| stuck.len() < TROUBLED_KEYS_MAX) {
+            stuck.insert(key.to_owned(), why);
+        }
+    }
+
+    pub(super) fn set_failure(&self, failure: Option<String>) {
+        self.troubles().mover = failure;
+    }
+
+    /// Loads a key from the store, and copies it from the source if it is missing.
+    ///
+    /// A reader must copy too: the source may show a save in doubt after the mover has passed that
+    /// key. An actor would then start from a state that is dropped with the source.
+    pub(super) async fn load_or_copy(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+    ) -> Result<LoadedRecord, SaveError> {
+        let _turn = self.locks.lock(key).await;
+        let mut loaded = layout.store.load(key).await?;
+        if let (None, Some(source)) = (&loaded.record, &layout.source)
+            && let Some(mut record) = source.load(key).await?.record
+        {
+            if layout.map.is_some() {
+                self.stamp(&mut record, self.backend.lifetime(key)).await;
+            }
+            layout.store.save(key, Some(record.clone())).await?;
+            loaded.record = Some(record);
+        }
+        Ok(loaded)
+    }
+
+    pub(super) fn access(&self) -> StoreAccess {
+        self.access.borrow().clone()
+    }
+
+    pub(super) fn publish(&self, access: StoreAccess) {
+        self.access.send_modify(|present| {
+            if !matches!(present, StoreAccess::Closed) {
+                *present = access;
+            }
+        });
+    }
+
+    /// Waits for the end of the first attempt to open the stores.
+    pub(crate) async fn opened(&self) {
+        let is_over = |it: &StoreAccess| !matches!(it, StoreAccess::Opening);
+        drop(self.access.subscribe().wait_for(is_over).await);
+    }
+
+    async fn enter(&self) -> Result<(RwLockReadGuard<'_, ()>, Arc<StoreLayout>), SaveError> {
+        self.opened().await;
+        let gate = self.gate.read().await;
+        match self.access() {
+            StoreAccess::Open(layout) => Ok((gate, layout)),
+            StoreAccess::Refused(_, why) => Err(SaveError::Failed(why)),
+            StoreAccess::Failed(error) => Err(error),
+            StoreAccess::Opening | StoreAccess::Closed => Err(SaveError::InDoubt),
+        }
+    }
+
+    async fn stamp(&self, record: &mut Record, lifetime: Option<Duration>) {
+        record.saved_at = self.backend.now().await;
+        record.expires_at = lifetime.map(|it| record.saved_at.after(it));
+    }
+
+    /// Accepts a result only under a valid lease. Otherwise another holder may have saved since.
+    fn if_valid<T>(&self, result: T) -> Result<T, SaveError> {
+        let is_valid = self.backend.is_lease_valid();
+        is_valid.then_some(result).ok_or(SaveError::InDoubt)
+    }
+
+    fn troubles(&self) -> MutexGuard<'_, Troubles> {
+        self.troubles.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

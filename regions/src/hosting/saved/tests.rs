@@ -1,0 +1,443 @@
+//! Moves under requests, with a fault at each step in turn. The stores are in memory.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use quorate::{SaveError, StateStore, StoredState, Storing};
+use tokio::sync::Semaphore;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::config::StoreKind::{self, Postgres, Regions};
+use crate::hosting::store::Task;
+use crate::lease::{Mutation, Mutations};
+use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore, StoreIdentity};
+
+use super::map::SavedStates;
+use super::{Marker, MoveStage, ShardBackend, ShardRecords, ShardStorage, record_of};
+
+const KEYS: [&str; 7] = ["", "a", "b", "c", "d", "e", "f"];
+/// A key of the old map that gets no request.
+const SLEEPER: &str = "sleeper";
+const PAGE_KEYS: usize = 2;
+const IMPORT_TIME: WallTime = WallTime(1_000);
+const LIFETIME: Duration = Duration::from_secs(5);
+
+/// One request that ends in doubt.
+#[derive(Debug, Clone, Copy)]
+struct Fault {
+    step: u64,
+    has_effect: bool,
+    ends_lease: bool,
+}
+
+#[derive(Default)]
+struct World {
+    state: Option<StoredState>,
+    stores: [BTreeMap<String, Record>; 2],
+    epoch: u64,
+    steps: u64,
+    seed: u64,
+    fault: Option<Fault>,
+}
+
+/// The world as the holder of one epoch sees it: the backend, the shard's state, or one store.
+#[derive(Clone)]
+struct Holder {
+    world: Arc<Mutex<World>>,
+    epoch: u64,
+    store: StoreKind,
+    ready_at: Instant,
+    permits: Arc<Semaphore>,
+}
+
+impl Holder {
+    fn world(&self) -> MutexGuard<'_, World> {
+        self.world.lock().expect("no panic")
+    }
+
+    fn random(&self, below: u64) -> u64 {
+        let seed = &mut self.world().seed;
+        *seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+        (*seed >> 33) % below
+    }
+
+    fn step<T: Send + 'static>(&self, effect: impl FnOnce(&mut World) -> T) -> Storing<T> {
+        let latency = Duration::from_millis(1 + self.random(8));
+        let mut world = self.world();
+        world.steps += 1;
+        let fault = world.fault.filter(|it| it.step == world.steps);
+        let has_effect = world.epoch == self.epoch && fault.is_none_or(|it| it.has_effect);
+        let result = has_effect
+            .then(|| effect(&mut world))
+            .filter(|_| fault.is_none());
+        world.epoch += u64::from(fault.is_some_and(|it| it.ends_lease));
+        Box::pin(async move {
+            sleep(latency).await;
+            result.ok_or(SaveError::InDoubt)
+        })
+    }
+
+    fn rows<T: Send + 'static>(
+        &self,
+        effect: impl FnOnce(&mut BTreeMap<String, Record>) -> T,
+    ) -> Storing<T> {
+        self.step(|world| effect(&mut world.stores[self.store as usize]))
+    }
+}
+
+impl StateStore for Holder {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.step(|world| world.state.clone())
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        self.step(|world| world.state = state)
+    }
+}
+
+impl ShardStore for Holder {
+    fn load(&self, key: &str) -> Storing<LoadedRecord> {
+        self.rows(|rows| LoadedRecord {
+            record: rows.get(key).cloned(),
+            pin: Box::new(()),
+        })
+    }
+
+    fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
+        self.rows(|rows| {
+            rows.remove(key);
+            rows.extend(record.map(|it| (key.to_owned(), it)));
+        })
+    }
+
+    fn keys(&self, from: &str, _: u16) -> Storing<KeyPage> {
+        self.rows(|rows| {
+            let mut rest = rows.keys().filter(|key| key.as_str() >= from).cloned();
+            KeyPage {
+                keys: rest.by_ref().take(PAGE_KEYS).collect(),
+                next: rest.next(),
+            }
+        })
+    }
+
+    fn due(&self, agenda: Agenda, after: Option<(WallTime, String)>, _: u16) -> Storing<DuePage> {
+        self.rows(|rows| {
+            let due = rows
+                .iter()
+                .filter_map(|(key, it)| Some((it.due(agenda)?, key.clone())));
+            let mut entries: Vec<_> = due.filter(|it| Some(it) > after.as_ref()).collect();
+            entries.sort();
+            let has_more = entries.len() > PAGE_KEYS;
+            entries.truncate(PAGE_KEYS);
+            DuePage { entries, has_more }
+        })
+    }
+
+    fn shapes(&self) -> SavedShapes {
+        SavedShapes::default()
+    }
+
+    fn close(&self) {}
+}
+
+impl ShardBackend for Holder {
+    fn ready(&self) -> Task<()> {
+        Box::pin(sleep_until(self.ready_at))
+    }
+
+    fn first_store(&self) -> StoreKind {
+        Regions
+    }
+
+    fn refusal(&self, _: &Marker) -> Option<String> {
+        None
+    }
+
+    fn claim(&self, _: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity> {
+        self.step(|_| known)
+    }
+
+    fn open(&self, store: StoreKind, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {
+        Ok(Arc::new(Self {
+            store,
+            ..self.clone()
+        }))
+    }
+
+    fn now(&self) -> Task<WallTime> {
+        Box::pin(std::future::ready(IMPORT_TIME))
+    }
+
+    fn lifetime(&self, _: &str) -> Option<Duration> {
+        Some(LIFETIME)
+    }
+
+    fn is_lease_valid(&self) -> bool {
+        self.world().epoch == self.epoch
+    }
+
+    fn move_permits(&self) -> &Semaphore {
+        &self.permits
+    }
+}
+
+/// Returns a child's record whose shapes are `value`.
+fn record(value: u64) -> Record {
+    let state = StoredState {
+        shape: value,
+        bytes: vec![7],
+    };
+    let record = record_of(Some(state), None);
+    Record {
+        arguments: record.state.clone(),
+        ..record
+    }
+}
+
+/// A client that knows which values each key may have.
+struct Run {
+    holder: Holder,
+    records: Arc<ShardRecords>,
+    faults: Mutations,
+    allowed: BTreeMap<&'static str, Vec<Option<u64>>>,
+}
+
+impl Run {
+    /// Imports a map, and moves to the database and back. Returns the number of steps.
+    async fn play(seed: u64, fault: Option<Fault>, faults: Mutations) -> Result<u64, String> {
+        let (mut map, mut allowed) = (SavedStates::default(), BTreeMap::new());
+        for key in KEYS.into_iter().chain([SLEEPER]) {
+            map.set(key, record(1)).expect("there is room");
+            allowed.insert(key, vec![Some(1)]);
+        }
+        let state = Some(StoredState::of(&map));
+        let holder = Holder {
+            world: Arc::new(Mutex::new(World {
+                state,
+                seed,
+                fault,
+                ..World::default()
+            })),
+            epoch: 0,
+            store: Regions,
+            ready_at: Instant::now() + Duration::from_millis(15),
+            permits: Arc::new(Semaphore::new(2)),
+        };
+        let records = Self::open(&holder, faults);
+        let mut run = Self {
+            holder,
+            records,
+            faults,
+            allowed,
+        };
+        let result = async {
+            for (to, from) in [
+                (Regions, Postgres),
+                (Postgres, Regions),
+                (Regions, Postgres),
+            ] {
+                run.move_under_requests(to).await?;
+                run.check_stores(to, from)?;
+                // Saves in doubt appear in the store that was cleaned.
+                let stale = [SLEEPER, "deleted"].map(|key| (key.to_owned(), record(0)));
+                run.holder.world().stores[from as usize].extend(stale);
+            }
+            Ok(run.holder.world().steps)
+        }
+        .await;
+        run.records.close();
+        result
+    }
+
+    fn open(holder: &Holder, faults: Mutations) -> Arc<ShardRecords> {
+        ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder.clone()), faults)
+    }
+
+    async fn move_under_requests(&mut self, to: StoreKind) -> Result<(), String> {
+        for _ in 0..1_000 {
+            if !self.holder.is_lease_valid() {
+                self.records.close();
+                self.holder.epoch += 1;
+                self.records = Self::open(&self.holder, self.faults);
+            }
+            let records = Arc::clone(&self.records);
+            let (progress, answer) = tokio::join!(records.move_to(to), self.request());
+            match answer {
+                Err(SaveError::Failed(wrong)) => return Err(wrong),
+                Err(error) => assert!(self.holder.world().fault.is_some(), "{error}"),
+                Ok(()) if progress.is_ok_and(|it| it.is_settled_in(to)) => return Ok(()),
+                Ok(()) => {}
+            }
+            sleep(Duration::from_millis(1)).await;
+        }
+        Err("the move does not end".to_owned())
+    }
+
+    /// Makes a random request. `Failed` stands for a wrong answer.
+    async fn request(&mut self) -> Result<(), SaveError> {
+        let key = KEYS[self.holder.random(KEYS.len() as u64) as usize];
+        let allowed = self.allowed.entry(key).or_default();
+        let value = match self.holder.random(10) {
+            0 => return self.list().await,
+            1..4 => self
+                .records
+                .load(key)
+                .await?
+                .record
+                .map(|it| it.shape.unwrap_or(0)),
+            kind => {
+                let value = (kind > 6).then(|| self.holder.world().steps + 2);
+                allowed.push(value);
+                self.records
+                    .save(key, value.map(record).unwrap_or_default(), None)
+                    .await?;
+                value
+            }
+        };
+        self.observe(key, value).map_err(SaveError::Failed)
+    }
+
+    async fn list(&self) -> Result<(), SaveError> {
+        let (mut keys, mut next) = (Vec::new(), Some(String::new()));
+        let (mut children, mut has_more) = (Vec::new(), true);
+        while let Some(from) = next {
+            let page = self.records.keys(&from, 3).await?;
+            keys.extend(page.keys);
+            next = page.next;
+        }
+        while has_more {
+            let page = self
+                .records
+                .due(Agenda::Children, children.last().cloned(), 3)
+                .await?;
+            children.extend(page.entries);
+            has_more = page.has_more;
+        }
+        assert!(keys.is_sorted_by(|a, b| a < b), "{keys:?}");
+        for (key, allowed) in &self.allowed {
+            let is_listed = keys.iter().any(|it| it == key);
+            let is_missed = is_listed && !children.iter().any(|it| it.1 == *key);
+            if is_missed || allowed.iter().all(|it| it.is_some() != is_listed) {
+                return Err(SaveError::Failed(format!("{key:?} is listed wrongly")));
+            }
+        }
+        Ok(())
+    }
+
+    fn observe(&mut self, key: &'static str, value: Option<u64>) -> Result<(), String> {
+        match self.allowed.insert(key, vec![value]).unwrap_or_default() {
+            allowed if allowed.contains(&value) => Ok(()),
+            allowed if allowed == [None] => Err(format!("{key:?} is revived")),
+            allowed => Err(format!("{key:?} has {value:?}, not one of {allowed:?}")),
+        }
+    }
+
+    fn check_stores(&mut self, to: StoreKind, from: StoreKind) -> Result<(), String> {
+        let mut stores = self.holder.world().stores.clone();
+        assert!(stores[from as usize].is_empty());
+        let rows = &mut stores[to as usize];
+        assert_eq!(rows[SLEEPER].expires_at, Some(IMPORT_TIME.after(LIFETIME)));
+        for key in KEYS.into_iter().chain([SLEEPER]) {
+            self.observe(key, rows.remove(key).map(|it| it.shape.unwrap_or(0)))?;
+        }
+        assert!(rows.is_empty(), "{rows:?}");
+        Ok(())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_move_fails_no_request_and_revives_a_key_only_without_blank_records() {
+    let mut revived = 0;
+    for seed in 0..40 {
+        let sound = Run::play(seed, None, Mutations::default()).await;
+        assert!(sound.is_ok(), "seed {seed}: {sound:?}");
+        let faulty = Run::play(seed, None, Mutations::only(Mutation::DeletesWithoutBlank)).await;
+        revived += u32::from(faulty.is_err_and(|it| it.ends_with("is revived")));
+    }
+    assert!(revived > 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_move_loses_and_revives_nothing_whichever_step_is_in_doubt_or_the_last_of_its_holder() {
+    let kinds = [(false, false), (false, true), (true, false), (true, true)];
+    for (seed, (has_effect, ends_lease)) in (0..).zip(kinds) {
+        let steps = Run::play(seed, None, Mutations::default()).await;
+        for step in 1..=steps.expect("no fault") {
+            let fault = Fault {
+                step,
+                has_effect,
+                ends_lease,
+            };
+            let result = Run::play(seed, Some(fault), Mutations::default()).await;
+            assert!(result.is_ok(), "{fault:?}: {result:?}");
+        }
+    }
+}
+
+#[test]
+fn markers_keep_their_bytes() {
+    let identity = postcard::from_bytes(&[9]).expect("an identity");
+    let cases: [(_, _, &[u8]); 5] = [
+        (Regions, MoveStage::Settled, &[2, 0, 9, 0, 0, 0]),
+        (
+            Regions,
+            MoveStage::Importing,
+            &[2, 0, 9, 1, 1, 1, b'k', 5, 1, 7, 1, 1, b'k', 6, 1, 7],
+        ),
+        (
+            Postgres,
+            MoveStage::Copying(Regions),
+            &[2, 1, 9, 2, 0, 0, 0],
+        ),
+        (Regions, MoveStage::Cleaning(None), &[2, 0, 9, 3, 0, 0, 0]),
+        (
+            Regions,
+            MoveStage::Cleaning(Some(Postgres)),
+            &[2, 0, 9, 3, 1, 1, 0, 0],
+        ),
+    ];
+    for (store, stage, bytes) in cases {
+        let (marker, mut map) = (
+            Marker {
+                store,
+                identity,
+                stage,
+            },
+            SavedStates::default(),
+        );
+        if stage == MoveStage::Importing {
+            map.set(
+                "k",
+                Record {
+                    state: record(5).state,
+                    ..record(6)
+                },
+            )
+            .expect("there is room");
+        }
+        let mut saved = marker.encode(&map).expect("it is encoded");
+        assert_eq!(saved.bytes, bytes);
+        assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker));
+        while saved.bytes.pop().is_some() {
+            assert!(Marker::decode(Some(saved.clone())).is_err());
+        }
+    }
+}
+
+#[test]
+fn the_answer_of_a_holder_about_its_store_keeps_its_bytes() {
+    let storage = ShardStorage {
+        store: Some(Postgres),
+        source: Some(Regions),
+        is_moving: true,
+        map: None,
+        undeliverable: 3,
+        problem: Some("x".to_owned()),
+    };
+    assert_eq!(
+        postcard::to_stdvec(&storage),
+        Ok(vec![1, 1, 1, 0, 1, 0, 3, 1, 1, b'x'])
+    );
+}
