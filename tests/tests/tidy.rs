@@ -176,7 +176,9 @@ fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
 fn every_queue_has_a_bound() {
     let rule: Rule = |source| {
         let is_code = source.is_published_code();
-        source.lines_with(|line| is_code && line.to_ascii_lowercase().contains("unbounded"))
+        // The open end of a range is no queue.
+        let words = |line: &str| line.replace("Bound::Unbounded", "").to_ascii_lowercase();
+        source.lines_with(|line| is_code && words(line).contains("unbounded"))
     };
     keeps(
         rule,

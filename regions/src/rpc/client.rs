@@ -1,7 +1,7 @@
-//! Sends lease requests to the leader of one region.
+//! Sends lease requests and record requests to the leader of one region.
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
-//! that discovery knows. Every request of the lease protocol may be repeated, so the client goes on
+//! that discovery knows. Every request of both protocols may be repeated, so the client goes on
 //! until one succeeds or the time is up. A leader that is only slow gets only renewals twice: while
 //! the client asks others who leads, its request stays under way. If the leader cannot be reached
 //! or stays silent, another voter passes the request on. Requests of one kind that are made at the
@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use quorate::CallError;
 use quorate::remote::ConnectError;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore, watch};
 use tokio::time::Instant;
@@ -23,9 +24,11 @@ use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
 use crate::formation::RegionView;
 use crate::id::RegionName;
-use crate::lease::{Answer, Outcome, Refusal, Reply, Request, RequestKind};
+use crate::lease::{Answer, Request};
+use crate::records::{RecordAnswer, RecordRequest};
 use crate::store::transfer_time;
 
+use super::exchange::Exchange;
 use super::lock;
 use super::remote_actors::RemoteActors;
 use super::sessions::ReachError;
@@ -46,6 +49,20 @@ const RELAY_FOR: Duration = Duration::from_secs(10);
 /// their senders repeat them. Renewals do not count, so that many candidates cannot delay a
 /// renewal.
 const IN_FLIGHT_MAX: usize = 256;
+/// The most bytes of record requests to one region that are under way. Further requests wait.
+/// Renewals share their connection, and must not queue behind more than this.
+const RECORD_BYTES_MAX: usize = 4 << 20;
+/// The least that a record request counts for, which bounds their number.
+const RECORD_BYTES_MIN: usize = RECORD_BYTES_MAX / 64;
+
+/// Reasons why a record request has no answer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecordsError {
+    /// The region writes format 1, so it has no records.
+    OldFormat,
+    /// There was no answer in time. The region may have handled the request.
+    NoAnswer,
+}
 
 /// A client of one region.
 pub(crate) struct RegionClient {
@@ -68,12 +85,15 @@ pub(crate) struct RegionClient {
     /// The first failure of certificates since the region answered last, and the latest one's time.
     rejected: Mutex<Option<(String, Instant)>>,
     in_flight: Semaphore,
+    record_bytes: Semaphore,
     /// The newest format version that the region has said it reads; 0 before its first answer.
     version: AtomicU16,
 }
 
-enum CallResult {
-    Answered(Vec<Option<Answer>>),
+enum CallResult<A> {
+    Answered(A),
+    /// The node does not know the message, or its format.
+    Unknown,
     NotLeader(Option<HostPort>),
     /// There is no session to the node, and none can be opened.
     Unreachable,
@@ -81,7 +101,7 @@ enum CallResult {
 }
 
 /// A request to one voter that is under way.
-type VoterCall<'a> = Pin<Box<dyn Future<Output = CallResult> + Send + 'a>>;
+type VoterCall<'a, A> = Pin<Box<dyn Future<Output = CallResult<A>> + Send + 'a>>;
 
 impl RegionClient {
     pub(crate) fn new(
@@ -101,6 +121,7 @@ impl RegionClient {
             relay_until: Mutex::new(None),
             rejected: Mutex::default(),
             in_flight: Semaphore::new(IN_FLIGHT_MAX),
+            record_bytes: Semaphore::new(RECORD_BYTES_MAX),
             version: AtomicU16::new(0),
         }
     }
@@ -133,37 +154,67 @@ impl RegionClient {
         timeout: Duration,
     ) -> Vec<Option<Answer>> {
         let permit = self.in_flight.try_acquire();
-        if permit.is_err() && !has_renewal(requests) {
+        if permit.is_err() && !requests.is_urgent() {
             return Vec::new();
         }
-        let transfer = transfer_time(requests.iter().map(state_bytes).sum());
+        self.exchange(requests, timeout).await.unwrap_or_default()
+    }
+
+    /// Returns the answer of the region's leader. A request without operations asks only whether
+    /// the region can keep records.
+    ///
+    /// # Cancel safety
+    ///
+    /// As for [`call`](Self::call).
+    #[allow(dead_code)]
+    pub(crate) async fn records(
+        &self,
+        request: &RecordRequest,
+        timeout: Duration,
+    ) -> Result<RecordAnswer, RecordsError> {
+        let deadline = Instant::now() + timeout;
+        let bytes = request.bytes().clamp(RECORD_BYTES_MIN, RECORD_BYTES_MAX);
+        let permit = tokio::time::timeout(timeout, self.record_bytes.acquire_many(bytes as u32));
+        let _permit = permit.await.map_err(|_| RecordsError::NoAnswer)?;
+        let answer = self.exchange(request, deadline - Instant::now()).await;
+        answer
+            .ok_or(RecordsError::NoAnswer)?
+            .ok_or(RecordsError::OldFormat)
+    }
+
+    async fn exchange<E: Exchange + ?Sized>(
+        &self,
+        requests: &E,
+        timeout: Duration,
+    ) -> Option<E::Answer> {
+        let transfer = transfer_time(requests.bytes());
         let timeout = timeout + transfer;
-        let patience = if has_renewal(requests) {
+        let patience = if requests.is_urgent() {
             PATIENCE_MIN
         } else {
             (3 * *lock(&self.round_trip)).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
         };
         let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
         let answered = tokio::time::timeout(timeout, answered).await;
-        answered.ok().flatten().unwrap_or_default()
+        answered.ok().flatten()
     }
 
     /// Returns `None` only if the requests cannot be encoded.
-    async fn call_until_answered(
+    async fn call_until_answered<E: Exchange + ?Sized>(
         &self,
-        requests: &[Request],
+        requests: &E,
         deadline: Instant,
         patience: Duration,
-    ) -> Option<Vec<Option<Answer>>> {
-        let (mut pause, is_urgent) = (PAUSE_MIN, has_renewal(requests));
-        let mut late: BTreeMap<HostPort, VoterCall<'_>> = BTreeMap::new();
+    ) -> Option<E::Answer> {
+        let (mut pause, is_urgent) = (PAUSE_MIN, requests.is_urgent());
+        let mut late: BTreeMap<HostPort, VoterCall<'_, E::Answer>> = BTreeMap::new();
         loop {
             let mut finding = None;
             if !is_urgent && lock(&self.leader).is_none() {
                 let found = self.finding.lock().await;
                 finding = lock(&self.leader).is_none().then_some(found);
             }
-            let version = FormatVersion::common(self.version.load(Ordering::Relaxed));
+            let version = self.version().max(E::SINCE);
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
             let mut next = lock(&self.leader).clone();
             // The other contacts; `None` until the known leader has not answered.
@@ -184,7 +235,7 @@ impl RegionClient {
                 let relays = relay.as_ref() == Some(&node);
                 let mut call = late.remove(&node).unwrap_or_else(|| {
                     let bytes = Arc::clone(&bytes);
-                    Box::pin(self.call_voter(node.clone(), bytes, relays, deadline))
+                    Box::pin(self.call_voter::<E>(node.clone(), bytes, relays, deadline))
                 });
                 let result = tokio::time::timeout(patience, &mut call).await;
                 let result = result.unwrap_or_else(|_| {
@@ -200,7 +251,7 @@ impl RegionClient {
                     lock(&self.silent).remove(&node);
                 }
                 match result {
-                    CallResult::Answered(answers) if is_wrong_group(&answers) => {
+                    CallResult::Answered(answers) if E::is_wrong_group(&answers) => {
                         lock(&self.leader).take_if(|leader| *leader == node);
                         astray = Some(answers);
                     }
@@ -222,6 +273,12 @@ impl RegionClient {
                         *lock(&self.leader) = Some(node);
                         *lock(&self.heard_at) = Instant::now();
                         *lock(&self.rejected) = None;
+                        // The region may have refused the old format, and has named its own (K14).
+                        if version < self.version() && !E::is_complete(&answers) {
+                            late = BTreeMap::new();
+                            astray = None;
+                            break;
+                        }
                         return Some(answers);
                     }
                     CallResult::NotLeader(Some(named))
@@ -245,7 +302,14 @@ impl RegionClient {
                         lock(&self.leader).take_if(|leader| *leader == node);
                         next = named;
                     }
-                    CallResult::Failed | CallResult::Unreachable => {
+                    // An old node speaks for its region if it leads, or if no other node answers.
+                    CallResult::Unknown if self.version() < E::SINCE => {
+                        if lock(&self.leader).as_ref() == Some(&node) {
+                            return E::UNKNOWN;
+                        }
+                        astray = E::UNKNOWN;
+                    }
+                    CallResult::Unknown | CallResult::Failed | CallResult::Unreachable => {
                         lock(&self.leader).take_if(|leader| *leader == node);
                     }
                 }
@@ -267,17 +331,22 @@ impl RegionClient {
         contacts
     }
 
+    /// Returns the newest format version that both this node and the region read.
+    fn version(&self) -> FormatVersion {
+        FormatVersion::common(self.version.load(Ordering::Relaxed))
+    }
+
     fn is_relayed(&self) -> bool {
         lock(&self.relay_until).is_some_and(|until| Instant::now() < until)
     }
 
-    async fn call_voter(
+    async fn call_voter<E: Exchange + ?Sized>(
         &self,
         node: HostPort,
         bytes: Arc<[u8]>,
         relay: bool,
         deadline: Instant,
-    ) -> CallResult {
+    ) -> CallResult<E::Answer> {
         let left = || deadline.saturating_duration_since(Instant::now());
         let found = self.actors.get_in(&self.region, &node, left());
         let voter = match found.await {
@@ -292,7 +361,7 @@ impl RegionClient {
             Err(_) => return CallResult::Unreachable,
         };
         let asked = Instant::now();
-        match voter.lease(&*bytes, relay).timeout(left()).await {
+        match E::send(&voter, &bytes, relay, left()).await {
             Ok(LeaseReply::Answer { bytes, reads }) => {
                 let mut mean = lock(&self.round_trip);
                 *mean = (*mean * 3 + asked.elapsed()) / 4;
@@ -307,8 +376,9 @@ impl RegionClient {
             Ok(LeaseReply::Malformed) => {
                 // The region may have an older release than it had before.
                 self.version.store(0, Ordering::Relaxed);
-                CallResult::Failed
+                CallResult::Unknown
             }
+            Err(CallError::UnknownMessage { .. }) => CallResult::Unknown,
             Ok(LeaseReply::Unavailable | LeaseReply::Denied) | Err(_) => CallResult::Failed,
         }
     }
@@ -348,33 +418,4 @@ impl RegionClient {
         let view = format::decode(&bytes).map(|(_, view)| view);
         view.map_err(|_| "its region has not formed yet, or has no leader".to_owned())
     }
-}
-
-/// Returns whether leases depend on the answer. Such messages are few, so they wait for nothing:
-/// neither for other requests nor for a leader that may be only slow.
-fn has_renewal(requests: &[Request]) -> bool {
-    let mut kinds = requests.iter().map(|request| &request.kind);
-    kinds.any(|kind| matches!(kind, RequestKind::Renew | RequestKind::List))
-}
-
-/// Returns the size of the state that the request carries.
-fn state_bytes(request: &Request) -> usize {
-    match &request.kind {
-        RequestKind::Save {
-            state: Some(state), ..
-        } => state.bytes.len(),
-        _ => 0,
-    }
-}
-
-/// Whether the answers come from another group than the one that the requests are for. A region has
-/// a second group after wrong formation, or until the nodes of a replaced group have left it (L28).
-fn is_wrong_group(answers: &[Option<Answer>]) -> bool {
-    let mut answers = answers.iter().flatten().map(|answer| &answer.reply);
-    answers.any(|reply| {
-        matches!(
-            reply,
-            Reply::Outcome(Outcome::Refused(Refusal::WrongGroup(_)))
-        )
-    })
 }

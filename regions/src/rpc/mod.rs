@@ -1,13 +1,14 @@
 //! Calls between nodes and regions, carried by the actors of the framework.
 //!
-//! - `voter`: the actor that answers for this node's region: leases, Raft, formation.
-//! - `client`: sends lease requests to the leader of a region.
+//! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
+//! - `client`: sends requests to the leader of a region. `exchange` has their two kinds.
 //! - `transport`: carries the Raft messages of a region's replicas.
 //! - `remote_actors`: refs to the actor that has the same name on each node, looked up on first
 //!   use.
 //! - `sessions`: sessions to other nodes, opened on first use and shared.
 
 mod client;
+mod exchange;
 mod remote_actors;
 mod sessions;
 mod transport;
@@ -15,7 +16,8 @@ mod voter;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use client::RegionClient;
+#[allow(unused_imports)]
+pub(crate) use client::{RecordsError, RegionClient};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use sessions::{AddressBook, Sessions};
 pub(crate) use transport::VoterTransport;

@@ -1,5 +1,5 @@
-//! The actor that answers for this node's region: lease requests of all nodes, Raft messages of the
-//! other replicas, and formation requests.
+//! The actor that answers for this node's region: lease and record requests of all nodes, Raft
+//! messages of the other replicas, and formation requests.
 //!
 //! It passes each request to the replica in a task of its own, so that a slow disk does not delay
 //! the next request. The number of requests under way has a limit; a request above it is refused at
@@ -17,10 +17,11 @@ use crate::formation::{FormationRequest, RegionView};
 use crate::id::{MemberName, NodeName, ProcessId};
 use crate::lease::{OPS_MAX, Request};
 use crate::os::wall_clock;
+use crate::records::RecordRequest;
 use crate::records::WallTime;
 use crate::store::{Admission, GroupError, ProposeError, RaftId, RaftNode, RegionStore, RpcKind};
 
-/// The most requests that are under way, for lease requests and for Raft messages each.
+/// The most requests that are under way, for leases, for records and for Raft messages each.
 const IN_FLIGHT_MAX: usize = 1_024;
 
 /// The most formation requests that wait for the group's task.
@@ -34,7 +35,7 @@ pub(crate) static VOTER: Name<Voter> = Name::new("quorate.voter");
 /// This node's replica; `None` until it has started.
 pub(crate) type Replica = watch::Receiver<Option<RegionStore>>;
 
-/// The answer to lease requests.
+/// The answer to lease requests, or to a record request.
 #[message]
 pub(crate) enum LeaseReply {
     /// The region's answers.
@@ -117,6 +118,7 @@ pub(crate) struct VoterConfig {
 pub(crate) struct Voter {
     config: VoterConfig,
     lease_permits: Arc<Semaphore>,
+    record_permits: Arc<Semaphore>,
     /// Limits Raft messages apart from lease requests. Otherwise lease requests that wait for a
     /// leader could prevent its election.
     raft_permits: Arc<Semaphore>,
@@ -129,6 +131,7 @@ impl Voter {
         Self {
             config,
             lease_permits: Arc::new(Semaphore::new(IN_FLIGHT_MAX)),
+            record_permits: Arc::new(Semaphore::new(IN_FLIGHT_MAX)),
             raft_permits: Arc::new(Semaphore::new(IN_FLIGHT_MAX)),
         }
     }
@@ -154,6 +157,25 @@ impl Voter {
         let timeout = self.config.timeout;
         tokio::spawn(async move {
             reply.send(answer(&replica, version, &requests, relay, timeout).await);
+            drop(permit);
+        });
+    }
+
+    /// Handles an encoded record request of a member, with `relay` as for leases. The answer is an
+    /// `Option<RecordAnswer>`: `None` while the region writes format 1.
+    pub(crate) fn records(&mut self, request: &[u8], relay: bool, reply: ReplyPort<LeaseReply>) {
+        if self.caller(&reply).is_none() {
+            return reply.send(LeaseReply::Denied);
+        }
+        let Ok((version, request)) = format::decode(request) else {
+            return reply.send(LeaseReply::Malformed);
+        };
+        let Some((replica, permit)) = self.acquire(&self.record_permits) else {
+            return reply.send(LeaseReply::Unavailable);
+        };
+        let timeout = self.config.timeout;
+        tokio::spawn(async move {
+            reply.send(answer_records(&replica, version, request, relay, timeout).await);
             drop(permit);
         });
     }
@@ -279,23 +301,62 @@ async fn answer(
     relay: bool,
     timeout: Duration,
 ) -> LeaseReply {
+    // A sender that is refused for its format learns the newer one from an answer alone (K14).
+    let may_be_barred;
     // An operation without an answer may have been applied. The caller repeats the request, which
     // is always safe.
-    let answers: Vec<_> = match replica.handle_requests(requests, timeout).await {
-        Ok(answers) => answers.into_iter().map(Result::ok).collect(),
+    let answers: Vec<_> = match replica.handle_requests(version, requests, timeout).await {
+        Ok(answers) => {
+            may_be_barred = answers.contains(&Err(ProposeError::OldFormat));
+            answers.into_iter().map(Result::ok).collect()
+        }
         Err(ProposeError::NotLeader(_)) if relay => {
-            join_all(requests.iter().map(|it| replica.relay(it, timeout))).await
+            may_be_barred =
+                version < replica.format_version() && requests.iter().any(|it| it.kind.is_vote());
+            join_all(
+                requests
+                    .iter()
+                    .map(|it| replica.relay_in(version, it, timeout)),
+            )
+            .await
         }
         Err(ProposeError::NotLeader(leader)) => {
             return LeaseReply::NotLeader(leader.map(|node| node.address));
         }
         Err(_) => return LeaseReply::Unavailable,
     };
-    if answers.iter().all(Option::is_none) {
+    if answers.iter().all(Option::is_none) && !may_be_barred {
         return LeaseReply::Unavailable;
     }
+    encoded(replica, version, &answers)
+}
+
+async fn answer_records(
+    replica: &RegionStore,
+    version: FormatVersion,
+    request: RecordRequest,
+    relay: bool,
+    timeout: Duration,
+) -> LeaseReply {
+    let answer = if relay && replica.check_leads().is_err() {
+        replica.relay_records(request, timeout).await
+    } else {
+        replica.handle_records(request, timeout).await
+    };
+    match answer {
+        Ok(_) | Err(ProposeError::OldFormat) => encoded(replica, version, &answer.ok()),
+        Err(ProposeError::NotLeader(leader)) => LeaseReply::NotLeader(leader.map(|it| it.address)),
+        Err(_) => LeaseReply::Unavailable,
+    }
+}
+
+fn encoded(
+    replica: &RegionStore,
+    version: FormatVersion,
+    answer: &impl serde::Serialize,
+) -> LeaseReply {
     let reads = replica.format_version().number();
-    format::encode(version, &answers).map_or(LeaseReply::Unavailable, |bytes| LeaseReply::Answer {
+    format::encode(version, answer).map_or(LeaseReply::Unavailable, |bytes| LeaseReply::Answer {
         bytes,
         reads,
     })

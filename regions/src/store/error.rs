@@ -191,6 +191,9 @@ pub enum ProposeError {
     Unknown,
     /// This replica has stopped. A proposal that it had accepted may still be applied.
     Stopped(StopCause),
+    /// The request needs a newer format version than the region or the sender writes. It has no
+    /// answer until their nodes are updated.
+    OldFormat,
 }
 
 impl fmt::Display for ProposeError {
@@ -223,6 +226,9 @@ impl fmt::Display for ProposeError {
             Self::Doubtful => f.write_str(
                 "the region may have lost log entries and is about to recover; try again later",
             ),
+            Self::OldFormat => {
+                f.write_str("the request needs a newer format version; update all nodes")
+            }
             Self::Unknown => {
                 f.write_str("the outcome of the proposal is not known: it may be applied later")
             }

@@ -1,8 +1,13 @@
-//! A region's store: the acceptor of the lease protocol, replicated by Raft to the region's voters.
+//! A region's store: the acceptor of the lease protocol and the records, replicated by Raft.
 //!
 //! [`DataDir`] is a node's data directory, and [`RegionStore`] is its running replica. The engine
 //! (openraft, with its log and snapshots in redb) is private to this module, so that it can be
 //! replaced.
+//!
+//! - `region_store`, `seats`, `voters`, `status`: the replica, and its place in the group.
+//! - `lease_requests`, `proposals`, `record_requests`: the way of a request into the log.
+//! - `raft`: the log, the applied state, and calls between replicas.
+//! - `disk`, `rows`: the files `quorate.redb` and `records.redb`.
 //!
 //! The store keeps these rules of the [lease protocol](crate::docs::lease_protocol):
 //!
@@ -24,11 +29,14 @@ mod doubts;
 mod error;
 mod formats;
 mod heartbeats;
+mod lease_requests;
 mod memory_network;
 mod proposals;
 mod raft;
+mod record_requests;
 mod region_state;
 mod region_store;
+mod rows;
 mod seats;
 mod settings;
 mod status;
@@ -46,6 +54,7 @@ pub use self::memory_network::MemoryNetwork;
 pub use self::proposals::{ENTRY_BYTES_MAX, PROPOSALS_MAX};
 pub(crate) use self::raft::Freed;
 pub use self::region_store::{RegionClock, RegionStore};
+pub use self::rows::DiskRoom;
 pub use self::seats::Admission;
 pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
 pub use self::status::{ReplicaStatus, Role};

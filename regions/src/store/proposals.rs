@@ -160,7 +160,7 @@ async fn submit_all(
 }
 
 /// Changes to the newest format version that the whole region knows, if this replica is the leader.
-fn change_format(raft: &Raft, formats: &Formats) {
+pub(super) fn change_format(raft: &Raft, formats: &Formats) {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     if metrics.state != ServerState::Leader {
@@ -228,10 +228,10 @@ async fn submit(raft: Raft, batch: Vec<Proposal>) {
     }
     // On a leader without a connection to its followers, this write never completes. So it ends at
     // the last deadline of its callers.
-    let written = timeout_at(deadline, quietly(raft.client_write(Batch(ops)))).await;
+    let written = timeout_at(deadline, quietly(raft.client_write(Batch::Leases(ops)))).await;
     let outcome = match written {
         Err(_) => Err(ProposeError::Unknown),
-        Ok(Ok(written)) => Ok(written.data.0),
+        Ok(Ok(written)) => Ok(written.data.leases),
         Ok(Err(error)) => Err(propose_error(error)),
     };
     let mut outcomes = outcome.map(Vec::into_iter);
@@ -245,7 +245,7 @@ async fn submit(raft: Raft, batch: Vec<Proposal>) {
     }
 }
 
-fn propose_error(
+pub(super) fn propose_error(
     error: RaftError<super::raft::Types, ClientWriteError<super::raft::Types>>,
 ) -> ProposeError {
     match error {

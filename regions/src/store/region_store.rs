@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
-use std::slice;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -15,26 +14,26 @@ use tokio::task::JoinSet;
 
 use crate::format::FormatVersion;
 use crate::id::{GroupId, ProcessId, RaftId, RaftNode, StartId};
-use crate::lease::{Acceptor, Answer, ApplyTimes, Decision, Op, Outcome, Reply, Request, Time};
+use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
 use super::disk::{DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts};
 use super::error::{GroupError, OpenError, ProposeError, StartError, StopCause};
 use super::heartbeats;
 use super::proposals::ProposalQueue;
+use super::raft::compaction::Compaction;
 use super::raft::log::Log;
 use super::raft::rpc_client::RpcNetwork;
 use super::raft::rpc_server::RpcServer;
 use super::raft::state::StateMachine;
-use super::raft::{Freed, Raft, Types, Vote, compaction, quietly};
+use super::raft::{Freed, Raft, Types, Vote, quietly};
+use super::record_requests::RecordQueue;
 use super::settings::RaftTiming;
 use super::status::{self, ReplicaStatus, Role};
 use super::transport::{RaftTransport, RpcKind};
 
 /// How many Raft terms a disk that went back in time may have missed.
 const LOST_TERMS_MAX: u64 = 1 << 20;
-/// Time limit for a request that another replica has passed on.
-const RELAY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the region's clock: the *smaller* elapsed time of `CLOCK_MONOTONIC` and
 /// `CLOCK_MONOTONIC_RAW` ([L16](crate::docs::lease_protocol)). The caller provides it, because the
@@ -51,20 +50,21 @@ pub(super) struct StoreInner {
     group: GroupId,
     pub(super) id: RaftId,
     pub(super) raft: Raft,
-    network: RpcNetwork,
-    state: StateMachine,
+    pub(super) network: RpcNetwork,
+    pub(super) state: StateMachine,
     pub(super) rpc_server: Arc<RpcServer>,
     proposals: ProposalQueue,
+    pub(super) records: RecordQueue,
     pub(super) status: watch::Receiver<ReplicaStatus>,
     pub(super) timing: RaftTiming,
-    writer: Writer,
+    pub(super) writer: Writer,
     doubts: Arc<Doubts>,
     /// The term in which this replica was last asked for a seat as the leader, and since when.
     pub(super) leads_since: Mutex<Option<(u64, std::time::Instant)>>,
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
-    /// Sends heartbeats and shortens the log. Ends when this is dropped.
+    /// Sends heartbeats, submits record requests and shortens the log. Ends when this is dropped.
     _tasks: JoinSet<()>,
 }
 
@@ -116,6 +116,8 @@ impl RegionStore {
             transport,
             formats: Arc::clone(formats),
             doubts: Arc::clone(&doubts),
+            followers: Arc::default(),
+            state: state.clone(),
         };
         let raft = quietly(Raft::new(
             id,
@@ -126,16 +128,20 @@ impl RegionStore {
         ))
         .await
         .map_err(|fatal| StartError::Stopped(stop_cause(&fatal)))?;
-        let rpc_server = Arc::new(RpcServer::new(
-            (group, id),
-            raft.clone(),
-            Arc::clone(formats),
-            (log.clone(), state.clone()),
-            Arc::clone(&doubts),
-        ));
+        let records = Arc::clone(writer.records());
+        let rpc_server = RpcServer::new(&network, raft.clone(), log.clone(), Arc::clone(&records));
+        let rpc_server = Arc::new(rpc_server);
         let mut tasks = JoinSet::new();
-        let compacting = compaction::run(raft.clone(), log, state.watch(), overdue);
-        tasks.spawn(quietly(compacting));
+        let compaction = Compaction {
+            raft: raft.clone(),
+            log,
+            records,
+            followers: Arc::clone(&network.followers),
+            entries_kept: timing.entries_kept(),
+            applied: state.watch(),
+            overdue,
+        };
+        tasks.spawn(quietly(compaction.run()));
         tasks.spawn(quietly(heartbeats::run(
             raft.clone(),
             Arc::clone(&rpc_server),
@@ -144,6 +150,7 @@ impl RegionStore {
         let inner = StoreInner {
             group,
             id,
+            records: RecordQueue::start(raft.clone(), Arc::clone(&rpc_server), &mut tasks),
             rpc_server,
             proposals: ProposalQueue::start(raft.clone(), Arc::clone(formats), &timing),
             status: status::follow(raft.server_metrics(), raft.metrics()),
@@ -241,7 +248,7 @@ impl RegionStore {
         self.inner.status.borrow().clone()
     }
 
-    fn role(&self) -> Role {
+    pub(super) fn role(&self) -> Role {
         self.inner.status.borrow().role.clone()
     }
 
@@ -286,79 +293,6 @@ impl RegionStore {
         self.inner
             .state
             .with(|region_state, now| f(&region_state.acceptor, &mut region_state.apply_times, now))
-    }
-
-    /// Answers `request` as the region's leader. Decides by this replica's clock, and proposes a
-    /// log entry if the answer needs one.
-    ///
-    /// # Errors
-    ///
-    /// [`ProposeError`] says whether the request may still have an effect.
-    ///
-    /// # Cancel safety
-    ///
-    /// If this future is dropped, the operation may have reached the log or not.
-    pub async fn handle_request(
-        &self,
-        request: &Request,
-        timeout: Duration,
-    ) -> Result<Answer, ProposeError> {
-        let mut answers = self
-            .handle_requests(slice::from_ref(request), timeout)
-            .await?;
-        answers.pop().unwrap_or(Err(ProposeError::Unknown))
-    }
-
-    /// As [`handle_request`](Self::handle_request), for the requests of one message. They share a
-    /// log entry. The outer error says that this replica does not lead.
-    pub(crate) async fn handle_requests(
-        &self,
-        requests: &[Request],
-        timeout: Duration,
-    ) -> Result<Vec<Result<Answer, ProposeError>>, ProposeError> {
-        match self.role() {
-            Role::Leader => {}
-            Role::Follower { leader } | Role::Learner { leader } => {
-                return Err(ProposeError::NotLeader(leader));
-            }
-            Role::Stopped(cause) => return Err(ProposeError::Stopped(cause)),
-        }
-        // Without this check a leader could promise what a lost entry had promised to another.
-        let was_doubted = !self.doubted_starts().is_empty();
-        let mut ops = Vec::new();
-        // `None` stands for the outcome of the next operation.
-        let replies: Vec<_> = self.inner.state.with(|region_state, now| {
-            let decide = |request: &Request| {
-                if was_doubted && request.kind.is_vote() {
-                    return Some(Err(ProposeError::Doubtful));
-                }
-                match region_state.decide(request, now) {
-                    Decision::Answer(reply) => Some(Ok(reply)),
-                    Decision::Propose(op) => {
-                        ops.push(op);
-                        None
-                    }
-                }
-            };
-            requests.iter().map(decide).collect()
-        });
-        let mut outcomes = match self.propose(ops, timeout).await {
-            Err(error @ ProposeError::NotLeader(_)) => return Err(error),
-            outcomes => outcomes.map(Vec::into_iter),
-        };
-        let is_doubted = !self.doubted_starts().is_empty();
-        let answer = |(request, reply): (&Request, Option<Result<_, _>>)| {
-            let mut reply = reply.unwrap_or_else(|| {
-                let outcome = outcomes.as_mut().map_err(|error| error.clone())?.next();
-                let outcome = outcome.filter(|_| !(is_doubted && request.kind.is_vote()));
-                outcome.map(Reply::Outcome).ok_or(ProposeError::Unknown)
-            })?;
-            if let Reply::Members { voters, .. } = &mut reply {
-                *voters = self.voters();
-            }
-            Ok(self.read(|acceptor, _, _| Answer::new(acceptor, request, reply)))
-        };
-        Ok(requests.iter().zip(replies).map(answer).collect())
     }
 
     /// Proposes operations in one log entry, and returns the results of applying them, in their
@@ -410,26 +344,9 @@ impl RegionStore {
     /// refused by an answer.
     pub async fn handle_rpc(&self, kind: RpcKind, bytes: &[u8]) -> Vec<u8> {
         if kind == RpcKind::Lease {
-            let handle = async |request: Request| {
-                let answer = self.handle_request(&request, RELAY_TIMEOUT).await;
-                answer.ok()
-            };
-            return self.inner.rpc_server.handle_lease(bytes, handle).await;
+            return self.handle_relayed(bytes).await;
         }
         quietly(self.inner.rpc_server.handle(kind, bytes)).await
-    }
-
-    /// Passes a request on to the leader of the region, for a node that cannot reach it. Returns
-    /// `None` if there is no answer within `timeout`. The region may have handled the request then.
-    pub async fn relay(&self, request: &Request, timeout: Duration) -> Option<Answer> {
-        let status = self.status();
-        let (Role::Follower { leader } | Role::Learner { leader }) = status.role else {
-            return None;
-        };
-        let leader = leader?;
-        let (id, _) = status.voters.iter().find(|(_, node)| **node == leader)?;
-        let client = self.inner.network.client(*id, &leader);
-        client.relay(request, timeout).await
     }
 
     /// Stops the replica and closes its data directory.

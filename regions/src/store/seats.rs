@@ -104,6 +104,9 @@ impl RegionStore {
                 .await
                 .map_err(change_error)?;
         }
+        if matches!(decide(), VoterChange::Replace(_)) {
+            self.caught_up(id).await?;
+        }
         match decide() {
             VoterChange::AlreadyVotes => Ok(Admission::Voter),
             VoterChange::NoVacancy => Ok(Admission::Learner),
@@ -115,6 +118,21 @@ impl RegionStore {
                     .map_err(change_error)?;
                 Ok(Admission::Voter)
             }
+        }
+    }
+
+    /// Returns when the learner `id` has all entries that are applied now. As a voter that still
+    /// receives a snapshot, it could keep the group from committing for minutes.
+    async fn caught_up(&self, id: RaftId) -> Result<(), GroupError> {
+        let mut metrics = self.inner.raft.metrics();
+        let applied = metrics.borrow_watched().last_applied;
+        loop {
+            let matched = metrics.borrow_watched().replication.clone();
+            let matched = matched.ok_or(GroupError::NotLeader(None))?;
+            if matched.get(&id).is_some_and(|matched| *matched >= applied) {
+                return Ok(());
+            }
+            metrics.changed().await.map_err(|_| GroupError::Busy)?;
         }
     }
 

@@ -12,7 +12,7 @@ pub const SNAPSHOT_EVERY: u64 = 1_000;
 const LOG_KEPT: u64 = 200;
 /// The most log entries in one message between replicas.
 const ENTRIES_PER_RPC_MAX: u64 = 64;
-/// Time limit for the transfer of a snapshot.
+/// Time limit for one part of a snapshot. The whole transfer has none.
 const SNAPSHOT_TIMEOUT_MS: u64 = 10_000;
 
 /// The time until a lost leader is replaced, and how often the log is shortened.
@@ -87,6 +87,11 @@ impl RaftTiming {
         Ok(())
     }
 
+    /// Returns the number of entries that stay in the log before a snapshot.
+    pub(super) fn entries_kept(&self) -> u64 {
+        LOG_KEPT.min(self.snapshot_every)
+    }
+
     pub(super) fn config(&self, group: String) -> Result<Config, RaftTimingError> {
         self.check()?;
         // A follower that has just confirmed an entry needs no heartbeat. Two heartbeats and a
@@ -102,7 +107,8 @@ impl RaftTiming {
             max_payload_entries: ENTRIES_PER_RPC_MAX,
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             replication_lag_threshold: self.snapshot_every.saturating_add(LOG_KEPT),
-            max_in_snapshot_log_to_keep: LOG_KEPT.min(self.snapshot_every),
+            // The engine purges nothing by itself; `compaction` does.
+            max_in_snapshot_log_to_keep: u64::MAX,
             purge_batch_size: 1,
             enable_pre_vote: Some(true),
             // A replica whose disk went back in time gets the entries again. What it may have

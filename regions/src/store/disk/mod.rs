@@ -1,7 +1,8 @@
-//! A node's data directory: one redb file with the node's identity, the state of its region's
-//! formation, and the log, vote and snapshot of the Raft group.
+//! A node's data directory. The file `quorate.redb` has the node's identity, the state of its
+//! region's formation, and the log and vote of the Raft group. It has the snapshot too, until the
+//! region has records; then that is in [`records.redb`](super::rows).
 //!
-//! One process at a time can open it. All reads happen at the start. All writes go through one
+//! One process at a time can open the directory. All writes to `quorate.redb` go through one
 //! thread (`writer`), in order, and a write is on disk before it is confirmed
 //! ([L25](crate::docs::lease_protocol)).
 
@@ -11,8 +12,9 @@ pub(crate) mod private_file;
 mod tables;
 mod writer;
 
+pub(super) use database::FILE;
 pub(super) use tables::{DiskKey, StoredRaftState};
-pub(super) use writer::{Write, Writer};
+pub(super) use writer::{Write, Writer, closed, io_error};
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -20,10 +22,12 @@ use std::path::{Path, PathBuf};
 use redb::Database;
 use serde::{Deserialize, Serialize};
 
+use crate::format::{self, FormatVersion};
 use crate::formation::{DiskId, FormationState, FormedGroup};
 use crate::id::{GroupId, NodeName, ProcessId, RegionName, StartId};
 
 use super::error::OpenError;
+use super::rows::RecordsFile;
 use commit_mark::CommitMark;
 
 /// The node to which a data directory belongs.
@@ -86,7 +90,13 @@ impl DataDir {
         database: Database,
         process: ProcessId,
     ) -> Result<Self, OpenError> {
-        let (disk, formation, stored) = tables::load(path, &owner, &database)?;
+        let (disk, formation, mut stored) = tables::load(path, &owner, &database)?;
+        let (records, checkpoint) = RecordsFile::open(path, disk, stored.discarded)?;
+        let joined = stored.continue_from(checkpoint, formation.formed.is_some());
+        joined.map_err(|what| OpenError::Damaged {
+            path: path.into(),
+            what: what.into(),
+        })?;
         let unwritable = |source| OpenError::NotUsable {
             path: path.into(),
             source,
@@ -107,7 +117,7 @@ impl DataDir {
             mark.remove();
             getrandom::fill(&mut start).map_err(|error| unwritable(error.into()))?;
         }
-        let writer = Writer::start(database, stored.version, stored.commits, mark);
+        let writer = Writer::start(database, records, stored.version, stored.commits, mark);
         let writer = writer.map_err(unwritable)?;
         if is_proved {
             writer.prove();
@@ -194,11 +204,23 @@ impl DataDir {
         let mut disk = [0; 16];
         getrandom::fill(&mut disk)?;
         let disk = DiskId(u128::from_le_bytes(disk));
-        let writes = vec![
-            Write::RemoveRaftState,
-            writer.put(DiskKey::FormationState, &FormationState::default())?,
-            writer.put(DiskKey::Disk, &disk)?,
+        // The next group may still write the oldest format.
+        let oldest = FormatVersion::OLDEST;
+        let values = [
+            (
+                DiskKey::FormationState,
+                format::encode(oldest, &FormationState::default()),
+            ),
+            (DiskKey::Disk, format::encode(oldest, &disk)),
+            (
+                DiskKey::Discarded,
+                format::encode(oldest, &writer.records().disk()),
+            ),
         ];
+        let mut writes = vec![Write::RemoveRaftState];
+        for (key, value) in values {
+            writes.push(Write::Put(key, value.map_err(io::Error::other)?));
+        }
         writer.write(writes).await
     }
 

@@ -5,8 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use bytes::Bytes;
-use redb::{Database, ReadableDatabase, ReadableTable, TableDefinition, TableError};
+use redb::{Database, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableError};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -15,6 +14,7 @@ use crate::formation::{DiskId, FormationState};
 
 use super::super::error::OpenError;
 use super::super::raft::{LogEntry, LogId, SnapshotMeta, Vote};
+use super::super::rows::Checkpoint;
 use super::DataDirOwner;
 
 /// The table of single values.
@@ -37,10 +37,12 @@ pub(in super::super) enum DiskKey {
     Committed,
     /// The last log id that was purged.
     Purged,
-    /// The newest snapshot.
+    /// The newest snapshot, while the region has no records.
     Snapshot,
     /// The number of commits to this file.
     Commits,
+    /// The [`DiskId`] of a replica that was discarded. The next start removes its `records.redb`.
+    Discarded,
 }
 
 impl DiskKey {
@@ -54,6 +56,7 @@ impl DiskKey {
             Self::Purged => "purged",
             Self::Snapshot => "snapshot",
             Self::Commits => "commits",
+            Self::Discarded => "discarded",
         }
     }
 }
@@ -65,10 +68,44 @@ pub(in super::super) struct StoredRaftState {
     pub(in super::super) vote: Option<Vote>,
     pub(in super::super) committed: Option<LogId>,
     pub(in super::super) purged: Option<LogId>,
-    pub(in super::super) entries: BTreeMap<u64, LogEntry>,
-    pub(in super::super) snapshot: Option<(SnapshotMeta, Bytes)>,
+    /// The id and the size of each log entry, in order.
+    pub(in super::super) entries: Vec<(LogId, usize)>,
+    pub(in super::super) snapshot: Option<Checkpoint>,
     /// The number of commits to the file.
     pub(super) commits: u64,
+    pub(super) discarded: Option<DiskId>,
+}
+
+impl StoredRaftState {
+    /// Takes the checkpoint of `records.redb`, and checks that the log continues it. An older one
+    /// will do while the log has all entries since. A newer one has only committed entries.
+    pub(super) fn continue_from(
+        &mut self,
+        checkpoint: Option<Checkpoint>,
+        is_formed: bool,
+    ) -> Result<(), &'static str> {
+        let mut gap = "records.redb is missing";
+        if let Some(checkpoint) = checkpoint {
+            gap = "records.redb is older than quorate.redb";
+            if let Some(last) = checkpoint.meta.last_log_id {
+                let mut ids = self.entries.iter().map(|(id, _)| id);
+                if !is_formed || ids.any(|id| id.index == last.index && *id != last) {
+                    return Err("records.redb and quorate.redb are of different times");
+                }
+                // The engine expects no entry of a later leader than it has voted for.
+                if self.vote.is_none_or(|vote| vote.leader_id < last.leader_id) {
+                    self.vote = Some(Vote::new(last.leader_id.term, last.leader_id.node_id));
+                }
+            }
+            self.version = self.version.max(FormatVersion::RECORDS);
+            self.snapshot = Some(checkpoint);
+        }
+        let applied = self.snapshot.as_ref().and_then(|it| it.meta.last_log_id);
+        if applied < self.purged {
+            return Err(gap);
+        }
+        Ok(())
+    }
 }
 
 /// Reads the whole file. An empty file is first initialised for `owner`.
@@ -98,24 +135,27 @@ pub(super) fn load(
         vote: values.get(DiskKey::Vote)?,
         committed: values.get(DiskKey::Committed)?,
         purged: values.get(DiskKey::Purged)?,
-        entries: BTreeMap::new(),
+        entries: Vec::new(),
         snapshot: values
             .get::<(SnapshotMeta, Vec<u8>)>(DiskKey::Snapshot)?
-            .map(|(meta, bytes)| (meta, bytes.into())),
+            .map(|(meta, bytes)| Checkpoint {
+                meta,
+                acceptor: bytes.into(),
+                rows: None,
+            }),
+        discarded: values.get(DiskKey::Discarded)?,
         commits: values.get(DiskKey::Commits)?.unwrap_or(0),
     };
-    for (index, bytes) in read_log(database).map_err(|error| damaged(error.to_string()))? {
-        let entry = values.decode(&bytes, || format!("entry {index} of the log"))?;
-        stored.entries.insert(index, entry);
-    }
-    let first = stored.entries.keys().next().copied().unwrap_or(0);
-    if !stored
-        .entries
-        .keys()
-        .copied()
-        .eq((first..).take(stored.entries.len()))
-    {
-        return Err(damaged("the log has a hole".into()));
+    let log = open_log(database).map_err(|error| damaged(error.to_string()))?;
+    for row in log.iter().map_err(|error| damaged(error.to_string()))? {
+        let (index, bytes) = row.map_err(|error| damaged(error.to_string()))?;
+        let (index, bytes) = (index.value(), bytes.value());
+        let entry: LogEntry = values.decode(bytes, || format!("entry {index} of the log"))?;
+        let expected = stored.entries.last().map_or(index, |(id, _)| id.index + 1);
+        if index != expected || index != entry.log_id.index {
+            return Err(damaged("the log has a hole".into()));
+        }
+        stored.entries.push((entry.log_id, bytes.len()));
     }
     let (disk, formation) = (
         values.need(DiskKey::Disk)?,
@@ -208,19 +248,10 @@ fn read_values(database: &Database) -> Result<ValueMap, redb::Error> {
     Ok(values)
 }
 
-fn read_log(database: &Database) -> Result<Vec<(u64, Vec<u8>)>, redb::Error> {
-    let table = match database.begin_read()?.open_table(LOG) {
-        Ok(table) => table,
-        Err(TableError::TableDoesNotExist(_)) => return Ok(Vec::new()),
-        Err(error) => return Err(error.into()),
-    };
-    table
-        .iter()?
-        .map(|row| {
-            row.map(|(index, entry)| (index.value(), entry.value().into()))
-                .map_err(Into::into)
-        })
-        .collect()
+pub(super) fn open_log(
+    database: &Database,
+) -> Result<ReadOnlyTable<u64, &'static [u8]>, redb::Error> {
+    Ok(database.begin_read()?.open_table(LOG)?)
 }
 
 /// Writes the identity of a new data directory, which never changes afterwards.

@@ -1,10 +1,11 @@
-//! The thread that writes to the data directory.
+//! The thread that writes to `quorate.redb`, and reads the log entries that are not in memory.
 //!
 //! It writes in the order of the requests, and syncs all waiting requests together. After a failure
 //! it refuses every further write. After a failed sync nothing is certain about the disk, and a
 //! later sync that succeeds proves nothing: the kernel may have dropped the pages.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -16,8 +17,10 @@ use tokio::sync::{mpsc, oneshot};
 use crate::format::{self, FormatVersion};
 
 use super::super::formats::Formats;
+use super::super::raft::LogEntry;
+use super::super::rows::RecordsFile;
 use super::commit_mark::CommitMark;
-use super::tables::{DiskKey, LOG, VALUES};
+use super::tables::{DiskKey, LOG, VALUES, open_log};
 
 /// The most jobs that wait for the disk. When the queue is full, callers wait.
 const JOBS_MAX: usize = 1_024;
@@ -30,6 +33,8 @@ const PAGE_BYTES: usize = 4_096;
 pub(in super::super) enum Write {
     /// Sets a single value.
     Put(DiskKey, Vec<u8>),
+    /// Removes a single value.
+    Remove(DiskKey),
     /// Adds an entry to the log.
     Entry(u64, Vec<u8>),
     /// Removes all log entries from this index on.
@@ -45,7 +50,10 @@ impl Write {
     pub(in super::super) fn bytes(&self) -> usize {
         match self {
             Self::Put(_, bytes) | Self::Entry(_, bytes) => bytes.len(),
-            Self::TruncateFrom(_) | Self::PurgeUpTo(_) | Self::RemoveRaftState => 0,
+            Self::Remove(_)
+            | Self::TruncateFrom(_)
+            | Self::PurgeUpTo(_)
+            | Self::RemoveRaftState => 0,
         }
     }
 }
@@ -55,6 +63,10 @@ type OnWritten = Box<dyn FnOnce(io::Result<()>) + Send>;
 
 enum Job {
     Write(Vec<Write>, OnWritten),
+    Read(
+        RangeInclusive<u64>,
+        oneshot::Sender<io::Result<Vec<LogEntry>>>,
+    ),
     Close(oneshot::Sender<()>),
 }
 
@@ -64,6 +76,7 @@ enum Job {
 pub(in super::super) struct Writer {
     jobs: mpsc::Sender<Job>,
     formats: Arc<Formats>,
+    records: Arc<RecordsFile>,
     is_proved: Arc<AtomicBool>,
 }
 
@@ -72,13 +85,16 @@ impl Writer {
     /// `commits` commits.
     pub(super) fn start(
         database: Database,
+        records: RecordsFile,
         on_disk: FormatVersion,
         commits: u64,
         mark: CommitMark,
     ) -> io::Result<Self> {
         let (jobs, waiting) = mpsc::channel(JOBS_MAX);
         let is_proved = Arc::new(AtomicBool::new(false));
+        let records = Arc::new(records);
         let file = DataFile {
+            records: Arc::clone(&records),
             database,
             commits,
             mark,
@@ -90,6 +106,7 @@ impl Writer {
         Ok(Self {
             jobs,
             formats: Arc::new(Formats::new(on_disk)),
+            records,
             is_proved,
         })
     }
@@ -103,6 +120,22 @@ impl Writer {
     /// Returns the versions of this replica.
     pub(in super::super) fn formats(&self) -> &Arc<Formats> {
         &self.formats
+    }
+
+    /// Returns the other file of the directory. The thread closes it too.
+    pub(in super::super) fn records(&self) -> &Arc<RecordsFile> {
+        &self.records
+    }
+
+    /// Reads log entries, after all writes that are queued.
+    pub(in super::super) async fn read(
+        &self,
+        indexes: RangeInclusive<u64>,
+    ) -> io::Result<Vec<LogEntry>> {
+        let (done, read) = oneshot::channel();
+        let sent = self.jobs.send(Job::Read(indexes, done)).await;
+        sent.map_err(|_| closed())?;
+        read.await.unwrap_or_else(|_| Err(closed()))
     }
 
     /// Returns a write that sets a single value to the encoding of `value`.
@@ -149,12 +182,14 @@ impl Writer {
     }
 }
 
-fn closed() -> io::Error {
+/// Returns the error of a file that is closed.
+pub(in super::super) fn closed() -> io::Error {
     io::Error::new(io::ErrorKind::BrokenPipe, "the data directory is closed")
 }
 
 /// The data file, as the writing thread has it.
 struct DataFile {
+    records: Arc<RecordsFile>,
     database: Database,
     commits: u64,
     mark: CommitMark,
@@ -170,12 +205,17 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
         };
         let mut writes = Vec::new();
         let mut dones = Vec::new();
+        let mut reading = None;
         let mut next = Some(first);
         while let Some(job) = next {
             match job {
                 Job::Write(mut more, done) => {
                     writes.append(&mut more);
                     dones.push(done);
+                }
+                Job::Read(indexes, done) => {
+                    reading = Some((indexes, done));
+                    break;
                 }
                 Job::Close(done) => {
                     closing = Some(done);
@@ -195,10 +235,15 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
             tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
             failure = Some((error.kind(), error.to_string()));
         }
+        let result = || match &failure {
+            Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
+            None => Ok(()),
+        };
         for done in dones {
-            done(failure.as_ref().map_or(Ok(()), |(kind, what)| {
-                Err(io::Error::new(*kind, what.clone()))
-            }));
+            done(result());
+        }
+        if let Some((indexes, done)) = reading {
+            drop(done.send(result().and_then(|()| file.read(indexes))));
         }
     }
     file.close();
@@ -229,7 +274,18 @@ impl DataFile {
         Ok(())
     }
 
+    fn read(&self, indexes: RangeInclusive<u64>) -> io::Result<Vec<LogEntry>> {
+        let log = open_log(&self.database).map_err(io_error)?;
+        let entries = log.range(indexes).map_err(io_error)?.map(|row| {
+            let entry = format::decode(row.map_err(io_error)?.1.value());
+            Ok(entry.map_err(io::Error::other)?.1)
+        });
+        entries.collect()
+    }
+
     fn close(mut self) {
+        // The lock of this file guards the whole directory, so the other file closes first.
+        self.records.close();
         if self.is_proved.load(Ordering::Relaxed) {
             self.mark.close(self.commits);
         }
@@ -243,6 +299,7 @@ fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb:
         match write {
             Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, &value)?,
             Write::Put(key, value) => drop(values.insert(key.name(), value.as_slice())?),
+            Write::Remove(key) => drop(values.remove(key.name())?),
             Write::Entry(index, entry) => drop(log.insert(index, entry.as_slice())?),
             Write::TruncateFrom(first) => log.retain_in(first.., |_, _| false)?,
             Write::PurgeUpTo(last) => log.retain_in(..=last, |_, _| false)?,
@@ -282,9 +339,10 @@ fn put_snapshot(values: &mut Table<'_, &str, &[u8]>, snapshot: &[u8]) -> Result<
     Ok(())
 }
 
-fn io_error(error: impl Into<redb::Error>) -> io::Error {
+pub(in super::super) fn io_error(error: impl Into<redb::Error>) -> io::Error {
     match error.into() {
         redb::Error::Io(error) => error,
+        redb::Error::DatabaseClosed => closed(),
         other => io::Error::other(other),
     }
 }

@@ -1,68 +1,119 @@
-//! Shortens a log that has too many bytes.
+//! Shortens the log: after each snapshot, and when it has too many bytes.
 //!
 //! The engine takes a snapshot after a number of entries, whatever their size. With large saved
-//! states, these entries would fill the disk and the memory.
+//! states, these entries would fill the disk.
+//!
+//! With records, a snapshot is expensive to send. So the log then keeps more entries, and all that
+//! a replica needs which is catching up. Otherwise that replica would need snapshot after snapshot.
 //!
 //! The engine postpones a purge while it sends these entries to a replica. If a slow or silent
 //! replica lets the log grow further, its call is cancelled, and it gets a snapshot.
 
+use std::sync::Arc;
+
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;
 
+use super::super::rows::RecordsFile;
 use super::Raft;
+use super::followers::Followers;
 use super::log::Log;
 
 /// The size at which the log is shortened.
-const LOG_BYTES_MAX: usize = 64 << 20;
+const LOG_BYTES_MAX: u64 = 64 << 20;
 /// The size at which a purge waits for no replica any more.
-const LOG_BYTES_OVERDUE: usize = 80 << 20;
+const LOG_BYTES_OVERDUE: u64 = 80 << 20;
 /// The most bytes that stay. A replica that lags a little catches up from them, without a snapshot.
-const LOG_BYTES_KEPT: usize = 16 << 20;
+const LOG_BYTES_KEPT: u64 = 16 << 20;
+/// The most bytes that stay because the records are larger still.
+const RECORDS_BYTES_KEPT: u64 = 32 << 20;
+/// The most entries that stay for this reason. Each start reads them.
+const RECORDS_ENTRIES_KEPT: u64 = 20_000;
+/// How much larger than the records the log may grow for a replica that catches up.
+const CATCH_UP_BYTES_MAX: u64 = 1 << 30;
 
-/// Runs until the replica has stopped. `applied` is the index of its last applied entry.
-/// `overdue` gets the index of the last entry that must not be sent any more.
-pub(in super::super) async fn run(
-    raft: Raft,
-    log: Log,
-    mut applied: watch::Receiver<u64>,
-    overdue: watch::Sender<Option<u64>>,
-) {
-    // The entries of a postponed purge need no second snapshot.
-    let mut requested = None;
-    loop {
-        if log.last_beyond(LOG_BYTES_MAX) > requested
-            && let Some(last) = log.last_beyond(LOG_BYTES_KEPT)
-        {
-            requested = Some(last);
-            if purge(&raft, &mut applied, last).await.is_none() {
+/// The task that shortens the log of one replica.
+pub(in super::super) struct Compaction {
+    pub(in super::super) raft: Raft,
+    pub(in super::super) log: Log,
+    pub(in super::super) records: Arc<RecordsFile>,
+    pub(in super::super) followers: Arc<Followers>,
+    /// The number of entries that stay before a snapshot.
+    pub(in super::super) entries_kept: u64,
+    /// The index of the last applied entry.
+    pub(in super::super) applied: watch::Receiver<u64>,
+    /// Gets the index of the last entry that must not be sent any more.
+    pub(in super::super) overdue: watch::Sender<Option<u64>>,
+}
+
+impl Compaction {
+    /// Runs until the replica has stopped.
+    pub(in super::super) async fn run(mut self) {
+        // The entries of a postponed purge need no second snapshot.
+        let (mut requested, mut seen) = (None, None);
+        loop {
+            let snapshot = self.raft.metrics().borrow_watched().snapshot;
+            let snapshot = snapshot.map(|last| last.index);
+            let is_new = std::mem::replace(&mut seen, snapshot) != snapshot;
+            let last = self.last_to_purge(snapshot.filter(|_| is_new), requested);
+            if let Some(last) = last.filter(|_| last > requested) {
+                requested = Some(last);
+                if self.purge(last).await.is_none() {
+                    return;
+                }
+            }
+            if self.log.bytes() > LOG_BYTES_OVERDUE && self.log.first_index() <= requested {
+                self.overdue.send_replace(requested);
+                // The engine keeps the entries during its pauses between calls too. An empty list
+                // means all replicas. The request fails only if this replica has stopped.
+                drop(self.raft.trigger().reset_backoff([]).await);
+            }
+            if self.applied.changed().await.is_err() {
                 return;
             }
         }
-        if log.last_beyond(LOG_BYTES_OVERDUE).is_some() {
-            overdue.send_replace(requested);
-            // The engine keeps the entries during its pauses between calls too. An empty list means
-            // all replicas. The request fails only if this replica has stopped.
-            drop(raft.trigger().reset_backoff([]).await);
-        }
-        if applied.changed().await.is_err() {
-            return;
-        }
     }
-}
 
-/// Removes the entries up to `last`, once a snapshot has them. `None` if the replica has stopped.
-async fn purge(raft: &Raft, applied: &mut watch::Receiver<u64>, last: u64) -> Option<()> {
-    applied.wait_for(|applied| *applied >= last).await.ok()?;
-    let mut metrics = raft.metrics();
-    loop {
-        let snapshot = metrics.borrow_watched().snapshot;
-        if snapshot.is_some_and(|snapshot| snapshot.index >= last) {
-            return raft.trigger().purge_log(last).await.ok();
+    /// Returns the last entry that should go, because of a new snapshot or of the log's size.
+    fn last_to_purge(&self, snapshot: Option<u64>, requested: Option<u64>) -> Option<u64> {
+        let (log, records) = (&self.log, self.records.bytes());
+        let bytes_kept = records.min(RECORDS_BYTES_KEPT);
+        let before_snapshot = |entries| snapshot?.checked_sub(entries);
+        let spare = log
+            .last_beyond(bytes_kept)
+            .max(before_snapshot(RECORDS_ENTRIES_KEPT));
+        let mut last = before_snapshot(self.entries_kept).min(spare);
+        if log.last_beyond(LOG_BYTES_MAX) > requested {
+            last = last.max(log.last_beyond(bytes_kept.max(LOG_BYTES_KEPT)));
         }
-        // The engine ignores this request while it builds a snapshot, which may be too old.
-        raft.trigger().snapshot().await.ok()?;
-        while metrics.borrow_watched().snapshot == snapshot {
-            metrics.changed().await.ok()?;
+        if records == 0 || last.is_none() {
+            return last;
+        }
+        if let Some(slowest) = self.followers.slowest()
+            && log.bytes() < records + CATCH_UP_BYTES_MAX
+            && !self.records.room().is_tight()
+        {
+            last = last.min(Some(slowest));
+        }
+        // The engine waits for a purge, so a long log goes in steps.
+        last.min(log.last_beyond(log.bytes().saturating_sub(LOG_BYTES_MAX)))
+    }
+
+    /// Removes the entries up to `last`, once a snapshot has them. `None` if the replica has
+    /// stopped.
+    async fn purge(&mut self, last: u64) -> Option<()> {
+        self.applied.wait_for(|index| *index >= last).await.ok()?;
+        let mut metrics = self.raft.metrics();
+        loop {
+            let snapshot = metrics.borrow_watched().snapshot;
+            if snapshot.is_some_and(|snapshot| snapshot.index >= last) {
+                return self.raft.trigger().purge_log(last).await.ok();
+            }
+            // The engine ignores this request while it builds a snapshot, which may be too old.
+            self.raft.trigger().snapshot().await.ok()?;
+            while metrics.borrow_watched().snapshot == snapshot {
+                metrics.changed().await.ok()?;
+            }
         }
     }
 }

@@ -10,7 +10,8 @@ use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Named, Samples, Tracer, TracerConfig};
 
 use super::super::disk::DataDirOwner;
-use super::rpc_server::{RpcRefusal, RpcRequest, SnapshotChunk};
+use super::incoming::SnapshotChunk;
+use super::rpc_server::{RpcRefusal, RpcRequest};
 use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
 use crate::id::{RaftId, RaftNode, Scope, SingletonScope};

@@ -1,29 +1,30 @@
-//! The Raft log and vote: on disk, with a copy in memory that serves all reads.
+//! The Raft log and vote: on disk, with a copy of the newest entries in memory.
 //!
-//! The copy stays small because snapshots shorten the log. An entry can be read as soon as it is
+//! Only a start and a replica that lags need older entries. An entry can be read as soon as it is
 //! appended, and is acknowledged when it is on disk. A vote is on disk before
 //! [`RaftLogStorage::save_vote`] returns.
 //!
 //! The committed index is written along with the next entries, not by itself. After a crash it may
 //! be out of date; the leader then sends the right one.
 
-use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::io;
-use std::ops::{Bound, RangeBounds};
+use std::ops::{Bound, Range, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use futures_util::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{OptionalSend, RaftLogReader};
-
-use crate::format::{self, FormatVersion};
 
 use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
 use super::{LogEntry, LogId, Types, Vote};
 
 /// The most bytes of entries in one message between replicas, unless a single entry is larger.
-const APPEND_BYTES_MAX: usize = RPC_BYTES_MAX / 2;
+const APPEND_BYTES_MAX: u64 = RPC_BYTES_MAX as u64 / 2;
+/// The most bytes of entries that stay in memory.
+const CACHED_BYTES_MAX: u64 = 8 << 20;
 
 /// The log of one replica. Clones share the same log.
 #[derive(Clone)]
@@ -36,43 +37,89 @@ struct LogCache {
     vote: Option<Vote>,
     committed: Option<LogId>,
     purged: Option<LogId>,
-    entries: BTreeMap<u64, LoggedEntry>,
-    /// The size of all entries.
-    bytes: usize,
+    /// All entries, in order.
+    entries: VecDeque<LoggedEntry>,
 }
 
-fn size_of_all(entries: &BTreeMap<u64, LoggedEntry>) -> usize {
-    entries.values().map(|logged| logged.bytes).sum()
-}
-
-/// An entry with the size of its encoding.
 struct LoggedEntry {
-    entry: LogEntry,
-    bytes: usize,
+    id: LogId,
+    /// The place of the entry if all encodings were joined. Gives the size of any part of the log.
+    bytes: Range<u64>,
+    /// `None` if the entry is only on disk, and then so are all before it.
+    entry: Option<Box<LogEntry>>,
+}
+
+impl LogCache {
+    /// Returns the number of entries before `index`.
+    fn before(&self, index: u64) -> usize {
+        self.entries.partition_point(|it| it.id.index < index)
+    }
+
+    fn between(&self, indexes: Range<u64>) -> impl Iterator<Item = &LoggedEntry> {
+        let entries = self.entries.range(self.before(indexes.start)..);
+        entries.take_while(move |it| it.id.index < indexes.end)
+    }
+
+    /// Returns the number of entries that must go, so that at most `bytes` stay.
+    fn beyond(&self, bytes: u64) -> usize {
+        let start = self.end().saturating_sub(bytes);
+        self.entries.partition_point(|it| it.bytes.start < start)
+    }
+
+    /// Returns the size of the entries from `index` on.
+    fn bytes_from(&self, index: u64) -> u64 {
+        let first = self.entries.get(self.before(index));
+        first.map_or(0, |first| self.end() - first.bytes.start)
+    }
+
+    fn end(&self) -> u64 {
+        self.entries.back().map_or(0, |last| last.bytes.end)
+    }
+
+    fn push(&mut self, id: LogId, size: usize, entry: Option<Box<LogEntry>>) {
+        self.truncate_from(id.index);
+        let bytes = self.end()..self.end() + size as u64;
+        self.entries.push_back(LoggedEntry { id, bytes, entry });
+    }
+
+    fn truncate_from(&mut self, index: u64) {
+        self.entries.truncate(self.before(index));
+    }
+
+    /// Drops old entries from memory. Their writes must be queued, so that a read finds them.
+    fn evict(&mut self) {
+        for logged in self
+            .entries
+            .range_mut(..self.beyond(CACHED_BYTES_MAX))
+            .rev()
+        {
+            if logged.entry.take().is_none() {
+                break;
+            }
+        }
+    }
 }
 
 impl Log {
+    /// Creates the log of a file whose entries have these ids and sizes.
     pub(in super::super) fn new(
         vote: Option<Vote>,
         committed: Option<LogId>,
         purged: Option<LogId>,
-        entries: BTreeMap<u64, LogEntry>,
+        entries: Vec<(LogId, usize)>,
         writer: Writer,
     ) -> Self {
-        let bytes = |entry: &LogEntry| format::encode(FormatVersion::newest(), entry);
-        let logged = |(index, entry): (u64, LogEntry)| {
-            let bytes = bytes(&entry).map_or(0, |bytes| bytes.len());
-            (index, LoggedEntry { entry, bytes })
+        let mut cache = LogCache {
+            vote,
+            committed,
+            purged,
+            entries: VecDeque::new(),
         };
-        let entries = entries.into_iter().map(logged).collect();
+        for (id, size) in entries {
+            cache.push(id, size, None);
+        }
         Self {
-            cache: Arc::new(Mutex::new(LogCache {
-                vote,
-                committed,
-                purged,
-                bytes: size_of_all(&entries),
-                entries,
-            })),
+            cache: Arc::new(Mutex::new(cache)),
             writer,
         }
     }
@@ -80,21 +127,51 @@ impl Log {
     /// Returns the id of the entry at `index`; `None` if it was purged or does not exist.
     pub(super) fn id_at(&self, index: u64) -> Option<LogId> {
         let cache = self.cache();
-        let entry = cache.entries.get(&index);
-        let entry = entry.map(|logged| logged.entry.log_id);
-        entry.or(cache.purged.filter(|purged| purged.index == index))
+        let next = cache.entries.get(cache.before(index)).map(|it| it.id);
+        next.into_iter()
+            .chain(cache.purged)
+            .find(|id| id.index == index)
+    }
+
+    pub(super) fn first_index(&self) -> Option<u64> {
+        self.cache().entries.front().map(|first| first.id.index)
+    }
+
+    /// Returns the size of all entries.
+    pub(super) fn bytes(&self) -> u64 {
+        self.cache().bytes_from(0)
+    }
+
+    /// Returns the size of the committed entries after `applied`.
+    pub(super) fn unapplied_bytes(&self, applied: Option<LogId>) -> u64 {
+        let cache = self.cache();
+        let after = |id: Option<LogId>| cache.bytes_from(id.map_or(0, |id| id.index + 1));
+        after(applied).saturating_sub(after(cache.committed))
     }
 
     /// Returns the index of the last entry that must go, so that at most `bytes` stay.
-    pub(super) fn last_beyond(&self, bytes: usize) -> Option<u64> {
+    pub(super) fn last_beyond(&self, bytes: u64) -> Option<u64> {
         let cache = self.cache();
-        let mut left = cache.bytes;
-        let beyond = cache.entries.iter().take_while(|(_, logged)| {
-            let must_go = left > bytes;
-            left -= logged.bytes;
-            must_go
-        });
-        beyond.last().map(|(index, _)| *index)
+        Some(cache.entries[cache.beyond(bytes).checked_sub(1)?].id.index)
+    }
+
+    /// Returns the first of these entries: as many as have at most `bytes`, and at least one.
+    async fn read(&self, indexes: Range<u64>, bytes: u64) -> io::Result<Vec<LogEntry>> {
+        let (mut on_disk, mut cached, mut size) = (None, Vec::new(), 0);
+        for (at, logged) in self.cache().between(indexes).enumerate() {
+            size += logged.bytes.end - logged.bytes.start;
+            match &logged.entry {
+                _ if at > 0 && size > bytes => break,
+                Some(entry) => cached.push(LogEntry::clone(entry)),
+                None => on_disk.get_or_insert((logged.id.index, 0)).1 = logged.id.index,
+            }
+        }
+        let Some((first, last)) = on_disk else {
+            return Ok(cached);
+        };
+        let mut entries = self.writer.read(first..=last).await?;
+        entries.append(&mut cached);
+        Ok(entries)
     }
 
     /// Returns the newest vote of this replica.
@@ -113,13 +190,25 @@ impl RaftLogReader<Types> for Log {
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        let cache = self.cache();
-        // A map would panic for a range whose end lies before its start.
-        let entries = cache
-            .entries
-            .range((range.start_bound(), Bound::Included(&u64::MAX)));
-        let entries = entries.take_while(|(index, _)| range.contains(index));
-        Ok(entries.map(|(_, logged)| logged.entry.clone()).collect())
+        self.read(half_open(&range), u64::MAX).await
+    }
+
+    /// Reads page by page. The entries that wait to be applied may not fit into memory.
+    async fn entries_stream<R>(
+        &mut self,
+        range: R,
+    ) -> impl Stream<Item = io::Result<LogEntry>> + OptionalSend
+    where
+        R: RangeBounds<u64> + Clone + Debug + OptionalSend,
+    {
+        let start = (self.clone(), half_open(&range));
+        let pages = stream::try_unfold(start, |(log, left)| async move {
+            let page = log.read(left.clone(), APPEND_BYTES_MAX).await?;
+            let left = page.last().map(|last| last.log_id.index + 1..left.end);
+            let page = stream::iter(page.into_iter().map(Ok));
+            io::Result::Ok(left.map(|left| (page, (log, left))))
+        });
+        pages.try_flatten()
     }
 
     /// Returns as many entries as fit into one message, and at least one.
@@ -128,15 +217,7 @@ impl RaftLogReader<Types> for Log {
         start: u64,
         end: u64,
     ) -> Result<Vec<LogEntry>, io::Error> {
-        let cache = self.cache();
-        let mut bytes = 0;
-        let fits = |(_, logged): &(&u64, &LoggedEntry)| {
-            let is_first = bytes == 0;
-            bytes += logged.bytes;
-            is_first || bytes <= APPEND_BYTES_MAX
-        };
-        let entries = cache.entries.range(start..end).take_while(fits);
-        Ok(entries.map(|(_, logged)| logged.entry.clone()).collect())
+        self.read(start..end, APPEND_BYTES_MAX).await
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, io::Error> {
@@ -149,8 +230,7 @@ impl RaftLogStorage<Types> for Log {
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, io::Error> {
         let cache = self.cache();
-        let last = cache.entries.values().next_back();
-        let last = last.map(|logged| logged.entry.log_id);
+        let last = cache.entries.back().map(|last| last.id);
         Ok(LogState {
             last_purged_log_id: cache.purged,
             last_log_id: last.or(cache.purged),
@@ -192,24 +272,20 @@ impl RaftLogStorage<Types> for Log {
             for entry in entries {
                 let index = entry.log_id.index;
                 let write = self.writer.entry(index, &entry)?;
-                let bytes = write.bytes();
+                cache.push(entry.log_id, write.bytes(), Some(Box::new(entry)));
                 writes.push(write);
-                let replaced = cache.entries.insert(index, LoggedEntry { entry, bytes });
-                cache.bytes = cache.bytes + bytes - replaced.map_or(0, |logged| logged.bytes);
             }
         }
         self.writer
             .submit(writes, move |result| callback.io_completed(result))
-            .await
+            .await?;
+        self.cache().evict();
+        Ok(())
     }
 
     async fn truncate_after(&mut self, last: Option<LogId>) -> Result<(), io::Error> {
         let first = last.map_or(0, |last| last.index + 1);
-        {
-            let mut cache = self.cache();
-            drop(cache.entries.split_off(&first));
-            cache.bytes = size_of_all(&cache.entries);
-        }
+        self.cache().truncate_from(first);
         self.writer.write(vec![Write::TruncateFrom(first)]).await
     }
 
@@ -217,8 +293,8 @@ impl RaftLogStorage<Types> for Log {
         {
             let mut cache = self.cache();
             cache.purged = Some(last);
-            cache.entries = cache.entries.split_off(&(last.index + 1));
-            cache.bytes = size_of_all(&cache.entries);
+            let purged = cache.before(last.index + 1);
+            cache.entries.drain(..purged);
         }
         self.writer
             .write(vec![
@@ -226,5 +302,18 @@ impl RaftLogStorage<Types> for Log {
                 Write::PurgeUpTo(last.index),
             ])
             .await
+    }
+}
+
+fn half_open(indexes: &impl RangeBounds<u64>) -> Range<u64> {
+    let start = match indexes.start_bound() {
+        Bound::Included(first) => *first,
+        Bound::Excluded(before) => before.saturating_add(1),
+        Bound::Unbounded => 0,
+    };
+    match indexes.end_bound() {
+        Bound::Included(last) => start..last.saturating_add(1),
+        Bound::Excluded(end) => start..*end,
+        Bound::Unbounded => start..u64::MAX,
     }
 }

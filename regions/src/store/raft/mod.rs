@@ -1,12 +1,17 @@
 //! The region's Raft group on openraft. Only this folder and the store's own types know that crate.
 //!
-//! `log` stores the entries, `state` applies them, and `rpc_client` and `rpc_server` are the two
-//! ends of a call between replicas. `compaction` bounds the size of the log. `quiet` keeps the
-//! engine out of the program's log, and `runtime` applies that to the engine's tasks.
+//! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
+//! - `state`: applies the entries, and writes checkpoints.
+//! - `rpc_client`, `rpc_server`: the two ends of a call between replicas.
+//! - `incoming`, `followers`: a snapshot on its way, and the leader's news of the other replicas.
+//! - `quiet`, `runtime`: keep the engine and its tasks out of the program's log.
 
+mod batch;
 pub(super) mod compaction;
+mod followers;
 #[cfg(test)]
 mod format_tests;
+mod incoming;
 pub(super) mod log;
 mod quiet;
 pub(super) mod rpc_client;
@@ -16,12 +21,7 @@ pub(super) mod state;
 #[cfg(test)]
 mod suite;
 
-use std::fmt;
-
 use openraft::type_config::alias::{LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
-use serde::{Deserialize, Serialize};
-
-use crate::lease::{Op, Outcome};
 
 use crate::id::{RaftId, RaftNode};
 
@@ -35,6 +35,7 @@ openraft::declare_raft_types!(
         AsyncRuntime = runtime::QuietRuntime,
 );
 
+pub(super) use self::batch::{Batch, Outcomes};
 pub(super) use self::quiet::quietly;
 pub(crate) use self::state::Freed;
 
@@ -44,17 +45,3 @@ pub(super) type Vote = VoteOf<Types>;
 pub(super) type StoredMembership = StoredMembershipOf<Types>;
 pub(super) type SnapshotMeta = SnapshotMetaOf<Types>;
 pub(super) type Raft = openraft::Raft<Types, state::StateMachine>;
-
-/// The operations of one log entry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Batch(pub(super) Vec<Op>);
-
-impl fmt::Display for Batch {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} operations", self.0.len())
-    }
-}
-
-/// The results of applying one log entry, in the order of its operations.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Outcomes(pub(super) Vec<Outcome>);

@@ -10,7 +10,6 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use openraft::errors::{
     NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
 };
@@ -26,16 +25,24 @@ use tokio::sync::watch;
 
 use crate::format::{self, FormatVersion};
 use crate::id::GroupId;
-use crate::lease::{Answer, Request};
 
 use super::super::doubts::Doubts;
 use super::super::formats::Formats;
 use super::super::transport::{RaftTransport, RpcKind, TransportError, transfer_time};
-use super::rpc_server::{RpcAnswer, RpcRefusal, RpcRequest, SnapshotChunk};
+use super::followers::Followers;
+use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::rpc_server::{Relayed, RpcAnswer, RpcRefusal, RpcRequest};
+use super::state::{SnapshotRows, SnapshotState, StateMachine};
 use super::{Types, Vote};
 use crate::id::{RaftId, RaftNode};
 
-/// The most bytes of a snapshot in one call.
+/// The size at which a page of a snapshot's rows is full.
+const SNAPSHOT_PAGE_BYTES: usize = 1 << 20;
+/// How often a page is sent again, before a transfer that has begun is given up.
+const PAGE_RETRIES_MAX: usize = 5;
+/// The pause before a page is sent again.
+const PAGE_RETRY_PAUSE: Duration = Duration::from_millis(400);
+/// The most bytes of a snapshot's acceptor in one call.
 const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
 /// The shortest time limit for a message with log entries. A message that has timed out is sent
 /// again, so a short limit would only add to the work of a slow replica.
@@ -51,6 +58,8 @@ pub(in super::super) struct RpcNetwork {
     pub(in super::super) transport: Arc<dyn RaftTransport>,
     pub(in super::super) formats: Arc<Formats>,
     pub(in super::super) doubts: Arc<Doubts>,
+    pub(in super::super) followers: Arc<Followers>,
+    pub(in super::super) state: StateMachine,
     /// The last entry whose purge can wait no longer; see [`compaction`](super::compaction).
     pub(in super::super) overdue: watch::Receiver<Option<u64>>,
 }
@@ -85,10 +94,22 @@ pub(in super::super) struct RpcClient {
 }
 
 impl RpcClient {
-    /// Calls the replica. The call gets the time that the bytes of the request need on a slow link,
-    /// besides `timeout`.
+    /// Calls the replica with a request that is the same in all format versions.
     async fn call<Q: Serialize, A: DeserializeOwned>(
         &self,
+        kind: RpcKind,
+        request: &Q,
+        timeout: Duration,
+    ) -> Result<A, RPCError<Types>> {
+        let version = self.network.formats.written();
+        self.call_in(version, kind, request, timeout).await
+    }
+
+    /// Calls the replica. The call gets the time that the bytes of the request need on a slow link,
+    /// besides `timeout`.
+    async fn call_in<Q: Serialize, A: DeserializeOwned>(
+        &self,
+        version: FormatVersion,
         kind: RpcKind,
         request: &Q,
         timeout: Duration,
@@ -107,8 +128,7 @@ impl RpcClient {
             to: self.target,
             body: request,
         };
-        let body = format::encode(formats.written(), &request)
-            .map_err(|error| NetworkError::new(&error))?;
+        let body = format::encode(version, &request).map_err(|error| NetworkError::new(&error))?;
         let timeout = timeout + transfer_time(body.len());
         let answer = transport.rpc(self.target, &self.node, kind, body, timeout);
         let answer = match tokio::time::timeout(timeout, answer)
@@ -135,14 +155,39 @@ impl RpcClient {
         result.map_err(|refusal: RpcRefusal| Unreachable::new(&refusal).into())
     }
 
-    /// Passes a lease request on to the leader.
-    pub(in super::super) async fn relay(
+    /// Passes a request on to the leader.
+    pub(in super::super) async fn relay<A: DeserializeOwned>(
         &self,
-        request: &Request,
+        version: FormatVersion,
+        request: &Relayed,
         timeout: Duration,
-    ) -> Option<Answer> {
-        let answer = self.call(RpcKind::Lease, request, timeout).await;
+    ) -> Option<A> {
+        let kind = RpcKind::Lease;
+        let answer = match request {
+            Relayed::Lease(bare) if version < FormatVersion::RECORDS => {
+                self.call_in(version, kind, bare, timeout).await
+            }
+            _ => self.call_in(version, kind, request, timeout).await,
+        };
         answer.ok().flatten()
+    }
+
+    async fn append(
+        &self,
+        request: &AppendEntriesRequest<Types>,
+        timeout: Duration,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        let (version, kind) = (self.network.formats.written(), RpcKind::Append);
+        if version < FormatVersion::RECORDS {
+            return self.call_in(version, kind, request, timeout).await;
+        }
+        let (answer, load) = self.call_in(version, kind, request, timeout).await?;
+        let followers = &self.network.followers;
+        followers.note_load(self.target, load);
+        if let (AppendEntriesResponse::Success, Some(last)) = (&answer, request.entries.last()) {
+            followers.note_progress(self.target, last.log_id.index);
+        }
+        Ok(answer)
     }
 
     fn timed_out(&self, kind: RpcKind, timeout: Duration) -> Timeout<Types> {
@@ -163,36 +208,71 @@ impl RpcClient {
     async fn send_snapshot(
         &self,
         vote: Vote,
-        snapshot: SnapshotOf<Types, Bytes>,
+        snapshot: SnapshotOf<Types, SnapshotState>,
         option: &RPCOption,
     ) -> Result<SnapshotResponse<Types>, RPCError<Types>> {
-        let total = snapshot.snapshot.len();
-        let mut offset = 0;
-        loop {
-            let end = total.min(offset + SNAPSHOT_CHUNK_BYTES);
-            let snapshot_chunk = SnapshotChunk {
-                vote,
-                meta: snapshot.meta.clone(),
-                offset: offset as u64,
-                bytes: snapshot.snapshot[offset..end].to_vec(),
-                last: end == total,
-            };
-            let answer: Option<SnapshotResponse<Types>> = self
-                .call(RpcKind::Snapshot, &snapshot_chunk, option.soft_ttl())
-                .await?;
-            match answer {
-                Some(answer) => return Ok(answer),
-                None if end == total => {
-                    return Err(NetworkError::new(&RpcRefusal::Malformed).into());
-                }
-                None => offset = end,
+        let SnapshotState { acceptor, rows } = snapshot.snapshot;
+        let mut part = SnapshotPart::from(SnapshotChunk {
+            vote,
+            meta: snapshot.meta,
+            offset: 0,
+            bytes: Vec::new(),
+            last: false,
+        });
+        while let Some(SnapshotRows::Own(rows)) = &rows {
+            part.rows_before += part.rows.len() as u64;
+            let (rows, after) = (rows.clone(), part.rows.pop().map(|(key, _)| key));
+            let page = move || rows.page(after.as_deref(), SNAPSHOT_PAGE_BYTES);
+            let page = self.network.state.read_rows(page).await;
+            part.rows = page.map_err(|error| Unreachable::new(&error))?;
+            if part.rows.is_empty() {
+                break;
+            }
+            if let Some(answer) = self.send_page(&part, option.soft_ttl()).await? {
+                return Ok(answer);
             }
         }
+        for bytes in acceptor.chunks(SNAPSHOT_CHUNK_BYTES) {
+            let end = part.chunk.offset + bytes.len() as u64;
+            (part.chunk.bytes, part.chunk.last) = (bytes.to_vec(), end == acceptor.len() as u64);
+            if let Some(answer) = self.send_part(&part, option.soft_ttl()).await? {
+                return Ok(answer);
+            }
+            part.chunk.offset = end;
+        }
+        Err(NetworkError::new(&RpcRefusal::Malformed).into())
+    }
+
+    /// Sends a part with rows. One lost message does not undo a transfer of minutes.
+    async fn send_page(&self, part: &SnapshotPart, timeout: Duration) -> PartResult {
+        let mut sent = self.send_part(part, timeout).await;
+        for _ in 0..PAGE_RETRIES_MAX {
+            if sent.is_ok() || part.rows_before == 0 {
+                break;
+            }
+            tokio::time::sleep(PAGE_RETRY_PAUSE).await;
+            sent = self.send_part(part, timeout).await;
+        }
+        sent
+    }
+
+    async fn send_part(&self, part: &SnapshotPart, timeout: Duration) -> PartResult {
+        let (version, kind) = (self.network.formats.written(), RpcKind::Snapshot);
+        if version < FormatVersion::RECORDS {
+            return self.call_in(version, kind, &part.chunk, timeout).await;
+        }
+        let answer = self.call_in(version, kind, part, timeout).await?;
+        let last = part.chunk.meta.last_log_id.map_or(0, |last| last.index);
+        self.network.followers.note_progress(self.target, last);
+        Ok(answer)
     }
 }
 
+/// The answer to a part of a snapshot; `None` asks for the next part.
+type PartResult = Result<Option<SnapshotResponse<Types>>, RPCError<Types>>;
+
 impl RaftNetworkV2<Types> for RpcClient {
-    type SnapshotData = Bytes;
+    type SnapshotData = SnapshotState;
 
     async fn append_entries(
         &mut self,
@@ -202,7 +282,7 @@ impl RaftNetworkV2<Types> for RpcClient {
         if request.entries.is_empty() {
             // The next heartbeat does not wait for this one.
             let timeout = option.soft_ttl();
-            return self.call(RpcKind::Append, &request, timeout).await;
+            return self.append(&request, timeout).await;
         }
         // Doubled for each message that was late, so that the limit comes to fit the replica.
         let timeout = ENTRIES_TIMEOUT_MIN * 2u32.saturating_pow(self.late);
@@ -213,7 +293,7 @@ impl RaftNetworkV2<Types> for RpcClient {
         let answer = tokio::select! {
             biased;
             true = is_overdue => Err(self.timed_out(RpcKind::Append, timeout).into()),
-            answer = self.call(RpcKind::Append, &request, timeout) => answer,
+            answer = self.append(&request, timeout) => answer,
         };
         self.late = match &answer {
             Err(RPCError::Timeout(_)) => self.late.saturating_add(1),
@@ -242,7 +322,7 @@ impl RaftNetworkV2<Types> for RpcClient {
     async fn full_snapshot(
         &mut self,
         vote: Vote,
-        snapshot: SnapshotOf<Types, Bytes>,
+        snapshot: SnapshotOf<Types, SnapshotState>,
         cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {

@@ -9,24 +9,31 @@ use std::time::{Duration, Instant};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest};
-use openraft::storage::Snapshot;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::id::{GroupId, RaftId, StartId};
-use crate::lease::{Answer, Request};
+use crate::lease::Request;
+use crate::records::RecordRequest;
 
 use super::super::doubts::Doubts;
 use super::super::formats::Formats;
+use super::super::rows::RecordsFile;
 use super::super::transport::{RPC_BYTES_MAX, RpcKind};
+use super::followers::{DiskLoad, Followers};
+use super::incoming::{IncomingSnapshot, SnapshotChunk, SnapshotPart};
 use super::log::Log;
+use super::rpc_client::RpcNetwork;
 use super::state::StateMachine;
-use super::{LogId, Raft, SnapshotMeta, Types, Vote};
+use super::{LogId, Raft, Types, Vote};
 
-/// The largest snapshot that a replica accepts.
-const SNAPSHOT_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The size of committed entries that wait to be applied, at which a replica says it is behind.
+const UNAPPLIED_BYTES_BEHIND: u64 = 8 << 20;
+/// The size at which it takes no more entries. As the next leader, it must first apply them all.
+const UNAPPLIED_BYTES_MAX: u64 = 32 << 20;
 /// The limit for terms and indexes. No correct replica reaches it, and the engine can still count
 /// on from below it.
 const NUMBER_MAX: u64 = 1 << 60;
@@ -51,20 +58,16 @@ pub(super) struct RpcAnswer<T> {
     pub(super) result: Result<T, RpcRefusal>,
 }
 
-/// A part of a snapshot. The answer to the last part is the result of installing the snapshot; the
-/// other parts have an empty answer.
+/// A request that a follower passes on to the leader. Format 1 has only the bare lease request.
 #[derive(Serialize, Deserialize)]
-pub(super) struct SnapshotChunk {
-    pub(super) vote: Vote,
-    pub(super) meta: SnapshotMeta,
-    pub(super) offset: u64,
-    pub(super) bytes: Vec<u8>,
-    pub(super) last: bool,
+pub(in super::super) enum Relayed {
+    Lease(Request),
+    Records(RecordRequest),
 }
 
 /// Reasons why a call was refused.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum RpcRefusal {
+pub(in super::super) enum RpcRefusal {
     /// The call is for another group. This is the group of the replica.
     WrongGroup(GroupId),
     /// The call is for another replica. This is the id of the replica.
@@ -73,7 +76,7 @@ pub(super) enum RpcRefusal {
     Malformed,
     /// A part of a snapshot is missing. The sender must start again.
     OutOfOrder,
-    /// This replica has stopped.
+    /// This replica has stopped, or its disk cannot take the call now.
     Stopped,
     /// The call has a format version with this number, which this replica does not know.
     OtherVersion(u16),
@@ -110,9 +113,9 @@ pub(in super::super) struct RpcServer {
     group: GroupId,
     id: RaftId,
     raft: Raft,
-    /// The snapshot that is being received: the leader's vote, the description, and the bytes so
-    /// far.
-    partial: Mutex<Option<(Vote, SnapshotMeta, Vec<u8>)>>,
+    incoming: Arc<tokio::sync::Mutex<IncomingSnapshot>>,
+    records: Arc<RecordsFile>,
+    followers: Arc<Followers>,
     other_groups: Mutex<BTreeSet<GroupId>>,
     formats: Arc<Formats>,
     reported_version: Once,
@@ -125,25 +128,50 @@ pub(in super::super) struct RpcServer {
 
 impl RpcServer {
     pub(in super::super) fn new(
-        (group, id): (GroupId, RaftId),
+        network: &RpcNetwork,
         raft: Raft,
-        formats: Arc<Formats>,
-        (log, state): (Log, StateMachine),
-        doubts: Arc<Doubts>,
+        log: Log,
+        records: Arc<RecordsFile>,
     ) -> Self {
         Self {
-            group,
-            id,
+            group: network.group,
+            id: network.id,
             raft,
-            partial: Mutex::default(),
+            incoming: Arc::new(IncomingSnapshot::new(Arc::clone(&records)).into()),
+            records,
+            followers: Arc::clone(&network.followers),
             other_groups: Mutex::default(),
-            formats,
+            formats: Arc::clone(&network.formats),
             reported_version: Once::new(),
             heard_at: watch::Sender::default(),
             log,
-            state,
-            doubts,
+            state: network.state.clone(),
+            doubts: Arc::clone(&network.doubts),
         }
+    }
+
+    /// Returns the load of the region's disks, as its leader knows it.
+    pub(in super::super) fn region_load(&self) -> DiskLoad {
+        let members = Arc::clone(
+            &self
+                .raft
+                .server_metrics()
+                .borrow_watched()
+                .membership_config,
+        );
+        let others: Vec<_> = members.voter_ids().filter(|id| *id != self.id).collect();
+        self.followers.region_load(self.load(), &others)
+    }
+
+    fn load(&self) -> DiskLoad {
+        DiskLoad {
+            fullness: self.records.room().fullness(),
+            is_behind: self.state.is_behind() || self.unapplied_bytes() > UNAPPLIED_BYTES_BEHIND,
+        }
+    }
+
+    fn unapplied_bytes(&self) -> u64 {
+        self.log.unapplied_bytes(self.state.last_applied())
     }
 
     /// Answers a call. Invalid bytes cause no panic; the answer is then a refusal.
@@ -152,6 +180,10 @@ impl RpcServer {
         // this replica knows can read all older ones.
         let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
         match kind {
+            RpcKind::Append if version >= FormatVersion::RECORDS => {
+                let answer = self.append(bytes).await;
+                self.encode(version, answer.map(|answer| (answer, self.load())))
+            }
             RpcKind::Append => self.encode(version, self.append(bytes).await),
             RpcKind::Vote => self.encode(
                 version,
@@ -167,7 +199,7 @@ impl RpcServer {
                     Err(refusal) => Err(refusal),
                 },
             ),
-            RpcKind::Snapshot => self.encode(version, self.snapshot_chunk(bytes).await),
+            RpcKind::Snapshot => self.encode(version, self.snapshot_part(version, bytes).await),
             RpcKind::TransferLeader => self.encode(
                 version,
                 match self.open(bytes) {
@@ -183,21 +215,20 @@ impl RpcServer {
         }
     }
 
-    /// Answers a lease request that another replica has passed on.
-    pub(in super::super) async fn handle_lease(
+    /// Decodes a request that another replica has passed on. Returns the version for its answer.
+    pub(in super::super) fn open_relayed(
         &self,
         bytes: &[u8],
-        handle: impl AsyncFnOnce(Request) -> Option<Answer>,
-    ) -> Vec<u8> {
+    ) -> (FormatVersion, Result<Relayed, RpcRefusal>) {
         let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
-        let answer = match self.open(bytes) {
-            Ok(request) => Ok(handle(request).await),
-            Err(refusal) => Err(refusal),
-        };
-        self.encode(version, answer)
+        if version < FormatVersion::RECORDS {
+            return (version, self.open(bytes).map(Relayed::Lease));
+        }
+        (version, self.open(bytes))
     }
 
-    fn encode<T: Serialize>(
+    /// Encodes the answer to a call.
+    pub(in super::super) fn encode<T: Serialize>(
         &self,
         version: FormatVersion,
         result: Result<T, RpcRefusal>,
@@ -298,6 +329,14 @@ impl RpcServer {
             self.doubts.contradict();
             return Err(RpcRefusal::Stopped);
         }
+        if first.is_some() && self.unapplied_bytes() > UNAPPLIED_BYTES_MAX {
+            return Err(RpcRefusal::Stopped);
+        }
+        if let Ok(mut incoming) = self.incoming.try_lock()
+            && let Some(file) = incoming.take_abandoned(&request.vote)
+        {
+            spawn_blocking(move || drop(file));
+        }
         let answer = self.raft.append_entries(request).await?;
         self.heard_at.send_replace(Some(Instant::now()));
         Ok(answer)
@@ -331,51 +370,28 @@ impl RpcServer {
             && request.prev_log_id.iter().chain(theirs).any(is_other)
     }
 
-    async fn snapshot_chunk(
+    async fn snapshot_part(
         &self,
+        version: FormatVersion,
         bytes: &[u8],
     ) -> Result<Option<SnapshotResponse<Types>>, RpcRefusal> {
-        let SnapshotChunk {
-            vote,
-            meta,
-            offset,
-            bytes,
-            last,
-        } = self.open(bytes)?;
-        if !is_plausible(&vote) {
-            return Err(RpcRefusal::Malformed);
-        }
-        let whole = {
-            let mut partial = self.partial.lock().unwrap_or_else(PoisonError::into_inner);
-            let mut so_far = match partial.take() {
-                _ if offset == 0 => Vec::new(),
-                Some((of, same, so_far))
-                    if of == vote && same == meta && so_far.len() as u64 == offset =>
-                {
-                    so_far
-                }
-                _ => return Err(RpcRefusal::OutOfOrder),
-            };
-            if so_far.len() + bytes.len() > SNAPSHOT_BYTES_MAX {
-                return Err(RpcRefusal::Malformed);
-            }
-            so_far.extend_from_slice(&bytes);
-            if !last {
-                *partial = Some((vote, meta, so_far));
-                return Ok(None);
-            }
-            so_far
+        let part: SnapshotPart = if version < FormatVersion::RECORDS {
+            self.open::<SnapshotChunk>(bytes)?.into()
+        } else {
+            self.open(bytes)?
         };
-        // Installing bytes that cannot be decoded would stop this replica, so they are refused
-        // here.
-        if super::super::region_state::RegionState::restore(&whole, crate::lease::Time::default())
-            .is_err()
-        {
+        let (vote, last) = (part.chunk.vote, part.chunk.meta.last_log_id);
+        // A former leader must not end the transfer of the present one.
+        if let Some(newer) = self.log.vote().filter(|own| *own > vote) {
+            return Ok(Some(SnapshotResponse::new(newer)));
+        }
+        if !is_plausible(&vote) || last.is_some_and(|last| last.leader_id > vote.leader_id) {
             return Err(RpcRefusal::Malformed);
         }
-        let snapshot = Snapshot {
-            meta,
-            snapshot: whole.into(),
+        let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
+        let added = spawn_blocking(move || incoming.add(part)).await;
+        let Some(snapshot) = added.map_err(|_| RpcRefusal::Stopped)?? else {
+            return Ok(None);
         };
         Ok(Some(
             self.raft

@@ -1,30 +1,35 @@
-//! The region's state as openraft applies it: the acceptor, and this replica's own apply times.
+//! The region's state as openraft applies it: the acceptor, this replica's apply times, and the
+//! rows of the records. `records` reads and changes the rows; `checkpoints` writes the state.
 //!
-//! The state is in memory. A snapshot of it is on disk before the log entries in it are purged. A
-//! restarted replica loads the snapshot and applies the later entries again. Apply times always
+//! Applying changes only memory. A checkpoint is on disk before the log entries in it are purged. A
+//! restarted replica loads the checkpoint and applies the later entries again. Apply times always
 //! come from this replica's clock at that moment, for entries and for snapshots
 //! ([L2](crate::docs::lease_protocol)).
 
+mod checkpoints;
+mod records;
+
+pub(super) use checkpoints::{SnapshotRows, SnapshotState};
+
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
-use openraft::storage::{EntryResponder, RaftStateMachine, Snapshot};
+use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::type_config::alias::SnapshotOf;
-use openraft::{EntryPayload, OptionalSend, RaftSnapshotBuilder};
+use openraft::{EntryPayload, OptionalSend};
 use tokio::sync::watch;
 
-use crate::format;
 use crate::id::{ProcessId, ResourceId};
-use crate::lease::{Acceptor, Op, OpKind, Outcome, Time};
+use crate::lease::{Op, OpKind, Outcome, Time};
 
-use super::super::disk::{DiskKey, Writer};
+use super::super::disk::Writer;
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::super::region_store::RegionClock;
-use super::{LogId, Outcomes, SnapshotMeta, StoredMembership, Types};
+use super::super::rows::{Checkpoint, RowChanges, RowView};
+use super::{Batch, LogId, Outcomes, SnapshotMeta, StoredMembership, Types};
 
 /// The applied state of one replica. Clones share the same state.
 #[derive(Clone)]
@@ -34,8 +39,10 @@ pub(in super::super) struct StateMachine {
     /// Grants that were released and not taken yet.
     freed: Arc<watch::Sender<Freed>>,
     clock: RegionClock,
-    /// Locked while a snapshot is written, so that an older snapshot never replaces a newer one.
+    /// Locked while a checkpoint is written, so that an older one never replaces a newer one.
     saving: Arc<tokio::sync::Mutex<()>>,
+    /// The first failure of a checkpoint or of a read. No entry is applied after it.
+    failure: Arc<OnceLock<String>>,
     writer: Writer,
     doubts: Arc<Doubts>,
 }
@@ -53,31 +60,33 @@ struct Applied {
     region_state: RegionState,
     last: Option<LogId>,
     membership: StoredMembership,
-    snapshot: Option<(SnapshotMeta, Bytes)>,
+    rows: RowView,
+    checkpoint: Option<Checkpoint>,
 }
 
 impl StateMachine {
-    /// Restores the state from `snapshot`, or creates an empty one.
+    /// Restores the state from `checkpoint`, or creates an empty one.
     pub(in super::super) fn load(
-        snapshot: Option<(SnapshotMeta, Bytes)>,
+        checkpoint: Option<Checkpoint>,
         clock: RegionClock,
         writer: Writer,
         doubts: Arc<Doubts>,
     ) -> io::Result<Self> {
-        let region_state = match &snapshot {
+        let region_state = match &checkpoint {
             None => RegionState::default(),
-            Some((_, bytes)) => RegionState::restore(bytes, clock())?,
+            Some(it) => RegionState::restore(&it.acceptor, clock())?,
         };
-        let (last, membership) = match &snapshot {
+        let (last, membership) = match &checkpoint {
             None => (None, StoredMembership::default()),
-            Some((meta, _)) => (meta.last_log_id, meta.last_membership.clone()),
+            Some(Checkpoint { meta, .. }) => (meta.last_log_id, meta.last_membership.clone()),
         };
         let (index, _) = watch::channel(last.map_or(0, |last| last.index));
         let applied = Applied {
             region_state,
             last,
             membership,
-            snapshot,
+            rows: RowView::new(checkpoint.as_ref().and_then(|it| it.rows.clone())),
+            checkpoint,
         };
         Ok(Self {
             applied: Arc::new(Mutex::new(applied)),
@@ -85,6 +94,7 @@ impl StateMachine {
             freed: Arc::default(),
             clock,
             saving: Arc::default(),
+            failure: Arc::default(),
             writer,
             doubts,
         })
@@ -157,6 +167,16 @@ impl StateMachine {
         }
     }
 
+    fn fail(&self, what: String) {
+        self.failure.get_or_init(|| what);
+    }
+
+    /// Fails if the disk has failed before.
+    fn check(&self) -> io::Result<()> {
+        let failure = self.failure.get().cloned();
+        failure.map_or(Ok(()), |what| Err(io::Error::other(what)))
+    }
+
     fn applied(&self) -> MutexGuard<'_, Applied> {
         // A panic while an entry is applied stops the replica. Readers still see the state at that
         // moment.
@@ -165,8 +185,8 @@ impl StateMachine {
 }
 
 impl RaftStateMachine<Types> for StateMachine {
-    type SnapshotData = Bytes;
-    type SnapshotBuilder = SnapshotWriter;
+    type SnapshotData = SnapshotState;
+    type SnapshotBuilder = Self;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), io::Error> {
         let applied = self.applied();
@@ -179,20 +199,25 @@ impl RaftStateMachine<Types> for StateMachine {
     {
         while let Some(next) = entries.next().await {
             let (entry, responder) = next?;
-            let mut outcomes = Outcomes::default();
+            self.check()?;
+            let (mut outcomes, mut changes) = (Outcomes::default(), RowChanges::default());
+            if let EntryPayload::Normal(Batch::Records(requests)) = &entry.payload {
+                let prepared = self.prepare_records(entry.log_id.index, Arc::clone(requests));
+                (outcomes.records, changes) = prepared.await?;
+            }
             {
                 let mut applied = self.applied();
                 applied.last = Some(entry.log_id);
                 match entry.payload {
                     EntryPayload::Blank => {}
-                    EntryPayload::Normal(batch) => {
-                        outcomes.0 = applied.region_state.apply(
-                            entry.log_id.index,
-                            &batch.0,
-                            (self.clock)(),
-                        );
-                        self.note_recoveries(&batch.0, &outcomes.0);
-                        self.note_freed(&batch.0, &outcomes.0);
+                    EntryPayload::Normal(Batch::Records(_)) => applied.rows.push(changes),
+                    EntryPayload::Normal(Batch::Leases(ops)) => {
+                        outcomes.leases =
+                            applied
+                                .region_state
+                                .apply(entry.log_id.index, &ops, (self.clock)());
+                        self.note_recoveries(&ops, &outcomes.leases);
+                        self.note_freed(&ops, &outcomes.leases);
                     }
                     EntryPayload::Membership(membership) => {
                         applied.membership = StoredMembership::new(Some(entry.log_id), membership);
@@ -207,38 +232,16 @@ impl RaftStateMachine<Types> for StateMachine {
         Ok(())
     }
 
-    async fn get_snapshot_builder(&mut self) -> SnapshotWriter {
-        let applied = self.applied();
-        let meta = SnapshotMeta {
-            last_log_id: applied.last,
-            last_membership: applied.membership.clone(),
-        };
-        SnapshotWriter {
-            state: self.clone(),
-            meta,
-            acceptor: Some(applied.region_state.acceptor.clone()),
-        }
+    async fn get_snapshot_builder(&mut self) -> Self {
+        self.clone()
     }
 
     async fn install_snapshot(
         &mut self,
         meta: &SnapshotMeta,
-        snapshot: Bytes,
+        snapshot: SnapshotState,
     ) -> Result<(), io::Error> {
-        let region_state = RegionState::restore(&snapshot, (self.clock)())?;
-        let _one = self.saving.lock().await;
-        self.writer
-            .write(vec![
-                self.writer.put(DiskKey::Snapshot, &(meta, &snapshot))?,
-            ])
-            .await?;
-        {
-            let mut applied = self.applied();
-            applied.region_state = region_state;
-            applied.last = meta.last_log_id;
-            applied.membership = meta.last_membership.clone();
-            applied.snapshot = Some((meta.clone(), snapshot));
-        }
+        self.install(meta.clone(), snapshot).await?;
         self.index
             .send_replace(meta.last_log_id.map_or(0, |last| last.index));
         Ok(())
@@ -246,52 +249,7 @@ impl RaftStateMachine<Types> for StateMachine {
 
     async fn get_current_snapshot(
         &mut self,
-    ) -> Result<Option<SnapshotOf<Types, Bytes>>, io::Error> {
-        let applied = self.applied();
-        Ok(applied
-            .snapshot
-            .clone()
-            .map(|(meta, snapshot)| Snapshot { meta, snapshot }))
-    }
-}
-
-/// A snapshot of the state that is being written to disk.
-pub(in super::super) struct SnapshotWriter {
-    state: StateMachine,
-    meta: SnapshotMeta,
-    acceptor: Option<Acceptor>,
-}
-
-impl RaftSnapshotBuilder<Types> for SnapshotWriter {
-    type SnapshotData = Bytes;
-
-    async fn build_snapshot(&mut self) -> Result<SnapshotOf<Types, Bytes>, io::Error> {
-        let acceptor = self.acceptor.take();
-        let acceptor = acceptor.ok_or_else(|| io::Error::other("a snapshot is built once"))?;
-        let version = self.state.writer.formats().written();
-        // Encoding may take long. Meanwhile entries are applied.
-        let encoded = tokio::task::spawn_blocking(move || format::encode(version, &acceptor));
-        let snapshot = Bytes::from(encoded.await?.map_err(io::Error::other)?);
-        let meta = self.meta.clone();
-        let _one = self.state.saving.lock().await;
-        let newest = self
-            .state
-            .applied()
-            .snapshot
-            .as_ref()
-            .and_then(|(meta, _)| meta.last_log_id);
-        // Meanwhile the leader may have sent a newer snapshot.
-        if newest <= meta.last_log_id {
-            self.state
-                .writer
-                .write(vec![
-                    self.state
-                        .writer
-                        .put(DiskKey::Snapshot, &(&meta, &snapshot))?,
-                ])
-                .await?;
-            self.state.applied().snapshot = Some((meta.clone(), snapshot.clone()));
-        }
-        Ok(Snapshot { meta, snapshot })
+    ) -> Result<Option<SnapshotOf<Types, SnapshotState>>, io::Error> {
+        Ok(self.snapshot())
     }
 }

@@ -1,0 +1,120 @@
+//! The two kinds of messages that a client sends to a region: lease requests and record requests.
+
+use std::time::Duration;
+
+use quorate::{ActorRef, CallError};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use crate::format::FormatVersion;
+use crate::lease::{Answer, Outcome, Refusal, Reply, Request, RequestKind};
+use crate::records::{RecordAnswer, RecordOp, RecordRequest};
+
+use super::voter::{LeaseReply, Voter};
+
+/// A message to a region's leader, which may be repeated.
+pub(super) trait Exchange: Serialize + Sync {
+    type Answer: DeserializeOwned + Send + 'static;
+
+    /// The first format version that has this message.
+    const SINCE: FormatVersion;
+    /// Stands for the answer of a voter whose release does not have this message.
+    const UNKNOWN: Option<Self::Answer>;
+
+    /// Returns whether leases depend on the answer. Such messages are few, so they wait for
+    /// nothing: neither for other requests nor for a leader that may be only slow.
+    fn is_urgent(&self) -> bool;
+
+    /// Returns the size of the states that the message carries.
+    fn bytes(&self) -> usize;
+
+    /// Returns whether the answer comes from another group than the message is for. A region has a
+    /// second group after wrong formation, or until the nodes of a replaced one have left (L28).
+    fn is_wrong_group(answer: &Self::Answer) -> bool;
+
+    /// Returns whether each request of the message has its answer.
+    fn is_complete(answer: &Self::Answer) -> bool;
+
+    /// Sends the encoded message.
+    fn send(
+        voter: &ActorRef<Voter>,
+        bytes: &[u8],
+        relay: bool,
+        timeout: Duration,
+    ) -> impl Future<Output = Result<LeaseReply, CallError>> + Send;
+}
+
+impl Exchange for [Request] {
+    type Answer = Vec<Option<Answer>>;
+
+    const SINCE: FormatVersion = FormatVersion::OLDEST;
+    const UNKNOWN: Option<Self::Answer> = None;
+
+    fn is_urgent(&self) -> bool {
+        let mut kinds = self.iter().map(|request| &request.kind);
+        kinds.any(|kind| matches!(kind, RequestKind::Renew | RequestKind::List))
+    }
+
+    fn bytes(&self) -> usize {
+        let bytes = |request: &Request| match &request.kind {
+            RequestKind::Save {
+                state: Some(state), ..
+            } => state.bytes.len(),
+            _ => 0,
+        };
+        self.iter().map(bytes).sum()
+    }
+
+    fn is_wrong_group(answers: &Self::Answer) -> bool {
+        let mut replies = answers.iter().flatten().map(|answer| &answer.reply);
+        replies.any(|it| matches!(it, Reply::Outcome(Outcome::Refused(Refusal::WrongGroup(_)))))
+    }
+
+    fn is_complete(answers: &Self::Answer) -> bool {
+        answers.iter().all(Option::is_some)
+    }
+
+    async fn send(
+        voter: &ActorRef<Voter>,
+        bytes: &[u8],
+        relay: bool,
+        timeout: Duration,
+    ) -> Result<LeaseReply, CallError> {
+        voter.lease(bytes, relay).timeout(timeout).await
+    }
+}
+
+impl Exchange for RecordRequest {
+    /// `None` if the region writes format 1.
+    type Answer = Option<RecordAnswer>;
+
+    const SINCE: FormatVersion = FormatVersion::RECORDS;
+    const UNKNOWN: Option<Self::Answer> = Some(None);
+
+    fn is_urgent(&self) -> bool {
+        false
+    }
+
+    fn bytes(&self) -> usize {
+        self.ops.iter().map(RecordOp::size).sum()
+    }
+
+    fn is_wrong_group(answer: &Self::Answer) -> bool {
+        answer
+            .iter()
+            .any(|it| matches!(it.replies, Err(Refusal::WrongGroup(_))))
+    }
+
+    fn is_complete(answer: &Self::Answer) -> bool {
+        answer.is_some()
+    }
+
+    async fn send(
+        voter: &ActorRef<Voter>,
+        bytes: &[u8],
+        relay: bool,
+        timeout: Duration,
+    ) -> Result<LeaseReply, CallError> {
+        voter.records(bytes, relay).timeout(timeout).await
+    }
+}

@@ -1,0 +1,76 @@
+//! The contents of a log entry, and the results of applying it.
+//!
+//! Format 1 encodes a list of lease operations, which is never empty. Since format 2, an empty list
+//! is followed by a list of record requests. So an entry has the same bytes in both formats.
+
+use std::fmt;
+use std::sync::Arc;
+
+use serde::de::{Error as _, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::lease::{Op, Outcome};
+use crate::records::{RecordAnswer, RecordRequest};
+
+/// The contents of one log entry.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Batch {
+    /// Operations of the acceptor.
+    Leases(Vec<Op>),
+    /// Requests that change records.
+    Records(Arc<[RecordRequest]>),
+}
+
+/// The results of applying one log entry, in the order of its contents.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outcomes {
+    pub(in super::super) leases: Vec<Outcome>,
+    pub(in super::super) records: Vec<RecordAnswer>,
+}
+
+impl fmt::Display for Batch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Leases(ops) => write!(f, "{} operations", ops.len()),
+            Self::Records(requests) => write!(f, "{} record requests", requests.len()),
+        }
+    }
+}
+
+impl Serialize for Batch {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let requests: &[RecordRequest] = match self {
+            Self::Leases(ops) if !ops.is_empty() => return ops.serialize(serializer),
+            Self::Leases(_) => &[],
+            Self::Records(requests) => requests,
+        };
+        (Vec::<Op>::new(), requests).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Batch {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // A tuple has no length in postcard, so the visitor may stop after the first list.
+        deserializer.deserialize_tuple_struct("Batch", 2, BatchVisitor)
+    }
+}
+
+struct BatchVisitor;
+
+impl<'de> Visitor<'de> for BatchVisitor {
+    type Value = Batch;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("lease operations, or none and record requests")
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut lists: A) -> Result<Batch, A::Error> {
+        let missing = |at| A::Error::invalid_length(at, &self);
+        let ops: Vec<Op> = lists.next_element()?.ok_or_else(|| missing(0))?;
+        if !ops.is_empty() {
+            return Ok(Batch::Leases(ops));
+        }
+        let requests: Vec<RecordRequest> = lists.next_element()?.ok_or_else(|| missing(1))?;
+        Ok(Batch::Records(requests.into()))
+    }
+}

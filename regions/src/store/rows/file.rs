@@ -1,0 +1,395 @@
+//! The file `records.redb`: the whole applied state of a replica that has records.
+//!
+//! The file always has one complete checkpoint. A later checkpoint is one transaction. The first
+//! checkpoint, and a snapshot from the leader, are written under another name and then renamed.
+//! Each commit saves redb's allocator, so a start after a crash does not read the rows.
+//!
+//! Opening, writing and closing block on the disk.
+
+use std::fs::{self, File};
+use std::io;
+use std::panic::catch_unwind;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
+use serde::{Deserialize, Serialize};
+
+use crate::format::{self, DecodeError, FormatVersion};
+use crate::formation::DiskId;
+
+use super::super::disk::{closed, io_error};
+use super::super::error::OpenError;
+use super::super::raft::SnapshotMeta;
+use super::room::DiskRoom;
+use super::stored::{Row, StoredRows, with_checksum};
+use super::view::{ChangedRow, RowView};
+
+/// The name of the file in the data directory.
+pub(super) const FILE: &str = "records.redb";
+/// The start of the name of a file that is not complete.
+const NEW_FILE: &str = "records.redb.new-";
+/// The size of redb's page cache. The operating system caches the rest.
+const CACHE_BYTES: usize = 16 << 20;
+/// The most rows that are written between two syncs. A sync of the log may wait for that many.
+const UNSYNCED_ROWS_MAX: usize = 2_048;
+/// How long a measure of the disk's room is used.
+const ROOM_AGE_MAX: Duration = Duration::from_millis(100);
+
+type BytesTable = TableDefinition<'static, &'static [u8], &'static [u8]>;
+
+/// The rows of [`crate::records`].
+const ROWS: BytesTable = TableDefinition::new("rows");
+/// The table of the following two values.
+const VALUES: BytesTable = TableDefinition::new("values");
+const HEADER: &[u8] = b"header";
+const ACCEPTOR: &[u8] = b"acceptor";
+
+/// The applied state at one position of the log, as it is on disk.
+#[derive(Clone)]
+pub(in super::super) struct Checkpoint {
+    pub(in super::super) meta: SnapshotMeta,
+    /// The encoded acceptor.
+    pub(in super::super) acceptor: Bytes,
+    /// `None` until the region has records. Such a checkpoint is in `quorate.redb`.
+    pub(in super::super) rows: Option<StoredRows>,
+}
+
+/// The description of the checkpoint in a file.
+#[derive(Serialize, Deserialize)]
+pub(in super::super) struct CheckpointHeader {
+    /// The id in the `quorate.redb` whose log continues this checkpoint.
+    disk: DiskId,
+    meta: SnapshotMeta,
+    sizes: RowSizes,
+}
+
+/// The size of all keys and values in a file.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct RowSizes {
+    pub(super) bytes: u64,
+    /// The most that this file ever had.
+    pub(super) peak: u64,
+}
+
+/// The `records.redb` of one data directory, which may not exist yet.
+pub(in super::super) struct RecordsFile {
+    dir: PathBuf,
+    disk: DiskId,
+    /// Locked during a write.
+    state: Mutex<FileState>,
+    /// A copy of the file's sizes that can be read during a write.
+    sizes: Mutex<RowSizes>,
+    room: Mutex<Option<(Instant, DiskRoom)>>,
+}
+
+enum FileState {
+    Absent,
+    Open(RowDatabase),
+    Closed,
+}
+
+impl RecordsFile {
+    /// Opens the file that belongs to `disk`. Removes the file of the `discarded` disk, and
+    /// incomplete files. The caller has locked the directory, by opening `quorate.redb`.
+    pub(in super::super) fn open(
+        dir: &Path,
+        disk: DiskId,
+        discarded: Option<DiskId>,
+    ) -> Result<(Self, Option<Checkpoint>), OpenError> {
+        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+            if entry.file_name().to_string_lossy().starts_with(NEW_FILE) {
+                drop(TemporaryPath(entry.path()));
+            }
+        }
+        let (path, failed) = (dir.join(FILE), |error| open_error(dir, error));
+        let (mut state, mut sizes, mut checkpoint) = (FileState::Absent, RowSizes::default(), None);
+        if path.try_exists().map_err(failed)? {
+            // redb panics at some kinds of damage.
+            let opened = catch_unwind(|| RowDatabase::open(&path));
+            let opened = opened.unwrap_or_else(|_| Err(invalid("its pages cannot be read")));
+            let (database, owner, found) = opened.map_err(failed)?;
+            if owner == disk {
+                (sizes, checkpoint) = (database.sizes, Some(found));
+                state = FileState::Open(database);
+            } else if Some(owner) == discarded {
+                fs::remove_file(&path).map_err(failed)?;
+                sync_dir(dir).map_err(failed)?;
+            } else {
+                return Err(failed(invalid("it belongs to another quorate.redb")));
+            }
+        }
+        let file = Self {
+            dir: dir.into(),
+            disk,
+            state: Mutex::new(state),
+            sizes: Mutex::new(sizes),
+            room: Mutex::default(),
+        };
+        Ok((file, checkpoint))
+    }
+
+    /// Returns the id of the data directory.
+    pub(in super::super) fn disk(&self) -> DiskId {
+        self.disk
+    }
+
+    /// Returns the size of the last checkpoint; 0 without a file.
+    pub(in super::super) fn bytes(&self) -> u64 {
+        lock(&self.sizes).bytes
+    }
+
+    /// Returns how full the disk is. Waits for no write.
+    pub(in super::super) fn room(&self) -> DiskRoom {
+        let last = lock(&self.room).filter(|(at, _)| at.elapsed() < ROOM_AGE_MAX);
+        if let Some((_, room)) = last {
+            return room;
+        }
+        let sizes = *lock(&self.sizes);
+        let room = DiskRoom::measure(&self.dir, sizes);
+        *lock(&self.room) = Some((Instant::now(), room));
+        room
+    }
+
+    /// Writes the next checkpoint. Only one call of this or of `replace` may be under way.
+    pub(in super::super) fn write(
+        &self,
+        rows: &RowView,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        if let FileState::Open(database) = &mut *lock(&self.state) {
+            // The pages that the last checkpoint has replaced were still read at its commit. An
+            // empty commit frees them, so that this checkpoint need not grow the file.
+            database.begin()?.commit().map_err(io_error)?;
+            let transaction = database.begin()?;
+            database.change(&transaction, ROWS, rows.changes())?;
+            return self.commit(database, transaction, meta, acceptor);
+        }
+        let mut new = self.create()?;
+        new.add(rows.changes())?;
+        self.replace(new, meta, acceptor)
+    }
+
+    /// Creates an empty file that can replace this one.
+    pub(in super::super) fn create(&self) -> io::Result<NewRecordsFile> {
+        if matches!(*lock(&self.state), FileState::Closed) {
+            return Err(closed());
+        }
+        let path = TemporaryPath(self.dir.join(format!("{NEW_FILE}{:x}", getrandom::u64()?)));
+        let file = File::create_new(&path.0)?;
+        // An operator may have restricted the other file. Some file systems have no modes.
+        if let Ok(other) = self.dir.join(super::super::disk::FILE).metadata() {
+            drop(file.set_permissions(other.permissions()));
+        }
+        let database = RowDatabase {
+            database: builder().create(&path.0).map_err(io_error)?,
+            file,
+            sizes: RowSizes::default(),
+        };
+        Ok(NewRecordsFile { database, path })
+    }
+
+    /// Adds rows of a snapshot to `new`, unless that would leave the log no room.
+    pub(in super::super) fn receive(
+        &self,
+        new: &mut NewRecordsFile,
+        rows: Vec<Row>,
+    ) -> io::Result<()> {
+        if self.room().is_exhausted() {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        new.add(rows.into_iter().map(|(key, it)| Ok((key, Some(it)))))
+    }
+
+    /// Completes `new`, and puts it in the place of this file. Reads of the old file then fail.
+    pub(in super::super) fn replace(
+        &self,
+        mut new: NewRecordsFile,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        let mut state = lock(&self.state);
+        if matches!(*state, FileState::Closed) {
+            return Err(closed());
+        }
+        let transaction = new.database.begin()?;
+        transaction.open_table(ROWS).map_err(io_error)?;
+        let rows = self.commit(&mut new.database, transaction, meta, acceptor)?;
+        fs::rename(&new.path.0, self.dir.join(FILE))?;
+        sync_dir(&self.dir)?;
+        *state = FileState::Open(new.database);
+        Ok(rows)
+    }
+
+    /// Waits for a write that is under way, and closes the file. Later reads and writes fail.
+    pub(in super::super) fn close(&self) {
+        *lock(&self.state) = FileState::Closed;
+    }
+
+    fn commit(
+        &self,
+        database: &mut RowDatabase,
+        transaction: WriteTransaction,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        let acceptor = (ACCEPTOR.into(), Some(Bytes::copy_from_slice(acceptor)));
+        database.change(&transaction, VALUES, [Ok(acceptor)])?;
+        let header = CheckpointHeader {
+            disk: self.disk,
+            meta: meta.clone(),
+            sizes: database.sizes,
+        };
+        let header = format::encode(FormatVersion::RECORDS, &header).map_err(io::Error::other)?;
+        let mut values = transaction.open_table(VALUES).map_err(io_error)?;
+        let header = with_checksum(HEADER, &header);
+        values.insert(HEADER, &header[..]).map_err(io_error)?;
+        drop(values);
+        transaction.commit().map_err(io_error)?;
+        *lock(&self.sizes) = database.sizes;
+        read(&database.database, ROWS)
+    }
+}
+
+/// A file that is being filled. Dropping it removes it.
+pub(in super::super) struct NewRecordsFile {
+    database: RowDatabase,
+    path: TemporaryPath,
+}
+
+impl NewRecordsFile {
+    fn add(&mut self, rows: impl Iterator<Item = io::Result<ChangedRow>>) -> io::Result<()> {
+        let transaction = self.database.database.begin_write().map_err(io_error)?;
+        self.database.change(&transaction, ROWS, rows)?;
+        transaction.commit().map_err(io_error)
+    }
+}
+
+/// Removes its file when it is dropped.
+struct TemporaryPath(PathBuf);
+
+impl Drop for TemporaryPath {
+    fn drop(&mut self) {
+        // The file may have been renamed. If it stays, the next start tries again.
+        drop(fs::remove_file(&self.0));
+    }
+}
+
+/// An open file.
+struct RowDatabase {
+    database: Database,
+    /// A second handle, for syncs within a transaction.
+    file: File,
+    sizes: RowSizes,
+}
+
+impl RowDatabase {
+    fn open(path: &Path) -> io::Result<(Self, DiskId, Checkpoint)> {
+        let database = builder().open(path).map_err(io_error)?;
+        let values = read(&database, VALUES)?;
+        let value = |key| {
+            values
+                .get(key)?
+                .ok_or_else(|| invalid("it has no checkpoint"))
+        };
+        let header = format::decode(&value(HEADER)?).map_err(invalid)?;
+        let (_, CheckpointHeader { disk, meta, sizes }) = header;
+        let checkpoint = Checkpoint {
+            meta,
+            acceptor: value(ACCEPTOR)?,
+            rows: Some(read(&database, ROWS)?),
+        };
+        let file = File::options().write(true).open(path)?;
+        Ok((
+            Self {
+                database,
+                file,
+                sizes,
+            },
+            disk,
+            checkpoint,
+        ))
+    }
+
+    fn begin(&self) -> io::Result<WriteTransaction> {
+        let mut transaction = self.database.begin_write().map_err(io_error)?;
+        transaction.set_quick_repair(true);
+        Ok(transaction)
+    }
+
+    fn change(
+        &mut self,
+        transaction: &WriteTransaction,
+        table: BytesTable,
+        changes: impl IntoIterator<Item = io::Result<ChangedRow>>,
+    ) -> io::Result<()> {
+        let mut table = transaction.open_table(table).map_err(io_error)?;
+        for (count, change) in (1..).zip(changes) {
+            let (key, value) = change?;
+            let size = |value: &[u8]| (key.len() + value.len()) as u64;
+            let old = match value.map(|value| with_checksum(&key, &value)) {
+                Some(value) => {
+                    self.sizes.bytes += size(&value);
+                    table.insert(&key[..], &value[..])
+                }
+                None => table.remove(&key[..]),
+            };
+            let old = old.map_err(io_error)?.map_or(0, |old| size(old.value()));
+            self.sizes.bytes = self.sizes.bytes.saturating_sub(old);
+            if count % UNSYNCED_ROWS_MAX == 0 {
+                self.file.sync_data()?;
+            }
+        }
+        self.sizes.peak = self.sizes.peak.max(self.sizes.bytes);
+        Ok(())
+    }
+}
+
+fn builder() -> redb::Builder {
+    let mut builder = Database::builder();
+    builder.set_cache_size(CACHE_BYTES);
+    builder
+}
+
+fn read(database: &Database, table: BytesTable) -> io::Result<StoredRows> {
+    let table = database.begin_read().map_err(io_error)?.open_table(table);
+    Ok(StoredRows(Arc::new(table.map_err(io_error)?)))
+}
+
+/// Makes the names in a directory durable. Some network file systems have no such call.
+fn sync_dir(dir: &Path) -> io::Result<()> {
+    File::open(dir)?
+        .sync_all()
+        .or_else(|error| match error.kind() {
+            io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => Ok(()),
+            _ => Err(error),
+        })
+}
+
+fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+fn open_error(dir: &Path, source: io::Error) -> OpenError {
+    let path = dir.into();
+    match source.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(&DecodeError::OtherVersion(found)) => OpenError::OtherFormat {
+            path,
+            found,
+            newest: FormatVersion::newest(),
+        },
+        _ if source.raw_os_error().is_some() => OpenError::NotUsable { path, source },
+        _ => OpenError::Damaged {
+            path,
+            what: format!("{FILE}: {source}"),
+        },
+    }
+}
+
+/// Locks a mutex even after a panic. That has stopped the replica, and the file must still close.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,20 @@
+//! The table in which a replica keeps its records: `records.redb`, and newer changes in memory.
+//!
+//! The Raft log is the write-ahead log of this table. Applying an entry changes only memory. A
+//! checkpoint writes many changes, and the rest of the applied state, in one durable transaction.
+//!
+//! - `view`: the table at one position of the log.
+//! - `stored`: the rows of one checkpoint, and their checksums.
+//! - `file`: opens, writes and replaces `records.redb`.
+//! - `room`: how full the disk is.
+
+mod file;
+mod room;
+mod stored;
+mod view;
+
+pub(super) use file::{Checkpoint, NewRecordsFile, RecordsFile};
+pub use room::DiskRoom;
+pub(super) use room::Fullness;
+pub(super) use stored::{Row, StoredRows};
+pub(super) use view::{RowChanges, RowView};
