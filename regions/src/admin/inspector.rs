@@ -76,6 +76,13 @@ impl Inspector {
         self.answer(reply, |node| async move { node.retire(name).await });
     }
 
+    /// Begins to move the records of a name to a store, and returns the progress as JSON.
+    pub(crate) fn move_records(&mut self, name: String, to: String, reply: ReplyPort<AdminReply>) {
+        self.answer(reply, |node| async move {
+            super::move_records::begin(&node.parts()?.names, &name, &to).await
+        });
+    }
+
     /// As `retire`, on this node only.
     pub(crate) fn retire_own(&mut self, name: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.retire_own(name).await });

@@ -2,6 +2,7 @@
 //!
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.
+//! - `move_records`: moves the records of a name to another store.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
 //! - `json`, `tree`: the answers as types.
@@ -13,6 +14,7 @@ mod gauges;
 mod http;
 mod inspector;
 pub(crate) mod json;
+mod move_records;
 mod names;
 mod node;
 mod plan;
@@ -24,6 +26,8 @@ mod tree;
 pub(crate) use self::gauges::update as update_metrics;
 #[cfg(feature = "cli")]
 pub(crate) use self::inspector::{INSPECTOR, Inspector, drain};
+#[cfg(feature = "cli")]
+pub(crate) use self::move_records::MoveProgress;
 #[cfg(feature = "cli")]
 pub(crate) use self::names::more_helpful;
 pub(crate) use self::node::{AdminNode, NodeParts};

@@ -8,6 +8,7 @@ use quorate::{ActorRef, System};
 use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
+use crate::hosting::NamedRecords;
 use crate::id::{MemberName, ResourceId, name_of};
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
 use crate::rpc::Sessions;
@@ -29,7 +30,7 @@ pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_mins(5);
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
 
 pub(crate) const NOT_FOUND: u16 = 404;
-const CONFLICT: u16 = 409;
+pub(super) const CONFLICT: u16 = 409;
 const NO_RECORDER: u16 = 501;
 pub(super) const NO_ANSWER: u16 = 502;
 const NOT_READY: u16 = 503;
@@ -60,6 +61,8 @@ pub(crate) struct NodeParts {
     pub(crate) sessions: Arc<Sessions>,
     /// How long a singleton is away at most after a loss.
     pub(crate) fail_over_max: Duration,
+    /// The records of keyed actors and cluster supervisors.
+    pub(crate) names: Vec<NamedRecords>,
 }
 
 impl AdminNode {

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
+use crate::config::StoreKind;
+
 /// Shows and operates a cluster.
 ///
 /// Exit codes: 0 all is well; 1 there is a problem, or a request was refused; 2 the command line is
@@ -82,6 +84,14 @@ pub(super) enum Question {
         name: String,
         /// The region
         region: String,
+    },
+    /// Move the records of a name to another store, while calls go on
+    MoveRecords {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The store
+        #[arg(long, value_name = "regions|postgres")]
+        to: StoreKind,
     },
     /// Say what would move, and what would stop, if a region or a node were lost
     Plan {

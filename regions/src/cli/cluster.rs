@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use super::Exit;
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
+use super::move_records;
 use super::print::Printer;
 use crate::admin::json::JsonStatus;
 use crate::admin::{AdminReply, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
@@ -80,6 +81,21 @@ async fn answer(
                 async move { node.retire(name).timeout(SLOW_ANSWER_TIMEOUT).await }
             });
             done(printer, retired.await?)
+        }
+        Question::MoveRecords { name, to } => {
+            let begin = |node: ActorRef<Inspector>| {
+                let (name, to) = (name.clone(), to.to_string());
+                async move {
+                    node.move_records(name, to)
+                        .timeout(SLOW_ANSWER_TIMEOUT)
+                        .await
+                }
+            };
+            let ask = || async {
+                let first = any_inspector(client, region).await?;
+                read(&ask_about_name(client, first, begin).await?)
+            };
+            move_records::follow(printer, to, ask).await?
         }
         Question::Plan { without } => {
             // A node of an earlier release plans for its own names only.

@@ -7,6 +7,7 @@
 //! - `arguments`: the command line.
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
+//! - `move_records`: follows a move to another store.
 //! - `print`: tables and colours, on a terminal.
 
 mod answers;
@@ -14,6 +15,7 @@ mod arguments;
 mod check;
 mod cluster;
 mod discover;
+mod move_records;
 mod print;
 
 use std::ffi::OsString;

@@ -136,7 +136,14 @@ impl HostedName {
                 tracing::warn!("{problem}");
             }
         }
-        problems.into_iter().flatten().collect()
+        // The database logs its own failures.
+        let is_in_database = |shard| {
+            self.marker(shard)
+                .is_some_and(|it| it.store != StoreKind::Regions)
+        };
+        let database = self.node.upgrade().and_then(|node| node.stores.problem());
+        let database = database.filter(|_| self.shards.iter().any(is_in_database));
+        problems.into_iter().flatten().chain(database).collect()
     }
 
     /// Returns the marker of a shard in this node's replica, which may lag behind.
@@ -184,7 +191,7 @@ impl ShardBackend for NodeBackend {
         self.name.refusal(marker)
     }
 
-    fn claim(&self, store: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity> {
+    fn claim(&self, store: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
         let Some(node) = self.name.node.upgrade() else {
             return Box::pin(std::future::ready(Err(SaveError::InDoubt)));
         };

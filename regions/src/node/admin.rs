@@ -47,6 +47,7 @@ impl Admin {
             app: node.app.clone(),
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
+            names: node.names.clone(),
         };
         self.node.set(parts).await;
         self.tasks

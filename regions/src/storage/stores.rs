@@ -34,7 +34,7 @@ pub(super) trait ExternalStore: Send + Sync {
         &self,
         shard: &ResourceId,
         epoch: Epoch,
-        known: StoreIdentity,
+        known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity>;
 
     fn get(&self, identity: StoreIdentity, view: Option<View>) -> Arc<dyn RecordStore>;
@@ -80,16 +80,17 @@ impl Stores {
     }
 
     /// Reserves a shard in a store, before its marker names that store. `known` is the marker's
-    /// identity so far, and the result replaces it.
+    /// identity so far, and the result replaces it. Only a shard without a marker takes over
+    /// records that another cluster has left.
     pub(crate) fn claim(
         &self,
         kind: StoreKind,
         shard: &ResourceId,
         epoch: Epoch,
-        known: StoreIdentity,
+        known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity> {
         match (kind, self.database()) {
-            (StoreKind::Regions, _) => Box::pin(ready(Ok(known))),
+            (StoreKind::Regions, _) => Box::pin(ready(Ok(known.unwrap_or_default()))),
             (StoreKind::Postgres, Ok(database)) => database.claim(shard, epoch, known),
             (StoreKind::Postgres, Err(error)) => Box::pin(ready(Err(error))),
         }

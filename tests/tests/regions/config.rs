@@ -11,6 +11,7 @@ mod environment;
 mod lost_group;
 mod networks;
 mod random_input;
+mod stores;
 mod survival;
 mod syntax;
 

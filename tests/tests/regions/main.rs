@@ -20,6 +20,7 @@ pub mod lease_sim;
 pub mod lost_region;
 pub mod operator;
 pub mod overrun;
+pub mod postgres;
 pub mod process;
 pub mod readme;
 pub mod received_refs;

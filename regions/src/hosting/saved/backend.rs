@@ -25,7 +25,8 @@ pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
     fn refusal(&self, marker: &Marker) -> Option<String>;
 
     /// Prepares a store before a marker names it. Returns the identity for that marker.
-    fn claim(&self, store: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity>;
+    /// `known` is the identity in the present marker, if the shard has one.
+    fn claim(&self, store: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity>;
 
     /// Opens the shard in a store. Fails if the node's file does not describe the store.
     fn open(

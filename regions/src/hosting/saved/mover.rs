@@ -38,8 +38,6 @@ pub(super) struct Mover {
     requests: mpsc::Receiver<MoveRequest>,
     /// A store is opened once in an epoch, because it numbers the saves of that epoch.
     opened: Vec<(StoreKind, Arc<dyn ShardStore>)>,
-    /// The identity from the last claim, which the marker may not have yet.
-    claimed: Option<StoreIdentity>,
 }
 
 impl Mover {
@@ -53,7 +51,6 @@ impl Mover {
             state,
             requests,
             opened: Vec::new(),
-            claimed: None,
         }
     }
 
@@ -87,8 +84,23 @@ impl Mover {
     /// Loads the state of the shard. An empty shard gets its marker before its first request.
     async fn open(&mut self) -> Result<StoreAccess, SaveError> {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
-        let ready = || tokio::time::timeout(READY_WAIT, self.records.backend.ready());
-        if marker.is_none() && map.is_empty() && ready().await.is_ok() {
+        let backend = Arc::clone(&self.records.backend);
+        if marker.is_none() && map.is_empty() {
+            if backend.first_store() != StoreKind::Regions {
+                // The database may have records of a lost cluster, which the map would hide.
+                if tokio::time::timeout(PAUSE_MAX, backend.ready())
+                    .await
+                    .is_err()
+                {
+                    let why = "a database needs format 2; give all nodes the new release";
+                    return Err(SaveError::Failed(why.into()));
+                }
+            } else if tokio::time::timeout(READY_WAIT, backend.ready())
+                .await
+                .is_err()
+            {
+                return self.access(marker, map);
+            }
             let marker = self.first_marker().await?;
             return match self.state.save(Some(marker.encode(&map)?)).await {
                 Ok(()) => self.access(Some(marker), map),
@@ -128,12 +140,12 @@ impl Mover {
     }
 
     async fn first_marker(&mut self) -> Result<Marker, SaveError> {
-        self.claim(Marker {
+        let marker = Marker {
             store: self.records.backend.first_store(),
             identity: StoreIdentity::default(),
             stage: MoveStage::Settled,
-        })
-        .await
+        };
+        self.claim(marker, None).await
     }
 
     async fn begin_move(&mut self, from: Marker, to: StoreKind) -> Result<(), SaveError> {
@@ -142,21 +154,28 @@ impl Mover {
             identity: from.identity,
             stage: MoveStage::Copying(from.store),
         };
-        let marker = self.claim(marker).await?;
-        // A record from an earlier time in the target would hide the source's, or revive its key.
-        let target = self.store(to, marker.identity)?;
-        self.clear(&target).await?;
+        let marker = self.claim(marker, Some(from.identity)).await?;
+        if marker.identity == from.identity {
+            // A record from an earlier time would hide the source's, or revive its key.
+            let target = self.store(to, marker.identity)?;
+            self.clear(&target).await?;
+        } else {
+            // The target is new and empty. Opening it makes the claim final, so that waits.
+            self.opened.retain(|(kind, _)| *kind != to);
+        }
         self.switch(marker, None).await
     }
 
     /// Prepares the store of a new marker, and returns the marker with the store's identity.
-    async fn claim(&mut self, marker: Marker) -> Result<Marker, SaveError> {
+    async fn claim(
+        &self,
+        marker: Marker,
+        known: Option<StoreIdentity>,
+    ) -> Result<Marker, SaveError> {
         if let Some(why) = self.records.backend.refusal(&marker) {
             return Err(SaveError::Failed(why));
         }
-        let known = self.claimed.unwrap_or(marker.identity);
         let identity = self.records.backend.claim(marker.store, known).await?;
-        self.claimed = Some(identity);
         Ok(Marker { identity, ..marker })
     }
 

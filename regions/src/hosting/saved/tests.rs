@@ -155,8 +155,8 @@ impl ShardBackend for Holder {
         None
     }
 
-    fn claim(&self, _: StoreKind, known: StoreIdentity) -> Storing<StoreIdentity> {
-        self.step(|_| known)
+    fn claim(&self, _: StoreKind, known: Option<StoreIdentity>) -> Storing<StoreIdentity> {
+        self.step(|_| known.unwrap_or_default())
     }
 
     fn open(&self, store: StoreKind, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {

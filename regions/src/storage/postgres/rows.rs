@@ -68,11 +68,28 @@ impl DatabaseRows {
     }
 
     /// Makes this owner the shard's, unless `known` is its owner already. Returns the owner.
-    pub(super) async fn claim(&self, known: StoreIdentity) -> Queried<StoreIdentity> {
-        match self.owner_and_epoch().await? {
-            Some((Some(owner), _)) if owner == known.0 => return Ok(known),
-            Some((None, _)) => drop(self.query(sql::ADOPT, &[]).await?),
-            _ => {}
+    pub(super) async fn claim(&self, known: Option<StoreIdentity>) -> Queried<StoreIdentity> {
+        let owner = self.owner_and_epoch().await?.map(|(owner, _)| owner);
+        if let Some(known) = known {
+            if owner == Some(Some(known.0)) {
+                return Ok(known);
+            }
+            let (name, (first, end)) = (&self.name, self.ids());
+            if !self
+                .pool
+                .query(sql::ANY_RECORD, &[&first, &end])
+                .await?
+                .is_empty()
+            {
+                return Err(DatabaseError::Unusable(format!(
+                    "PostgreSQL already has records of {name} from another cluster, and a move \
+                     would replace them; correct postgres.url_file, or delete them. To use them, \
+                     form this cluster anew with `store = \"postgres\"`"
+                )));
+            }
+        }
+        if owner == Some(None) {
+            self.query(sql::ADOPT, &[]).await?;
         }
         let values: &SqlValues = &[&self.shard, &self.owner, &self.epoch];
         if self.pool.query(sql::CLAIM, values).await?.is_empty() {
@@ -249,10 +266,14 @@ impl DatabaseRows {
 
     /// Runs a statement with the five common parameters, and then these values.
     async fn query(&self, sql: &'static str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
-        // The semicolon is the byte after the colon.
-        let (first, end) = (self.id(""), format!("{};", self.shard).into_bytes());
+        let (first, end) = self.ids();
         let common: &SqlValues = &[&self.shard, &self.owner, &self.epoch, &first, &end];
         self.pool.query(sql, &[common, values].concat()).await
+    }
+
+    /// Returns the range of the shard's ids. The semicolon is the byte after the colon.
+    fn ids(&self) -> (Vec<u8>, Vec<u8>) {
+        (self.id(""), format!("{};", self.shard).into_bytes())
     }
 
     /// Returns the primary key. Bytes have the same order in every collation, and may be zero.

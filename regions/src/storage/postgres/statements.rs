@@ -1,4 +1,4 @@
-//! The statements. Their first parameters are the same: `$1` the shard, `$2` its owner, `$3` the
+//! The statements. Most begin with the same parameters: `$1` the shard, `$2` its owner, `$3` the
 //! epoch, and `$4` to `$5` the range of the ids of the shard's records.
 //!
 //! No statement changes a table twice, which CockroachDB refuses. Each is correct at every level of
@@ -50,6 +50,9 @@ macro_rules! change {
 }
 
 pub(super) const OWNER: &str = "SELECT owner, epoch FROM quorate_shards WHERE shard = $1";
+
+pub(super) const ANY_RECORD: &str =
+    "SELECT 1 FROM quorate_records WHERE id >= $1 AND id < $2 LIMIT 1";
 
 /// Adds a shard. Replaces a claim that was never opened, whose holder may have saved no marker.
 pub(super) const CLAIM: &str = "

@@ -59,10 +59,10 @@ impl ExternalStore for Postgres {
         &self,
         shard: &ResourceId,
         epoch: Epoch,
-        known: StoreIdentity,
+        known: Option<StoreIdentity>,
     ) -> Storing<StoreIdentity> {
         // Repeated claims must be equal: a late one would replace the owner that the marker has.
-        let owner = mix(mix(self.seed ^ epoch.0) ^ known.0.cast_unsigned());
+        let owner = mix(mix(self.seed ^ epoch.0) ^ known.unwrap_or_default().0.cast_unsigned());
         let rows = self.rows(shard, StoreIdentity(owner.cast_signed()), Some(epoch));
         Box::pin(async move { Ok(rows.pool.retries().run(|| rows.claim(known)).await?) })
     }

@@ -1,0 +1,57 @@
+//! Begins the move of a name's records to another store, and says how far it is.
+
+use serde::{Deserialize, Serialize};
+
+use crate::config::StoreKind;
+use crate::hosting::{NamedRecords, ReadError};
+use crate::id::name_of;
+
+use super::names;
+use super::node::{AdminReply, CONFLICT, NOT_FOUND, json};
+
+/// The progress of a move.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct MoveProgress {
+    /// The name with its scope.
+    pub(crate) name: String,
+    /// The number of shards that have not arrived. `None` if a holder is silent.
+    pub(crate) remaining: Option<usize>,
+    /// The reason why the move does not advance at present.
+    pub(crate) obstacle: Option<String>,
+}
+
+/// Begins the move of each shard that needs one. The request may be repeated.
+pub(super) async fn begin(all: &[NamedRecords], name: &str, to: &str) -> AdminReply {
+    let unknown = |_| (NOT_FOUND, format!("the node knows no store {to:?}"));
+    let to: StoreKind = to.parse().map_err(unknown)?;
+    let full_name = |records: &NamedRecords| name_of(&records.shards()[0]);
+    let name = names::find(&all.iter().map(full_name).collect(), name)?;
+    let records = all.iter().find(|it| full_name(it) == name);
+    let records = records.expect("the name was found among these");
+    let (remaining, obstacle) = match records.move_to(to).await {
+        Ok(mut shards) => {
+            shards.retain(|it| !it.is_settled_in(to));
+            (
+                Some(shards.len()),
+                shards.into_iter().find_map(|it| it.problem),
+            )
+        }
+        Err(error @ ReadError::Unreachable(_)) => (None, Some(error.to_string())),
+        Err(error) => {
+            let why = match error {
+                ReadError::Store(why) => why,
+                error => error.to_string(),
+            };
+            let advice = "Other shards may have moved; run the command again to go on.";
+            return Err((
+                CONFLICT,
+                format!("a shard of {name} cannot move: {why}\n{advice}"),
+            ));
+        }
+    };
+    json(&MoveProgress {
+        name,
+        remaining,
+        obstacle,
+    })
+}

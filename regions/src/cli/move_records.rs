@@ -1,0 +1,44 @@
+//! `quorate move-records`: begins a move, and waits for its end.
+
+use std::time::Duration;
+
+use super::Exit;
+use super::print::Printer;
+use crate::admin::MoveProgress;
+use crate::config::StoreKind;
+
+/// The time between two requests.
+const ASK_EVERY: Duration = Duration::from_secs(1);
+
+/// Repeats the request `ask` until all shards have arrived, and prints each change.
+pub(super) async fn follow<F>(
+    printer: &mut Printer<'_>,
+    to: StoreKind,
+    ask: impl Fn() -> F,
+) -> Result<Exit, String>
+where
+    F: Future<Output = Result<MoveProgress, String>>,
+{
+    let mut shown = String::new();
+    loop {
+        let MoveProgress {
+            name,
+            remaining,
+            obstacle,
+        } = ask().await?;
+        if remaining == Some(0) {
+            printer.good(format!(
+                "the records of {name} are in {to}; write `store = \"{to}\"` into the nodes' files"
+            ));
+            return Ok(Exit::Well);
+        }
+        let remaining = remaining.map(|count| format!("shards still moving: {count}"));
+        let line: Vec<_> = remaining.into_iter().chain(obstacle).collect();
+        let line = line.join("; ");
+        if line != shown {
+            printer.progress(format_args!("{line}; Ctrl-C does not cancel the move"));
+            shown = line;
+        }
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+}

@@ -1,0 +1,154 @@
+//! Records in PostgreSQL. `.ci/postgres` runs the ignored tests, each with a server of its own.
+
+mod failures;
+mod mistakes;
+mod proxy;
+mod records;
+mod server;
+
+use std::convert::identity;
+
+use quorate::prelude::*;
+use quorate_regions::cli::{self, Exit};
+use quorate_regions::config::ConfigBuilder;
+use quorate_regions::testing::{TestCluster, TestNode};
+use quorate_regions::{ClusterBuilder, ClusterSupervisor};
+use tests::PATIENCE;
+use tests::three_regions::until;
+
+use self::server::Server;
+
+static CARTS: Name<Cart> = Name::new("carts");
+static CHILDREN: Name<ClusterSupervisor<Cart, u64>> = Name::new("children");
+const DAY: Duration = Duration::from_hours(24);
+const ONE_NODE: [(&str, usize); 1] = [("east", 1)];
+
+/// The cart of one customer.
+#[actor]
+pub struct Cart(Vec<String>);
+
+#[actor]
+impl Cart {
+    #[init]
+    fn open(#[saved] items: Option<Vec<String>>) -> Self {
+        Self(items.unwrap_or_default())
+    }
+
+    /// Adds an item unless the cart has it, so a call may be repeated.
+    pub async fn add(&mut self, item: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        if !self.0.contains(&item) {
+            self.0.push(item);
+        }
+        cx.save(&self.0).await
+    }
+
+    /// Adds a gift after a day.
+    pub async fn promise(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind("gift", |me| me.add("gift"), DAY).await
+    }
+
+    /// Returns the items.
+    pub fn items(&mut self) -> Vec<String> {
+        self.0.clone()
+    }
+}
+
+fn spec() -> ChildSpec<Cart> {
+    Cart::spec().view(|items: &Vec<String>| serde_json::json!(items))
+}
+
+fn program(node: ClusterBuilder) -> ClusterBuilder {
+    node.keyed(CARTS, |key| {
+        if key == "brief" {
+            spec().forget_after(DAY)
+        } else {
+            spec()
+        }
+    })
+}
+
+fn in_postgres(config: ConfigBuilder) -> ConfigBuilder {
+    config.set("singletons.carts.store", "postgres")
+}
+
+async fn start(
+    server: &Server,
+    regions: &[(&str, usize)],
+    configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
+    program: fn(ClusterBuilder) -> ClusterBuilder,
+) -> TestCluster {
+    let configure = |config| {
+        configure(config)
+            .set("postgres.url_file", server.file("url"))
+            .set("postgres.timeout", "2s")
+    };
+    let cluster = TestCluster::start_with(regions, configure, program);
+    cluster.await.expect("it starts")
+}
+
+async fn add(node: &TestNode, key: &str, item: &str) {
+    let cart = node.keyed(CARTS).get(key);
+    until("a save", async || cart.add(item).await.ok()?.ok()).await;
+}
+
+/// Returns the first answer of a cart.
+async fn items(node: &TestNode, key: &str) -> Vec<String> {
+    let cart = node.keyed(CARTS).get(key);
+    until("the items", async || cart.items().await.ok()).await
+}
+
+/// Waits until saves of a key fail for this reason. No save may succeed before.
+async fn assert_refused(node: &TestNode, key: &str, reason: &'static str) {
+    let cart = node.keyed(CARTS).get(key);
+    until(reason, async || {
+        let saved = cart.add("refused").await;
+        assert!(!matches!(saved, Ok(Ok(()))), "{reason}");
+        let (_, status) = quorate(node, "status").await;
+        assert!(!format!("{saved:?} {status}").contains(server::PASSWORD));
+        status.contains(reason).then_some(())
+    })
+    .await;
+}
+
+async fn views(server: &Server, key: &str) -> Vec<String> {
+    server
+        .sql(&format!(
+            "SELECT view FROM quorate_records WHERE key = '{key}' ORDER BY name"
+        ))
+        .await
+}
+
+async fn quorate(node: &TestNode, command: &str) -> (Exit, String) {
+    let file = node.config_file().to_str().expect("a name in Unicode");
+    let arguments = ["quorate", "--config", file]
+        .into_iter()
+        .chain(command.split(' '));
+    let mut output = Vec::new();
+    let exit = cli::run(arguments.map(std::ffi::OsString::from), &mut output, false);
+    let exit = tokio::time::timeout(PATIENCE, exit).await.expect(command);
+    (exit, String::from_utf8(output).expect("text"))
+}
+
+#[tokio::test]
+async fn a_node_does_not_start_with_a_wrong_url_and_does_not_print_it() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, "host=/nowhere password=open sesame=1").expect("a file");
+    let configure = |config: ConfigBuilder| config.set("postgres.url_file", file.path());
+    let error = TestCluster::start_with(&ONE_NODE, configure, identity).await;
+    let error = format!("{0} {0:?}", error.expect_err("it is refused"));
+    assert!(
+        error.contains("is invalid") && !error.contains("sesame"),
+        "{error}"
+    );
+}
+
+#[tokio::test]
+async fn a_singleton_has_no_store() {
+    let configure = |config: ConfigBuilder| config.set("singletons.carts.store", "regions");
+    let error = TestCluster::start_with(&ONE_NODE, configure, |it| it.singleton(CARTS, spec()));
+    let error = error.await.expect_err("it is refused").to_string();
+    assert!(
+        error.contains("remove `store` from [singletons.carts]"),
+        "{error}"
+    );
+}

@@ -1,0 +1,114 @@
+//! Wrong files, wrong databases and wrong clusters. None of them starts a key empty.
+
+use std::convert::identity;
+use std::fs;
+
+use quorate_regions::cli::Exit;
+use tests::authority::Authority;
+use tests::three_regions::until;
+
+use super::server::{PASSWORD, Server};
+use super::{ONE_NODE, add, assert_refused, in_postgres, items, program, quorate, start, views};
+
+/// Returns the statement of the manual that begins with these words, for the cluster of a test.
+fn from_the_manual(start: &str) -> String {
+    let mut blocks = include_str!("../../../../regions/src/docs/postgres.md").split("```");
+    let block = blocks.find_map(|it| it.strip_prefix("sql\n").filter(|it| it.starts_with(start)));
+    block.expect(start).replace("shop", "test")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: run .ci/postgres"]
+async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
+    let server = Server::new().await;
+    let with_tls = |config| in_postgres(config).set("postgres.ca", server.file("ca"));
+    let cluster = start(&server, &ONE_NODE, with_tls, program).await;
+    let node = cluster.node("east", 0);
+    add(node, "ann", "tea").await;
+    let encrypted = "SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid)
+        WHERE application_name = 'quorate'";
+    assert_eq!(server.sql(encrypted).await, ["t"]);
+    let opened = "SELECT count(*) FROM quorate_shards WHERE is_opened";
+    until("all shards", async || {
+        (server.sql(opened).await == ["64"]).then_some(())
+    })
+    .await;
+
+    server.set_url(PASSWORD, "127.0.0.1", "postgres");
+    assert_refused(node, "ann", "not valid for name").await;
+    server.set_url(&PASSWORD.repeat(2), "localhost", "postgres");
+    assert_refused(node, "ann", "password authentication failed").await;
+    let ca = fs::read_to_string(server.file("ca")).expect("a file");
+    server.write("ca", &Authority::generate().pem);
+    assert_refused(node, "ann", "BadSignature").await;
+    server.write("ca", &ca);
+    server.sql("CREATE DATABASE other").await;
+    server.set_url(PASSWORD, "localhost", "other");
+    assert_refused(node, "ann", "another database").await;
+    server.sql("UPDATE quorate_schema SET version = 2").await;
+    server.set_url(PASSWORD, "localhost", "postgres");
+    assert_refused(node, "ann", "have version 2").await;
+
+    let file = fs::read_to_string(node.config_file()).expect("a file");
+    let restart_without = async |word, line| {
+        let lines = file.lines().filter(|it| !it.contains::<&str>(word));
+        let lines: Vec<_> = lines.chain([line]).collect();
+        fs::write(node.config_file(), lines.join("\n")).expect("a file");
+        node.restart().await.expect("it starts");
+    };
+    restart_without("carts.store", r#"singletons.carts.store = "regions""#).await;
+    server.sql("UPDATE quorate_schema SET version = 1").await;
+    assert_refused(node, "ann", "move-records").await;
+    restart_without("postgres", "").await;
+    assert_refused(node, "ann", "no section [postgres]").await;
+    restart_without("carts.store", "").await;
+    assert_eq!(items(node, "ann").await, ["tea"]);
+
+    server.sql("TRUNCATE quorate_records").await;
+    assert_refused(node, "ann", "was emptied").await;
+    server.sql(&from_the_manual("INSERT")).await;
+    add(node, "ann", "milk").await;
+    assert!(!items(node, "ann").await.contains(&"tea".to_owned()));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: run .ci/postgres"]
+async fn a_cluster_gets_the_records_of_another_only_from_an_operator() {
+    let server = Server::new().await;
+    let high_epochs = |config| in_postgres(config).set("cluster.epochs_after", 1_i64 << 50);
+    let other_name = |config| in_postgres(config).set("cluster.name", "west-shop");
+    let (lost, neighbour) = tokio::join!(
+        start(&server, &ONE_NODE, high_epochs, program),
+        start(&server, &ONE_NODE, other_name, program)
+    );
+    add(lost.node("east", 0), "ann", "tea").await;
+    add(neighbour.node("east", 0), "ann", "milk").await;
+    let both = [r#"["tea"]"#, r#"["milk"]"#];
+    assert_eq!(views(&server, "ann").await, both);
+    tokio::join!(lost.kill("east"), neighbour.kill("east"));
+
+    let (anew, in_regions) = tokio::join!(
+        start(&server, &ONE_NODE, in_postgres, program),
+        start(&server, &ONE_NODE, identity, program)
+    );
+    assert_refused(anew.node("east", 0), "ann", "another cluster").await;
+    anew.kill("east").await;
+    server.sql(&from_the_manual("UPDATE")).await;
+
+    // A move would replace the released records.
+    let (exit, text) = quorate(
+        in_regions.node("east", 0),
+        "move-records carts --to postgres",
+    )
+    .await;
+    assert!(
+        exit == Exit::Problem && text.contains("already has"),
+        "{text}"
+    );
+    in_regions.kill("east").await;
+
+    anew.restart("east").await.expect("it starts");
+    assert_eq!(items(anew.node("east", 0), "ann").await, ["tea"]);
+    add(anew.node("east", 0), "ann", "tea").await;
+    assert_eq!(views(&server, "ann").await, both);
+}
