@@ -44,7 +44,7 @@ impl Cart {
 
     /// Adds a gift after a day.
     pub async fn promise(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.remind("gift", |me| me.add("gift"), DAY).await
+        cx.remind("gift", |me| me.add("gift".into()), DAY).await
     }
 
     /// Returns the items.
@@ -71,16 +71,20 @@ fn in_postgres(config: ConfigBuilder) -> ConfigBuilder {
     config.set("singletons.carts.store", "postgres")
 }
 
+/// Lets requests fail soon.
+fn impatient(config: ConfigBuilder) -> ConfigBuilder {
+    in_postgres(config).set("postgres.timeout", "1s")
+}
+
 async fn start(
     server: &Server,
     regions: &[(&str, usize)],
     configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
     program: fn(ClusterBuilder) -> ClusterBuilder,
 ) -> TestCluster {
-    let configure = |config| {
-        configure(config)
-            .set("postgres.url_file", server.file("url"))
-            .set("postgres.timeout", "2s")
+    let configure = |config: ConfigBuilder| {
+        let config = config.set("postgres.url_file", server.file("url"));
+        configure(config.set("postgres.timeout", PATIENCE))
     };
     let cluster = TestCluster::start_with(regions, configure, program);
     cluster.await.expect("it starts")
@@ -88,7 +92,7 @@ async fn start(
 
 async fn add(node: &TestNode, key: &str, item: &str) {
     let cart = node.keyed(CARTS).get(key);
-    until("a save", async || cart.add(item).await.ok()?.ok()).await;
+    until("a save", async || cart.add(item.into()).await.ok()?.ok()).await;
 }
 
 /// Returns the first answer of a cart.
@@ -101,7 +105,7 @@ async fn items(node: &TestNode, key: &str) -> Vec<String> {
 async fn assert_refused(node: &TestNode, key: &str, reason: &'static str) {
     let cart = node.keyed(CARTS).get(key);
     until(reason, async || {
-        let saved = cart.add("refused").await;
+        let saved = cart.add("refused".into()).await;
         assert!(!matches!(saved, Ok(Ok(()))), "{reason}");
         let (_, status) = quorate(node, "status").await;
         assert!(!format!("{saved:?} {status}").contains(server::PASSWORD));

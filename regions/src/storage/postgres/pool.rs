@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
 use tokio::task::{AbortHandle, spawn_blocking};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::types::ToSql;
 use tokio_postgres::{Client, Row, Statement};
 
@@ -20,6 +20,8 @@ use super::schema;
 /// The pause after a request's first failure. Each later pause is twice as long.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// The time after a failure to connect in which requests share its error.
+const RECONNECT_DELAY: Duration = Duration::from_millis(200);
 
 /// The values of a statement.
 pub(super) type SqlValues<'a> = [&'a (dyn ToSql + Sync)];
@@ -29,6 +31,8 @@ pub(super) struct ConnectionPool {
     section: PostgresConfig,
     permits: Semaphore,
     idle: Mutex<Vec<PooledConnection>>,
+    /// The last failure to connect. It is locked while a connection is being made.
+    connecting: Arc<tokio::sync::Mutex<Option<(Instant, DatabaseError)>>>,
 }
 
 struct PooledConnection {
@@ -49,6 +53,7 @@ impl ConnectionPool {
         Self {
             permits: Semaphore::new(section.connections.into()),
             idle: Mutex::default(),
+            connecting: Arc::default(),
             section,
         }
     }
@@ -63,15 +68,17 @@ impl ConnectionPool {
 
     /// Runs a statement, without a time limit. Dropping the future closes its connection.
     pub(super) async fn query(
-        &self,
+        self: &Arc<Self>,
         sql: &'static str,
         values: &SqlValues<'_>,
     ) -> Result<Vec<Row>, DatabaseError> {
         let _permit = self.permits.acquire().await;
-        let idle = std::iter::from_fn(|| self.idle().pop()).find(|it| !it.client.is_closed());
-        let mut connection = match idle {
-            Some(connection) => connection,
-            None => Box::pin(self.connect()).await?,
+        let mut connection = loop {
+            let idle = std::iter::from_fn(|| self.idle().pop()).find(|it| !it.client.is_closed());
+            match idle {
+                Some(connection) => break connection,
+                None => self.grow().await?,
+            }
         };
         let result = connection.query(sql, values).await;
         // After a fail-over, the connection may lead to a server that only reads.
@@ -79,6 +86,29 @@ impl ConnectionPool {
             self.idle().push(connection);
         }
         result
+    }
+
+    /// Adds a connection unless one is idle. The attempt outlives its request: requests that have
+    /// waited long would otherwise abandon one handshake after the other.
+    async fn grow(self: &Arc<Self>) -> Result<(), DatabaseError> {
+        let mut failure = Arc::clone(&self.connecting).lock_owned().await;
+        if !self.idle().is_empty() {
+            return Ok(());
+        }
+        if let Some((at, error)) = &*failure
+            && at.elapsed() < RECONNECT_DELAY
+        {
+            return Err(error.clone());
+        }
+        let pool = Arc::clone(self);
+        let attempt = tokio::spawn(async move {
+            let made = timeout(pool.section.timeout, pool.connect()).await;
+            let made = made.unwrap_or_else(|_| Err(DatabaseError::timeout()));
+            *failure = made.as_ref().err().map(|it| (Instant::now(), it.clone()));
+            made.map(|connection| pool.idle().push(connection))
+        });
+        let ended = attempt.await;
+        ended.map_err(|error| DatabaseError::Unavailable(error.to_string()))?
     }
 
     async fn connect(&self) -> Result<PooledConnection, DatabaseError> {

@@ -3,13 +3,13 @@
 use tests::three_regions::{ONE_NODE_EACH, until};
 
 use super::server::Server;
-use super::{CARTS, add, assert_refused, in_postgres, items, program, start, views};
+use super::{CARTS, add, assert_refused, impatient, items, program, start, views};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL: run .ci/postgres"]
 async fn confirmed_saves_outlive_failures_and_late_writes_change_nothing() {
     let server = Server::new().await;
-    let cluster = start(&server, &ONE_NODE_EACH, in_postgres, program).await;
+    let cluster = start(&server, &ONE_NODE_EACH, impatient, program).await;
     cluster.settle().await.expect("it settles");
     let (node, proxy) = (cluster.node("east", 0), &server.proxy);
     let carts = node.keyed(CARTS);
@@ -31,7 +31,7 @@ async fn confirmed_saves_outlive_failures_and_late_writes_change_nothing() {
     proxy.hold(Some("poison"));
     let doubt = async |key| {
         until("a write in doubt", async || {
-            let saved = carts.get(key).add("poison").await;
+            let saved = carts.get(key).add("poison".into()).await;
             assert!(!matches!(saved, Ok(Ok(()))));
             proxy.is_holding().then_some(())
         })
@@ -54,7 +54,7 @@ async fn confirmed_saves_outlive_failures_and_late_writes_change_nothing() {
         all.find(|it| it.resource.name.as_str() == shard)?.holder
     })
     .await;
-    let holder = cluster.node(holder.region.as_str(), 0);
+    let holder = cluster.node(holder.region.expect("a member").as_str(), 0);
     let node = cluster.nodes().find(|it| it.name() != holder.name());
     let node = node.expect("three nodes");
     tokio::select! {

@@ -8,7 +8,9 @@ use tests::authority::Authority;
 use tests::three_regions::until;
 
 use super::server::{PASSWORD, Server};
-use super::{ONE_NODE, add, assert_refused, in_postgres, items, program, quorate, start, views};
+use super::{
+    ONE_NODE, add, assert_refused, impatient, in_postgres, items, program, quorate, start, views,
+};
 
 /// Returns the statement of the manual that begins with these words, for the cluster of a test.
 fn from_the_manual(start: &str) -> String {
@@ -21,7 +23,7 @@ fn from_the_manual(start: &str) -> String {
 #[ignore = "needs PostgreSQL: run .ci/postgres"]
 async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
     let server = Server::new().await;
-    let with_tls = |config| in_postgres(config).set("postgres.ca", server.file("ca"));
+    let with_tls = |config| impatient(config).set("postgres.ca", server.file("ca"));
     let cluster = start(&server, &ONE_NODE, with_tls, program).await;
     let node = cluster.node("east", 0);
     add(node, "ann", "tea").await;

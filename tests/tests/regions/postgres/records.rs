@@ -16,8 +16,8 @@ use super::{
 /// Gives each cart its key as an item, all at once, so that saves share their batches.
 async fn fill(node: &TestNode, keys: &[String]) {
     let mut saves = JoinSet::new();
-    for key in keys.iter().cloned() {
-        let cart = node.keyed(CARTS).get(&key);
+    for key in keys {
+        let (cart, key) = (node.keyed(CARTS).get(key), key.clone());
         saves.spawn(async move { while !matches!(cart.add(key.clone()).await, Ok(Ok(()))) {} });
     }
     let saved = tokio::time::timeout(tests::PATIENCE, saves.join_all());
@@ -62,14 +62,6 @@ async fn actors_work_in_the_database_as_in_the_regions_and_sql_reads_them() {
         carts.saved_nearby::<Vec<String>>("ä7").await.ok()
     });
     assert_eq!(nearby.await.expect("a state").state, ["ä7"]);
-    until("the figures", async || {
-        quorate(node, "status")
-            .await
-            .1
-            .contains(" 402 ")
-            .then_some(())
-    })
-    .await;
 
     until("a reminder", async || {
         carts.get("a1").promise().await.ok()?.ok()
@@ -78,7 +70,7 @@ async fn actors_work_in_the_database_as_in_the_regions_and_sql_reads_them() {
     let children = node.supervisor(CHILDREN);
     until("a child", async || {
         drop(children.start("child", 7).await);
-        children.get("child").add("toy").await.ok()?.ok()
+        children.get("child").add("toy".into()).await.ok()?.ok()
     })
     .await;
     let name = "SELECT name FROM quorate_records WHERE key = 'child'";

@@ -42,7 +42,8 @@ impl Server {
                     .arg(server.folder.path()),
             );
         }
-        let arguments = "-U postgres --pwfile password --auth-host scram-sha-256 \
+        // Unoptimised nodes are slow at SCRAM.
+        let arguments = "-U postgres --pwfile password --auth-host password \
             --auth-local trust --no-sync -E UTF8 --locale C";
         check(server.program("initdb").args(arguments.split(' ')));
         server.start();
