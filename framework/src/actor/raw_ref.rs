@@ -242,24 +242,32 @@ impl<A: Actor> RawRef<A> {
         match &self.to {
             To::Local(cell) => self.cast_local(cell, method, enveloped, token),
             To::Remote(remote) => cast_remote(remote, method, token),
-            To::Redirected(target) => match target.present_location() {
-                Some(location) => location.cast(method),
-                None => Err(CastError::Gone(message_of(method))),
-            },
+            To::Redirected(target) => cast_redirected(target, method, token),
         }
     }
 
     /// Casts a message of the public enum to an actor in this process.
     pub(crate) fn send_message(&self, message: A::Message) -> Result<(), CastError<A::Message>> {
-        let Ok(token) = current::token_for_effect() else {
-            return Err(CastError::LeaseExpired(message));
-        };
+        match current::token_for_effect() {
+            Ok(token) => self.send_message_as(message, token),
+            Err(_) => Err(CastError::LeaseExpired(message)),
+        }
+    }
+
+    fn send_message_as(
+        &self,
+        message: A::Message,
+        token: FencingToken,
+    ) -> Result<(), CastError<A::Message>> {
         match &self.to {
             To::Local(cell) => self.cast_local(cell, message, A::from_message, token),
             To::Remote(_) => Err(CastError::Unencodable(message)),
-            To::Redirected(target) => match target.location() {
-                Some(location) => location.send_message(message),
-                None => Err(CastError::Gone(message)),
+            To::Redirected(target) => match (target.held_casts.get(), target.location()) {
+                (Some(casts), _) if !casts.is_empty() => {
+                    casts.cast(target, message, Self::send_message_as, token)
+                }
+                (_, Some(location)) => location.send_message_as(message, token),
+                (_, None) => Err(CastError::Gone(message)),
             },
         }
     }
@@ -320,6 +328,32 @@ fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Me
 /// Returns the public message of a method that was not sent.
 fn message_of<M: Method>(method: M) -> <M::Actor as Actor>::Message {
     <M::Actor as Actor>::into_message(enveloped(method))
+}
+
+/// Undoes [`message_of`].
+pub(crate) fn method_of<M: Method>(message: <M::Actor as Actor>::Message) -> M {
+    let method = M::from_envelope(<M::Actor as Actor>::from_message(message));
+    method.expect("the message is of the method that it was made of")
+}
+
+/// Not inlined, so that the code of a local cast stays small.
+#[inline(never)]
+fn cast_redirected<M: Method>(
+    target: &Arc<RedirectTarget<M::Actor>>,
+    method: M,
+    token: FencingToken,
+) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
+    let send = |at: &RawRef<M::Actor>, message, token| match &at.to {
+        To::Remote(remote) => cast_remote(remote, method_of::<M>(message), token),
+        To::Local(_) | To::Redirected(_) => at.send_message_as(message, token),
+    };
+    if let Some(casts) = target.held_casts.get() {
+        return casts.cast(target, message_of(method), send, token);
+    }
+    match target.present_location() {
+        Some(location) => location.cast(method),
+        None => Err(CastError::Gone(message_of(method))),
+    }
 }
 
 fn cast_remote<M: Method>(

@@ -4,7 +4,7 @@
 //! surely did not handle the message: the actor was gone, the session was closed before sending, or
 //! the message was still in the mailbox at a planned stop. Then the call waits for the next
 //! location. A message that may have been handled is never sent again. A cast goes to the present
-//! location, or fails.
+//! location, or fails, unless the ref [holds casts](super::request::held_casts).
 //!
 //! Casts and monitors cannot wait for a location. So they also use an instance that came with a ref
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
@@ -17,6 +17,7 @@ use tokio::sync::watch;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::request::held_casts::{CastLimits, HeldCasts};
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, Rank, RefName};
 use crate::id::ActorId;
@@ -34,6 +35,8 @@ pub(crate) struct RedirectTarget<A: Actor> {
     pub(crate) sent_as: Option<RawRef<A>>,
     /// See [`Redirector::move_with`].
     moves_with: OnceLock<Arc<dyn LastEpoch>>,
+    /// See [`Redirector::hold_casts`].
+    pub(crate) held_casts: OnceLock<Arc<HeldCasts<A>>>,
 }
 
 /// The target of a redirected ref, without its actor's type.
@@ -99,6 +102,7 @@ impl<A: Actor> RedirectTarget<A> {
             is_received: false,
             sent_as: None,
             moves_with: OnceLock::new(),
+            held_casts: OnceLock::new(),
         })
     }
 
@@ -112,6 +116,7 @@ impl<A: Actor> RedirectTarget<A> {
             is_received: true,
             sent_as,
             moves_with: self.moves_with.clone(),
+            held_casts: self.held_casts.clone(),
         })
     }
 
@@ -153,11 +158,22 @@ impl<A: Actor> RedirectTarget<A> {
         self.moves_with.get().map_or(0, |it| it.last_epoch())
     }
 
+    /// Waits for the [next](Self::next) location of a call, which must not overtake held casts.
+    pub(crate) async fn next_for_call(self: Arc<Self>, after: u64) -> Located<A> {
+        if let Some(casts) = self.held_casts.get() {
+            casts.flushed().await;
+        }
+        self.next(after).await
+    }
+
+    /// Waits for a location that is found from now on, or for a failure.
+    pub(crate) async fn look_again(self: &Arc<Self>) -> Located<A> {
+        let known = self.location.borrow().version;
+        self.next(known).await
+    }
+
     /// Waits for a location with a higher version than `after`, or for a failure.
-    pub(crate) fn next(
-        self: &Arc<Self>,
-        after: u64,
-    ) -> impl Future<Output = Located<A>> + Send + use<A> {
+    fn next(self: &Arc<Self>, after: u64) -> impl Future<Output = Located<A>> + Send + use<A> {
         let mut locations = self.location.subscribe();
         let cell = Arc::clone(self);
         let first = locations.borrow().version;
@@ -250,6 +266,13 @@ impl<A: Actor> Redirector<A> {
         if let To::Redirected(target) = &ActorRef::raw(other).to {
             self.0.moves_with.get_or_init(|| Arc::clone(target) as _);
         }
+    }
+
+    /// Lets casts [look for the actor](ActorRef::located_by) as calls do, and wait meanwhile.
+    #[doc(hidden)]
+    pub fn hold_casts(&self, limits: &Arc<CastLimits>) {
+        let make = || Arc::new(HeldCasts::new(Arc::clone(limits)));
+        self.0.held_casts.get_or_init(make);
     }
 
     /// Ends the calls that wait with [`CallError::Exited`](crate::CallError::Exited) and this

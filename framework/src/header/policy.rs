@@ -122,6 +122,8 @@ pub struct Policy {
     /// meanwhile are for that next incarnation.
     ///
     /// Ticks and delayed casts do not keep the actor alive while they wait, and are lost with it.
+    /// A [reminder](crate::Context::remind) keeps it alive. Only a keyed actor ends, as it is
+    /// started for its reminder.
     pub stop_after_idle: Option<Duration>,
     /// Whether the end of the actor may end its supervisor, see
     /// [`AutoShutdown`](crate::supervision::AutoShutdown).

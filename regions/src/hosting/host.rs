@@ -8,7 +8,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate::remote::Peer;
-use quorate::{Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, System, Validity};
+use quorate::{
+    Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StoredState, System, Validity,
+};
 use tokio::runtime::Handle;
 
 use crate::id::Epoch;
@@ -30,8 +32,12 @@ impl Validity for ValidityCell {
 pub(crate) trait SingletonHost: Send + Sync + 'static {
     /// Returns whether this node's program can run the actor, rather than only call it.
     fn can_host(&self) -> bool;
-    /// Returns whether the actor saves its state in the regions.
+    /// Returns whether the actor saves its state in the regions. Any other may save reminders.
     fn needs_store(&self) -> bool;
+    /// Returns whether the spec has `forget_after`.
+    fn has_lifetime(&self) -> bool {
+        false
+    }
     /// Returns whether this is a shard of keyed actors or supervised children, which moves to its
     /// best node by itself.
     fn is_shard(&self) -> bool {
@@ -102,6 +108,30 @@ impl<A: Actor> HostedSingleton<A> {
         self.followed.clone()
     }
 
+    /// Starts the actor. That of a shard gets no store, as the shard's keys use the saved state.
+    pub(super) async fn spawn(
+        self: Arc<Self>,
+        lease: Lease,
+        store: Option<Arc<LeaseStore>>,
+    ) -> Result<(), StartError> {
+        let Some(mut spec) = self.spec.clone() else {
+            return Err(StartError::Ignored);
+        };
+        if let Some(store) = store.filter(|_| !spec.has_store()) {
+            spec = spec.with_store(store);
+        }
+        let epoch = lease.epoch();
+        let spec = spec.name(self.name).lease(lease);
+        let actor = self.system.spawn(spec).await?;
+        *self.local.lock().unwrap_or_else(PoisonError::into_inner) = Some(actor.clone());
+        *self
+            .remote_session
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = None;
+        self.redirector.set(&actor, epoch);
+        Ok(())
+    }
+
     /// Returns the actor on this node, also while it is still starting.
     fn local(&self) -> Option<ActorRef<A>> {
         let started = self
@@ -125,8 +155,14 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         self.spec.as_ref().is_some_and(ChildSpec::needs_store)
     }
 
+    fn has_lifetime(&self) -> bool {
+        self.spec.as_ref().and_then(ChildSpec::lifetime).is_some()
+    }
+
     fn readable_shapes(&self) -> Shapes {
-        Shapes::read_by::<A>(Vec::new())
+        let mut shapes = Shapes::read_by::<A>(Vec::new());
+        shapes.states.push(StoredState::PACKED_SHAPE);
+        shapes
     }
 
     fn start(
@@ -134,24 +170,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         lease: Lease,
         store: Arc<LeaseStore>,
     ) -> Task<Result<(), StartError>> {
-        Box::pin(async move {
-            let Some(mut spec) = self.spec.clone() else {
-                return Err(StartError::Ignored);
-            };
-            if spec.needs_store() {
-                spec = spec.with_store(store);
-            }
-            let epoch = lease.epoch();
-            let spec = spec.name(self.name).lease(lease);
-            let actor = self.system.spawn(spec).await?;
-            *self.local.lock().unwrap_or_else(PoisonError::into_inner) = Some(actor.clone());
-            *self
-                .remote_session
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner) = None;
-            self.redirector.set(&actor, epoch);
-            Ok(())
-        })
+        Box::pin(self.spawn(lease, Some(store)))
     }
 
     fn exited(&self) -> Task<()> {

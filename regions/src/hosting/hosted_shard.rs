@@ -119,7 +119,7 @@ impl SingletonHost for HostedShard {
         data.records.spawn(Arc::clone(&data).leave_if_refused());
         let held = actors.create(&self.name, lease.clone(), data);
         *self.held.lock() = Some(Arc::clone(&held));
-        let started = Arc::clone(&self.singleton).start(lease.of_shard(), store);
+        let started = Arc::clone(&self.singleton).spawn(lease.of_shard(), None);
         Box::pin(async move {
             let started = started.await;
             if started.is_err() {

@@ -129,7 +129,7 @@ impl ClusterBuilder {
     /// Adds actors of which there is one for each key, such as a cart for each customer. `spec`
     /// returns the spec of a key's actor. [`Cluster::keyed`] returns refs to them.
     ///
-    /// The first call starts a key's actor. The keys are spread over all nodes of the home regions
+    /// A call or cast starts a key's actor. The keys are spread over all nodes of the home regions
     /// that register them, and each actor is a singleton: there are never two of a key that act. An
     /// actor that fails is restarted, whatever the `restart` of its policy. It ends when it has
     /// been idle for 10 min, or for [`stop_after_idle`](ChildSpec::stop_after_idle). When a node
@@ -158,7 +158,7 @@ impl ClusterBuilder {
             let keyed = |spec| KeyedFactory { log, spec, system };
             spec.map(|spec| Arc::new(keyed(spec)) as Arc<dyn ShardFactory>)
         };
-        self.register_shards::<A, _>(name.as_str(), actors, |keyed| keyed)
+        self.register_shards::<A, _>(name.as_str(), actors, KeyedActors::started_by_casts)
     }
 
     /// Adds a supervisor whose children run somewhere in the cluster, until they are stopped.
@@ -310,6 +310,9 @@ impl ClusterBuilder {
                 if !host.is_shard() {
                     if node.stores.configured(name).is_some() {
                         return Err(JoinError::StoreOfSingleton(name));
+                    }
+                    if host.has_lifetime() {
+                        return Err(JoinError::LifetimeOfSingleton(name));
                     }
                     resources.insert(name, resource.clone());
                 }

@@ -100,6 +100,8 @@ pub enum JoinError {
     Postgres(String),
     /// The configuration has a `store` for the singleton with this name.
     StoreOfSingleton(&'static str),
+    /// The spec of the singleton with this name has `forget_after`.
+    LifetimeOfSingleton(&'static str),
     /// The operating system did not start a thread.
     Thread(io::Error),
     /// The program is process 1, and has received the signal with this name. It should end.
@@ -131,6 +133,7 @@ impl fmt::Display for JoinError {
             Self::Admin(error) => write!(f, "cannot answer over HTTP; check listen and token_file in [admin]: {error}"),
             Self::Postgres(reason) => write!(f, "cannot use the section [postgres]: {reason}"),
             Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}]"),
+            Self::LifetimeOfSingleton(name) => write!(f, "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {name}"),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
             Self::Control(error) => write!(f, "an internal actor of the node did not start: {error}"),
@@ -157,6 +160,7 @@ impl std::error::Error for JoinError {
             Self::Timing(error) => Some(error),
             Self::Postgres(_)
             | Self::StoreOfSingleton(_)
+            | Self::LifetimeOfSingleton(_)
             | Self::NameTwice(_)
             | Self::Interrupted(_)
             | Self::Stopped

@@ -2,9 +2,10 @@
 
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
+use quorate::__private::CastLimits;
 use quorate::remote::RefName;
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
@@ -32,6 +33,8 @@ struct Inner<A: Actor> {
     runtime: Handle,
     /// One table for each shard, so that callers seldom wait for each other.
     known: Vec<Mutex<KnownKeys<A>>>,
+    /// Not set for the children of a supervisor, which no message starts.
+    cast_limits: OnceLock<Arc<CastLimits>>,
 }
 
 impl<A: Actor> KeyedActors<A> {
@@ -53,10 +56,18 @@ impl<A: Actor> KeyedActors<A> {
             system,
             runtime: Handle::current(),
             known,
+            cast_limits: OnceLock::new(),
         });
         let get = |inner, key: &str| Some(Self(inner).get(key));
         inner.names.follow(&inner.system, &inner, get);
         Self(inner)
+    }
+
+    /// Lets a cast start its actor.
+    pub(super) fn started_by_casts(self) -> Self {
+        let limits = || Arc::new(CastLimits::new(self.0.system.clone()));
+        self.0.cast_limits.get_or_init(limits);
+        self
     }
 
     /// Returns the ref to the actor of a key. It follows the actor from node to node.
@@ -66,10 +77,16 @@ impl<A: Actor> KeyedActors<A> {
     /// [`CallError::Exited`] with the reason, and the next call tries again. Calls of a key with
     /// more than 1,024 bytes always fail in this way.
     ///
-    /// A cast starts nothing: it fails while no call has found the actor, and is lost if the actor
-    /// on another node has just ended. A node remembers where it has found about a million actors.
-    /// With more than 10,000 keys, it may forget those whose refs were not asked for within 10 min
-    /// and are not held.
+    /// A cast starts the actor too. It waits on this node meanwhile, and later casts and calls wait
+    /// behind it. At most 16,384 casts wait for one key, and 65,536 for all keys; further ones are
+    /// refused. An accepted cast is lost in these cases:
+    ///
+    /// - The start fails, the cast has waited for 30 s, or it is too long for another node.
+    ///   `#[undelivered]` gets it on this node.
+    /// - The actor ends, also by idleness, while the cast is on its way or in the mailbox. This
+    ///   node hears of an end on another node half a round trip after the actor's `#[stopped]`.
+    /// - The mailbox on another node stays full.
+    /// - One of the two nodes ends, or their connection.
     pub fn get(&self, key: &str) -> ActorRef<A> {
         self.find(key).actor()
     }
@@ -104,6 +121,9 @@ impl<A: Actor> KeyedActors<A> {
         });
         self.0.names.of(key).give_to(&actor);
         redirector.move_with(self.shard(key));
+        if let Some(limits) = self.0.cast_limits.get() {
+            redirector.hold_casts(limits);
+        }
         redirector
     }
 
@@ -151,7 +171,7 @@ impl<A: Actor> fmt::Debug for KeyedActors<A> {
     }
 }
 
-/// Looks for the actor of one key: once, and again while calls wait for it.
+/// Looks for the actor of one key: once, and again while calls or casts wait for it.
 struct KeyLookup {
     name: &'static str,
     key: String,

@@ -1,12 +1,19 @@
 //! The keys of one shard whose actors this node has looked for.
 //!
-//! A forgotten key costs its next call a request to the shard, and casts fail until then. So the
-//! table grows with the keys in use, and forgets the others. Pure: the caller says the time.
+//! A forgotten key costs its next message a request to the shard. So the table grows with the keys
+//! whose actors run, and forgets the others. The caller says the time.
+//!
+//! Other nodes do not report the ends of their actors, and a monitor for each key would fill the
+//! session. So the table monitors one sample. When that actor has ended, those that were idle for
+//! longer have most likely ended too.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use quorate::{Actor, Redirector};
+use futures_util::FutureExt as _;
+use futures_util::future::{BoxFuture, MaybeDone, maybe_done};
+use quorate::{Actor, ActorRef, ExitReason, Redirector};
+use tokio::task::coop::unconstrained;
 
 /// No key is forgotten while there are fewer than these.
 const KEYS_MIN: usize = 256;
@@ -21,12 +28,24 @@ pub(super) struct KnownKeys<A: Actor> {
     keys: HashMap<Box<str>, (Redirector<A>, Instant)>,
     /// The number of keys after the last sweep, and its time.
     swept: (usize, Instant),
+    sample: Option<Sample>,
+}
+
+/// The monitored actor of one key.
+struct Sample {
+    /// The time of the key's last use.
+    used: Instant,
+    exit: MaybeDone<BoxFuture<'static, ExitReason>>,
 }
 
 impl<A: Actor> KnownKeys<A> {
     pub(super) fn new(now: Instant) -> Self {
         let (keys, swept) = (HashMap::new(), (0, now));
-        Self { keys, swept }
+        Self {
+            keys,
+            swept,
+            sample: None,
+        }
     }
 
     /// Returns the redirector of a key, which `make` makes if the key is not known.
@@ -54,20 +73,43 @@ impl<A: Actor> KnownKeys<A> {
     /// Forgets the keys that are not in use, and random ones beyond [`KEYS_MAX`]. To forget the
     /// oldest ones would leave no hit to a program that goes through its keys in turn.
     fn sweep(&mut self, now: Instant) {
+        let ended = self.sample.take_if(Sample::has_ended).map(|it| it.used);
         let mut room = 0..KEYS_MAX;
         self.keys.retain(|_, (known, used)| {
+            let is_in_use = now < *used + IN_USE_FOR && Some(*used) > ended;
             // A ref that the program holds must stay equal to the next ref of its key.
-            known.is_shared()
-                || (known.is_located() && now < *used + IN_USE_FOR && room.next().is_some())
+            known.is_shared() || (known.is_located() && is_in_use && room.next().is_some())
         });
         self.keys.shrink_to(2 * self.keys.len());
         self.swept = (self.keys.len(), now);
+        self.sample = self.choose_sample();
+    }
+
+    /// Monitors the actor behind the oldest third of the keys. That is more than the table grows
+    /// until the next sweep.
+    fn choose_sample(&self) -> Option<Sample> {
+        let mut keys: Vec<_> = self.keys.values().filter(|it| !it.0.is_shared()).collect();
+        let third = keys.len().checked_sub(1)? / 3;
+        let (known, used) = *keys.select_nth_unstable_by_key(third, |it| it.1).1;
+        let actor = ActorRef::pin(&known.actor());
+        let exit = maybe_done(async move { ActorRef::exited(&actor).await }.boxed());
+        let mut sample = Sample { used: *used, exit };
+        // The first poll sets the monitor.
+        sample.has_ended();
+        Some(sample)
+    }
+}
+
+impl Sample {
+    fn has_ended(&mut self) -> bool {
+        unconstrained(&mut self.exit).now_or_never().is_some()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use quorate::prelude::*;
+    use quorate::remote::{ActorAddress, ConnectOptions, ListenOptions, Listener};
 
     use super::*;
 
@@ -76,7 +118,40 @@ mod tests {
     struct Cart;
 
     #[actor]
-    impl Cart {}
+    impl Cart {
+        pub fn ping(&self) {}
+    }
+
+    #[tokio::test]
+    async fn the_keys_of_actors_that_have_ended_on_another_node_are_forgotten() {
+        const AWAKE: usize = 300;
+        static FRONT: Name<Cart> = Name::new("front");
+        let (near, far) = (System::new("near"), System::new("far"));
+        far.spawn(Cart::spec().name(FRONT))
+            .await
+            .expect("it starts");
+        let listener = Listener::bind_with(([127, 0, 0, 1], 0).into(), ListenOptions::cluster("c"));
+        let listener = listener.await.expect("a free port");
+        listener.serve("far", &far).expect("a new label");
+        let peer = near.connect(listener.local_addr(), ConnectOptions::new("c", "far"));
+        let peer = peer.await.expect("a session");
+        let front = peer.lookup(FRONT).await.expect("it is there");
+        let (mut known, mut carts) = (KnownKeys::<Cart>::new(Instant::now()), Vec::new());
+        for key in 0..10 * AWAKE {
+            carts.push(far.spawn(Cart::spec()).await.expect("it starts"));
+            let at = ActorAddress::of(&carts[key]).and_then(|it| it.into_ref(&near));
+            let found = known.get(&key.to_string(), Instant::now(), || {
+                ActorRef::redirected().0
+            });
+            found.set(&at.expect("a cart"), 1);
+            if let Some(idle) = key.checked_sub(AWAKE) {
+                assert!(known.keys.contains_key(idle.to_string().as_str()));
+                far.terminate(&carts[idle]).await;
+            }
+            front.ping().await.expect("the session has caught up");
+            assert!(known.keys.len() < 3 * AWAKE);
+        }
+    }
 
     #[tokio::test]
     async fn keys_in_use_are_kept_up_to_the_bound_and_idle_ones_are_forgotten() {

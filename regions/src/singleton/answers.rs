@@ -159,7 +159,7 @@ impl<'a> Answers<'a> {
         }
     }
 
-    /// Returns a sentence for each name that is overdue, or whose saved state is nearly full.
+    /// Returns a sentence for each name that is overdue, or has trouble with its saved data.
     pub(super) fn problems(&self) -> Vec<String> {
         let mut overdue = BTreeMap::new();
         for (resource, absence) in self.absences.absent.iter().filter(|it| it.1.is_overdue) {
@@ -168,7 +168,8 @@ impl<'a> Answers<'a> {
             });
         }
         let full = self.saves.nearly_full(self.around);
-        overdue.into_values().chain(full).collect()
+        let stuck = self.saves.stuck_reminders();
+        overdue.into_values().chain(full).chain(stuck).collect()
     }
 
     /// Returns a search for each singleton that this node can run and that is not retired. If the

@@ -366,7 +366,9 @@ impl SingletonManager {
                 self.ended(&resource, epoch, was_valid.then_some(reason));
             }
             LeaseEvent::Load(done) => self.saves.load(cx, &resource, epoch, done),
-            LeaseEvent::Save(state, done) => self.saves.save(cx, &resource, epoch, state, done),
+            LeaseEvent::Save(state, done) => {
+                self.saves.save(cx, around, &resource, epoch, state, done);
+            }
             LeaseEvent::Unreadable(shapes, done) => {
                 self.moving
                     .unreadable(cx, around, &self.saves, (resource, epoch), shapes, done);

@@ -1,8 +1,10 @@
 //! Saved states of the singletons that this node runs (L29 to L33).
 //!
-//! A [`Saver`] for each lease decides what the regions must hear.
+//! A [`Saver`] for each lease decides what the regions must hear. An actor without `#[saved]` gets
+//! one only when a region has saved data of it, or at its first reminder. Until then its start
+//! costs no request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate::{SaveError, StoredState};
 
@@ -28,23 +30,36 @@ const TOO_LARGE: SaveError = SaveError::TooLarge(STATE_BYTES_MAX as u64);
 type Done<T> = Responder<Result<T, SaveError>>;
 
 #[derive(Default)]
-pub(super) struct Saves(Machines<LeaseState>);
+pub(super) struct Saves {
+    states: Machines<LeaseState>,
+    /// The leases that have no saver yet.
+    unsaved: BTreeMap<ResourceId, WonAttempt>,
+}
 
 /// The saved state of one lease that this node holds.
 struct LeaseState {
     saver: Saver,
     start: Start,
-    /// The shape and the size of the state that was loaded or saved last.
-    last: Option<(u64, usize)>,
+    /// The state that was loaded or saved last.
+    last: Summary,
     /// The save under way, with its version.
     saving: Option<(u64, Done<()>)>,
+}
+
+/// The facts about a state that the status and the search for a holder need.
+#[derive(Default)]
+struct Summary {
+    /// The shape of the actor's own state, and that of the packed form if there are reminders.
+    shapes: BTreeSet<u64>,
+    bytes: usize,
+    stuck_reminder: Option<String>,
 }
 
 /// The progress of the next instance's start state.
 enum Start {
     /// The regions do not all have it yet, and no instance waits for it.
     Loading,
-    Loaded(Option<State>),
+    Loaded(Option<StoredState>),
     /// This instance waits for it.
     Awaited(Done<Option<StoredState>>),
     /// An instance has it. The next one starts from another.
@@ -54,23 +69,39 @@ enum Start {
 impl Saves {
     /// Begins to load the state for the lease that this attempt has won, if its actor has one.
     pub(super) fn begin(&mut self, cx: &ManagerContext, around: &Surroundings, won: &WonAttempt) {
-        let (own, singleton) = (around.own(), around.singleton(&won.resource));
-        if singleton.is_some_and(|it| it.needs_store) {
-            let mut saver = Saver::new(cx.now(), own.process, &own.name.region, own.timing, won);
-            saver.adopt_config(cx.now(), cx.region_set());
-            let state = LeaseState {
-                saver,
-                start: Start::Loading,
-                last: None,
-                saving: None,
-            };
-            self.0.insert(won.resource.clone(), state);
+        let Some(singleton) = around.singleton(&won.resource) else {
+            return;
+        };
+        if singleton.needs_store || won.saved.values().any(Option::is_some) {
+            self.add_saver(cx, around, won, Start::Loading);
+        } else {
+            self.unsaved.insert(won.resource.clone(), won.clone());
         }
+    }
+
+    fn add_saver(
+        &mut self,
+        cx: &ManagerContext,
+        around: &Surroundings,
+        won: &WonAttempt,
+        start: Start,
+    ) {
+        let own = around.own();
+        let mut saver = Saver::new(cx.now(), own.process, &own.name.region, own.timing, won);
+        saver.adopt_config(cx.now(), cx.region_set());
+        let state = LeaseState {
+            saver,
+            start,
+            last: Summary::default(),
+            saving: None,
+        };
+        self.states.insert(won.resource.clone(), state);
     }
 
     /// Forgets the state of a lease that has ended. A load or save that is under way is in doubt.
     pub(super) fn end(&mut self, cx: &mut ManagerContext, resource: &ResourceId) {
-        let Some(state) = self.0.remove(resource) else {
+        self.unsaved.remove(resource);
+        let Some(state) = self.states.remove(resource) else {
             return;
         };
         // As commands, these come after the end of the validity. So the actor does not restart.
@@ -89,11 +120,14 @@ impl Saves {
         epoch: Epoch,
         done: Done<Option<StoredState>>,
     ) {
+        if self.is_unsaved(resource, epoch) {
+            return cx.respond(done, Ok(None));
+        }
         let Some(state) = self.of(resource, epoch) else {
             return;
         };
         match std::mem::replace(&mut state.start, Start::Taken) {
-            Start::Loaded(loaded) => return cx.respond(done, Ok(loaded.map(stored))),
+            Start::Loaded(loaded) => return cx.respond(done, Ok(loaded)),
             Start::Taken => state.saver.restart(cx.now()),
             Start::Loading | Start::Awaited(_) => {}
         }
@@ -103,13 +137,19 @@ impl Saves {
     pub(super) fn save(
         &mut self,
         cx: &mut ManagerContext,
+        around: &Surroundings,
         resource: &ResourceId,
         epoch: Epoch,
         saved: Option<StoredState>,
         done: Done<()>,
     ) {
-        let last = saved.as_ref().map(|it| (it.shape, it.bytes.len()));
-        if last.is_some_and(|(_, bytes)| bytes > STATE_BYTES_MAX) {
+        if self.is_unsaved(resource, epoch)
+            && let Some(won) = self.unsaved.remove(resource)
+        {
+            self.add_saver(cx, around, &won, Start::Taken);
+        }
+        let last = Summary::of(saved.as_ref());
+        if last.bytes > STATE_BYTES_MAX {
             cx.respond(done, Err(TOO_LARGE));
         } else if let Some(state) = self.of(resource, epoch) {
             let saved = saved.map(|it| State {
@@ -134,12 +174,12 @@ impl Saves {
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        self.0.next_deadline()
+        self.states.next_deadline()
     }
 
     /// Returns the singletons whose start state is out of reach. Their leases must end (L35).
     pub(super) fn handle_timeout(&mut self, cx: &ManagerContext) -> Vec<ResourceId> {
-        let mut unreachable = self.0.due(cx.now());
+        let mut unreachable = self.states.due(cx.now());
         unreachable.retain(|resource| {
             self.saver(cx, resource).is_some_and(|(saver, is_valid)| {
                 saver.handle_timeout(cx.now(), is_valid);
@@ -153,15 +193,15 @@ impl Saves {
     }
 
     pub(super) fn adopt(&mut self, now: Time, region_set: &RegionSet) {
-        for (_, state) in self.0.iter_mut() {
+        for (_, state) in self.states.iter_mut() {
             state.saver.adopt_config(now, region_set);
         }
     }
 
     /// Sends the requests of the savers, and passes their results to the actors.
     pub(super) fn run_savers(&mut self, cx: &mut ManagerContext) {
-        for (resource, command) in self.0.take_commands() {
-            let Some(state) = self.0.get_mut(&resource) else {
+        for (resource, command) in self.states.take_commands() {
+            let Some(state) = self.states.get_mut(&resource) else {
                 continue;
             };
             match command {
@@ -191,8 +231,8 @@ impl Saves {
         need: Need,
     ) -> TargetSearch {
         let own = around.singleton(resource).map(|it| it.readable.clone());
-        let state = self.0.get(resource);
-        let saved = state.map(|it| Shapes::of_states(it.last.map(|(shape, _)| shape)));
+        let state = self.states.get(resource);
+        let saved = state.map(|it| Shapes::of_states(it.last.shapes.iter().copied()));
         let nodes = nodes.iter().map(|(_, at)| at.clone()).collect();
         TargetSearch::new(
             resource.clone(),
@@ -205,12 +245,11 @@ impl Saves {
 
     /// Returns a sentence for each name whose saves may soon be refused for their size.
     pub(super) fn nearly_full(&self, around: &Surroundings) -> BTreeSet<String> {
-        let is_large =
-            |(shape, bytes)| shape != MARKER_SHAPE && bytes > STATE_BYTES_MAX * WARN_PERCENT / 100;
         let full = self
-            .0
+            .states
             .iter()
-            .filter(|(_, it)| it.last.is_some_and(is_large));
+            .filter(|(_, it)| !it.last.shapes.contains(&MARKER_SHAPE))
+            .filter(|(_, it)| it.last.bytes > STATE_BYTES_MAX * WARN_PERCENT / 100);
         let sentences = full.map(|(resource, _)| {
             format!(
                 "{}{} has saved more than {WARN_PERCENT} % of {} MiB, and saves beyond that are refused; save less",
@@ -222,14 +261,31 @@ impl Saves {
         sentences.collect()
     }
 
+    /// Returns a sentence for each singleton that cannot read one of its reminders.
+    pub(super) fn stuck_reminders(&self) -> impl Iterator<Item = String> {
+        self.states.iter().filter_map(|(resource, state)| {
+            let (name, reminder) = (name_of(resource), state.last.stuck_reminder.as_ref()?);
+            Some(format!(
+                "{name} cannot read {reminder}, and keeps it; bring the method back, or give it \
+                 `#[reminded(from = OldArguments)]`"
+            ))
+        })
+    }
+
+    fn is_unsaved(&self, resource: &ResourceId, epoch: Epoch) -> bool {
+        self.unsaved
+            .get(resource)
+            .is_some_and(|won| won.terms.epoch == epoch)
+    }
+
     fn of(&mut self, resource: &ResourceId, epoch: Epoch) -> Option<&mut LeaseState> {
-        let state = self.0.get_mut(resource);
+        let state = self.states.get_mut(resource);
         state.filter(|it| it.saver.epoch() == epoch)
     }
 
     /// Returns the saver of this singleton, and whether its lease is valid.
     fn saver(&mut self, cx: &ManagerContext, resource: &ResourceId) -> Option<(&mut Saver, bool)> {
-        let saver = &mut self.0.get_mut(resource)?.saver;
+        let saver = &mut self.states.get_mut(resource)?.saver;
         let lease = cx.holder().validity(resource);
         let is_valid = lease.is_some_and(|it| it.epoch == saver.epoch() && it.is_valid(cx.now()));
         Some((saver, is_valid))
@@ -238,9 +294,10 @@ impl Saves {
 
 impl LeaseState {
     fn loaded(&mut self, cx: &mut ManagerContext, loaded: Option<State>) {
-        self.last = loaded.as_ref().map(|it| (it.shape, it.bytes.len()));
+        let loaded = loaded.map(stored);
+        self.last = Summary::of(loaded.as_ref());
         match std::mem::replace(&mut self.start, Start::Taken) {
-            Start::Awaited(done) => cx.respond(done, Ok(loaded.map(stored))),
+            Start::Awaited(done) => cx.respond(done, Ok(loaded)),
             _ => self.start = Start::Loaded(loaded),
         }
     }
@@ -249,6 +306,20 @@ impl LeaseState {
         if let Some((_, done)) = self.saving.take_if(|(own, _)| *own == version) {
             cx.respond(done, result);
         }
+    }
+}
+
+impl Summary {
+    fn of(state: Option<&StoredState>) -> Self {
+        state.map_or_else(Self::default, |state| Self {
+            shapes: state
+                .state_shape()
+                .into_iter()
+                .chain([state.shape])
+                .collect(),
+            bytes: state.bytes.len(),
+            stuck_reminder: state.stuck_reminders().pop(),
+        })
     }
 }
 

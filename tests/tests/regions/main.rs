@@ -28,6 +28,7 @@ mod refs;
 pub mod restored_disks;
 pub mod shard_failures;
 pub mod shard_upgrade;
+pub mod singleton_reminders;
 pub mod slow_machine;
 pub mod store;
 pub mod test_cluster;

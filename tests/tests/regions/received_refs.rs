@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use quorate::prelude::*;
-use quorate::{ActorId, CastError, Down, Info, StoredState};
+use quorate::{ActorId, Down, Info, StoredState};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::TestCluster;
 use tests::PATIENCE;
@@ -194,7 +194,7 @@ async fn a_set_finds_a_saved_ref_and_takes_the_successor_of_a_ref_that_is_gone()
 }
 
 #[tokio::test]
-async fn a_cast_fails_when_the_shard_has_left_a_node_that_stays_up() {
+async fn a_cast_follows_a_shard_that_has_left_a_node_that_stays_up() {
     let cluster = start(carts).await;
     let (carts, mut keys) = (cluster.node("home", 0).keyed(CARTS), 0..);
     let far = async || {
@@ -203,8 +203,26 @@ async fn a_cast_fails_when_the_shard_has_left_a_node_that_stays_up() {
     };
     let cart = until("a cart on the second node", far).await;
     cluster.node("home", 1).cluster().drain().await;
-    let error = until("a cast fails", async || cart.add(1).cast().err()).await;
-    assert!(matches!(error, CastError::Gone(_)));
-    assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(0));
+    cluster.settle().await.unwrap();
     cart.add(1).cast().unwrap();
+    assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(1));
+}
+
+#[tokio::test]
+async fn casts_start_an_actor_here_or_on_another_node_and_no_call_overtakes_them() {
+    let shop = Shop::start().await;
+    for cart in [&shop.far_cart, &shop.cart, &shop.far_cart, &shop.cart] {
+        // The first casts are held, and the others go to a known location.
+        for total in [500, 1_000] {
+            (0..500).for_each(|_| cart.add(1).cast().unwrap());
+            assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(total));
+        }
+        shop.end(&shop.me().await).await;
+        ActorRef::exited(cart).await;
+    }
+    // A call has found this instance, so the far node does not hear of its end.
+    assert_eq!(shop.far_cart.add(5).timeout(PATIENCE).await, Ok(5));
+    shop.end(&shop.me().await).await;
+    shop.far_cart.add(1).cast().unwrap();
+    assert_eq!(shop.far_cart.add(0).timeout(PATIENCE).await, Ok(1));
 }

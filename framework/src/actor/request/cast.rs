@@ -13,7 +13,7 @@ use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
-use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::raw_ref::{RawRef, To, method_of};
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::mailbox::MessageNode;
@@ -62,7 +62,8 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         Poll::Ready(match to.cast(method) {
             Ok(()) => Some(Ok(())),
             Err(CastError::Full(message)) => {
-                self.0 = State::Waiting(PooledFuture::new(send_when_room(to, message, timeout)));
+                let waiting = send_behind_held::<M>(to, message, timeout);
+                self.0 = State::Waiting(PooledFuture::new(waiting));
                 None
             }
             Err(other) => Some(Err(other)),
@@ -101,17 +102,40 @@ impl<M: Method> fmt::Debug for CastWhenRoom<'_, M> {
     }
 }
 
+/// Sends a message that found no room, behind the casts that a redirected ref holds.
+async fn send_behind_held<M: Method>(
+    to: &RawRef<M::Actor>,
+    mut message: <M::Actor as Actor>::Message,
+    timeout: Duration,
+) -> CastResult<M> {
+    let deadline = Instant::now() + timeout.min(LONGEST);
+    while let To::Redirected(target) = &to.to
+        && let Some(casts) = target.held_casts.get()
+    {
+        if timeout_at(deadline, casts.flushed()).await.is_err() {
+            return Err(CastError::Full(message));
+        }
+        match to.cast(method_of::<M>(message)) {
+            Err(CastError::Full(back)) => message = back,
+            sent => return sent,
+        }
+        if casts.is_empty() {
+            break;
+        }
+    }
+    send_when_room(to, message, deadline).await
+}
+
 /// Sends a message that found a full mailbox, when there is room.
 async fn send_when_room<A: Actor>(
     to: &RawRef<A>,
     mut message: A::Message,
-    timeout: Duration,
+    deadline: Instant,
 ) -> Result<(), CastError<A::Message>> {
     let located = to.located();
     let To::Local(cell) = &located.to else {
         return to.send_message(message);
     };
-    let deadline = Instant::now() + timeout.min(LONGEST);
     if poll_fn(|cx| Poll::Ready(run_until_room(cell, cx))).await {
         match located.send_message(message) {
             Err(CastError::Full(back)) => message = back,

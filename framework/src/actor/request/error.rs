@@ -190,11 +190,12 @@ impl std::error::Error for CallError {}
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CastError<T> {
-    /// The mailbox is full.
+    /// The mailbox is full, or too many casts wait for the start of this keyed actor.
     Full(T),
     /// The actor has ended and is not restarted, or a singleton has no location now.
     Gone(T),
-    /// The outgoing buffer to the actor's node is full: 16 MiB wait to be written.
+    /// The outgoing buffer to the actor's node is full: 16 MiB wait to be written. Or too many
+    /// casts wait for the starts of keyed actors.
     Overloaded(T),
     /// The connection to the actor's node was lost.
     NodeDown(T),

@@ -3,6 +3,7 @@
 //! ```text
 //! call, inline_calls, queued  a call: run by its caller, or sent
 //! cast, delayed               a cast that waits for room; a cast after a delay
+//! held_casts                  casts that wait while a redirected ref looks for its actor
 //! reply                       the port that a handler answers through
 //! forward                     passes a reply port on, so that another actor answers the call
 //! call_timer, probe           the deadline of a call; the search for a deadlock on other nodes
@@ -16,6 +17,7 @@ mod cast;
 mod delayed;
 mod error;
 mod forward;
+pub(crate) mod held_casts;
 mod inline_calls;
 mod method;
 pub(crate) mod node_link;

@@ -449,7 +449,7 @@ impl<M: Method> Drop for Queued<'_, M> {
 fn locate<M: Method>(target: &Arc<RedirectTarget<M::Actor>>, after: u64, method: M) -> State<M> {
     State::Locating {
         method,
-        next: Box::pin(target.next(after)),
+        next: Box::pin(Arc::clone(target).next_for_call(after)),
     }
 }
 

@@ -1,0 +1,307 @@
+//! Casts that wait in a redirected ref while it looks for its actor, which starts the actor.
+//!
+//! A cast gets no answer, so it cannot go on to the next location as a call does. It is sent only
+//! to an actor that is known to run: one in this process, one that was just found, or one that was
+//! monitored since. Any other cast is held. Later casts and calls wait behind it.
+
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::time::{Instant, sleep, timeout_at};
+use tracing::Span;
+
+use super::{CastError, Refusal};
+use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::cell::refuse;
+use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::redirect::RedirectTarget;
+use crate::actor::system::System;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::lease::fencing::FencingToken;
+use crate::runtime::panics;
+
+/// The most casts that one ref holds.
+const CASTS_MAX: usize = 16_384;
+/// The most casts that all refs with the same [`CastLimits`] hold.
+const SHARED_CASTS_MAX: usize = 65_536;
+/// The most monitors of these refs: a quarter of those that a session allows. A ref without a
+/// monitor looks for its actor before each batch of casts.
+const SHARED_MONITORS_MAX: usize = 16_384;
+/// The longest time for which a cast is held. It outlasts a fail-over.
+const HOLD_TIMEOUT: Duration = Duration::from_secs(30);
+/// The pause after a location has not accepted a cast.
+const RETRY_PAUSE: Duration = Duration::from_millis(5);
+
+type CastResult<A> = Result<(), CastError<<A as Actor>::Message>>;
+
+/// Casts a message to a location. It knows the message's method, and so how to encode it.
+type SendCast<A> = fn(&RawRef<A>, <A as Actor>::Message, FencingToken) -> CastResult<A>;
+
+/// The bounds that many refs share for their held casts.
+#[derive(Debug)]
+pub struct CastLimits {
+    system: System,
+    casts: Arc<Semaphore>,
+    monitors: Arc<Semaphore>,
+}
+
+impl CastLimits {
+    /// Creates the bounds for refs that hold casts until this system shuts down.
+    pub fn new(system: System) -> Self {
+        Self {
+            system,
+            casts: Arc::new(Semaphore::new(SHARED_CASTS_MAX)),
+            monitors: Arc::new(Semaphore::new(SHARED_MONITORS_MAX)),
+        }
+    }
+}
+
+/// The held casts of all equal refs. One task sends them, while there are any.
+pub(crate) struct HeldCasts<A: Actor> {
+    limits: Arc<CastLimits>,
+    queue: Mutex<Queue<A>>,
+    progress: Notify,
+}
+
+struct Queue<A: Actor> {
+    /// The casts behind the one that the task has.
+    waiting: VecDeque<HeldCast<A>>,
+    /// The number of casts that were ever held.
+    held: u64,
+    /// The number of these that were sent or given up.
+    released: u64,
+    monitored: Option<Monitored<A>>,
+}
+
+struct HeldCast<A: Actor> {
+    message: A::Message,
+    send: SendCast<A>,
+    token: FencingToken,
+    span: Span,
+    deadline: Instant,
+    _room: OwnedSemaphorePermit,
+}
+
+/// The monitor of an actor on another node. The drop removes the monitor.
+struct Monitored<A: Actor> {
+    at: RawRef<A>,
+    id: MonitorId,
+    is_down: Arc<AtomicBool>,
+}
+
+/// The result of the task's last lookup.
+enum Found<A: Actor> {
+    Nothing,
+    At(RawRef<A>),
+    /// The actor did not start. So many further casts have waited for that start.
+    Failure(usize),
+}
+
+impl<A: Actor> HeldCasts<A> {
+    pub(crate) fn new(limits: Arc<CastLimits>) -> Self {
+        Self {
+            limits,
+            queue: Mutex::new(Queue {
+                waiting: VecDeque::new(),
+                held: 0,
+                released: 0,
+                monitored: None,
+            }),
+            progress: Notify::new(),
+        }
+    }
+
+    /// Sends a cast now, or holds it.
+    pub(crate) fn cast(
+        self: &Arc<Self>,
+        target: &Arc<RedirectTarget<A>>,
+        mut message: A::Message,
+        send: SendCast<A>,
+        token: FencingToken,
+    ) -> CastResult<A> {
+        if let Some(at) = target.present_location().filter(|at| self.may_send_to(at)) {
+            match send(&at, message, token) {
+                Err(CastError::Gone(back) | CastError::NodeDown(back)) => message = back,
+                sent => return sent,
+            }
+        }
+        if self.limits.system.is_shutting_down() {
+            return Err(CastError::Gone(message));
+        }
+        let Ok(room) = Arc::clone(&self.limits.casts).try_acquire_owned() else {
+            return Err(CastError::Overloaded(message));
+        };
+        let mut queue = self.queue();
+        let ahead = queue.held - queue.released;
+        if ahead >= CASTS_MAX as u64 {
+            return Err(CastError::Full(message));
+        }
+        let cast = HeldCast {
+            message,
+            send,
+            token,
+            span: Span::current(),
+            deadline: Instant::now() + HOLD_TIMEOUT,
+            _room: room,
+        };
+        queue.held += 1;
+        if ahead > 0 {
+            queue.waiting.push_back(cast);
+        } else {
+            drop(queue);
+            let task = Arc::clone(self).send_all(Arc::clone(target), cast);
+            self.limits.system.runtime().spawn(task);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        let queue = self.queue();
+        queue.held == queue.released
+    }
+
+    /// Waits until the casts that are held at the first poll are sent or given up.
+    pub(crate) async fn flushed(&self) {
+        let held = self.queue().held;
+        loop {
+            let progress = self.progress.notified();
+            if self.queue().released >= held {
+                return;
+            }
+            progress.await;
+        }
+    }
+
+    fn may_send_to(&self, at: &RawRef<A>) -> bool {
+        let queue = self.queue();
+        let is_watched = matches!(at.to, To::Local(_)) || queue.monitor_of(at).is_some();
+        queue.held == queue.released && is_watched && !queue.is_ending(at)
+    }
+
+    async fn send_all(self: Arc<Self>, target: Arc<RedirectTarget<A>>, first: HeldCast<A>) {
+        let (mut next, mut found) = (Some(first), Found::Nothing);
+        while let Some(cast) = next {
+            if let Err((message, refusal)) = self.send_one(&target, cast, &mut found).await {
+                let envelope = A::from_message(message);
+                refuse::<A>(
+                    Item::Message {
+                        envelope,
+                        ext: None,
+                    },
+                    &refusal,
+                );
+            }
+            next = self.queue().release();
+            self.progress.notify_waiters();
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    /// Sends a cast by its deadline, or returns its message.
+    async fn send_one(
+        &self,
+        target: &Arc<RedirectTarget<A>>,
+        cast: HeldCast<A>,
+        found: &mut Found<A>,
+    ) -> Result<(), (A::Message, Refusal)> {
+        let mut message = cast.message;
+        while Instant::now() < cast.deadline {
+            let at = match found {
+                Found::At(at) => &*at,
+                Found::Nothing | Found::Failure(0) => {
+                    let looked = timeout_at(cast.deadline, self.find(target)).await;
+                    *found = looked.unwrap_or(Found::Nothing);
+                    continue;
+                }
+                Found::Failure(casts) => {
+                    *casts -= 1;
+                    return Err((message, Refusal::Gone));
+                }
+            };
+            let sent = if self.queue().is_ending(at) {
+                Err(CastError::Gone(message))
+            } else {
+                // A panic of a hand-written encoder loses its message, and must not stop the queue.
+                let send = || cast.span.in_scope(|| (cast.send)(at, message, cast.token));
+                panics::caught(send).unwrap_or(Ok(()))
+            };
+            message = match sent {
+                Ok(()) => return Ok(()),
+                Err(CastError::Full(back) | CastError::Overloaded(back)) => back,
+                Err(CastError::Gone(back) | CastError::NodeDown(back)) => {
+                    *found = Found::Nothing;
+                    back
+                }
+                Err(error) => return Err((error.into_message(), Refusal::Malformed)),
+            };
+            sleep(RETRY_PAUSE).await;
+        }
+        Err((message, Refusal::Expired))
+    }
+
+    /// Looks for the actor, and monitors it if it is on another node.
+    async fn find(&self, target: &Arc<RedirectTarget<A>>) -> Found<A> {
+        let Some(at) = target.look_again().await.raw else {
+            return Found::Failure(1 + self.queue().waiting.len());
+        };
+        let room = Arc::clone(&self.limits.monitors).try_acquire_owned().ok();
+        let room = room.filter(|_| matches!(at.to, To::Remote(_)));
+        let monitored = room.map(|room| Monitored::new(at.clone(), room));
+        // A full session refuses the monitor at once, which says nothing of the actor.
+        let monitored = monitored.filter(|it| !it.is_down.load(Ordering::Relaxed));
+        let _outdated = std::mem::replace(&mut self.queue().monitored, monitored);
+        Found::At(at)
+    }
+
+    fn queue(&self) -> MutexGuard<'_, Queue<A>> {
+        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<A: Actor> Queue<A> {
+    /// Notes that the task is done with its cast, and returns the next one.
+    fn release(&mut self) -> Option<HeldCast<A>> {
+        self.released += 1;
+        if self.waiting.is_empty() {
+            self.waiting.shrink_to_fit();
+        }
+        self.waiting.pop_front()
+    }
+
+    fn monitor_of(&self, at: &RawRef<A>) -> Option<&Monitored<A>> {
+        self.monitored.as_ref().filter(|it| it.at == *at)
+    }
+
+    /// Returns whether this location may accept a cast that no actor will handle.
+    fn is_ending(&self, at: &RawRef<A>) -> bool {
+        if let To::Local(cell) = &at.to {
+            // After a failure the actor is restarted, and the cast can wait in its mailbox.
+            let reason = cell.header.ending(cell.header.incarnation());
+            return reason.is_some_and(|it| it.is_expected());
+        }
+        self.monitor_of(at)
+            .is_some_and(|it| it.is_down.load(Ordering::Relaxed))
+    }
+}
+
+impl<A: Actor> Monitored<A> {
+    fn new(at: RawRef<A>, room: OwnedSemaphorePermit) -> Self {
+        let (id, is_down) = (MonitorId::next(), Arc::new(AtomicBool::new(false)));
+        let flag = Arc::clone(&is_down);
+        at.monitor(Watcher::new(id, move |_| {
+            flag.store(true, Ordering::Relaxed);
+            drop(room);
+        }));
+        Self { at, id, is_down }
+    }
+}
+
+impl<A: Actor> Drop for Monitored<A> {
+    fn drop(&mut self) {
+        self.at.demonitor(self.id);
+    }
+}
