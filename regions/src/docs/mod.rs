@@ -16,6 +16,9 @@ pub mod saved_state {}
 #[doc = include_str!("keyed_actors.md")]
 pub mod keyed_actors {}
 
+#[doc = include_str!("reminders.md")]
+pub mod reminders {}
+
 #[doc = include_str!("cluster_supervisors.md")]
 pub mod cluster_supervisors {}
 

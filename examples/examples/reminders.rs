@@ -1,0 +1,64 @@
+//! A cart reminds its customer a day after the last item, although its node was killed meanwhile.
+//! `cargo run --example reminders`.
+
+use quorate::prelude::*;
+use quorate_regions::testing::TestCluster;
+use tokio::sync::mpsc;
+
+static CARTS: Name<Cart> = Name::new("carts");
+const DAY: Duration = Duration::from_hours(24);
+
+#[actor]
+struct Cart {
+    items: Vec<String>,
+    mail: mpsc::Sender<String>,
+}
+
+#[actor]
+impl Cart {
+    #[init]
+    fn open(mail: mpsc::Sender<String>, #[saved] items: Option<Vec<String>>) -> Self {
+        let items = items.unwrap_or_default();
+        Self { items, mail }
+    }
+
+    /// Adds an item. The same write replaces the reminder, so the day begins again.
+    pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.items.push(item.to_owned());
+        let saving = cx.save(&self.items);
+        saving.remind("abandoned", |me| me.nudge(), DAY).await
+    }
+
+    /// Writes to the customer. After an `Err` the reminder comes again.
+    pub async fn nudge(&mut self, cx: &mut Context<Self>) -> Result<(), String> {
+        let (customer, items) = (cx.key().unwrap_or("customer"), self.items.join(" and "));
+        let text = format!("Dear {customer}, your cart still has {items}.");
+        self.mail.send(text).await.map_err(|it| it.to_string())
+    }
+}
+
+#[tokio::main]
+async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    let (mail, mut inbox) = mpsc::channel(16);
+    let cluster = TestCluster::start(&[("home", 1)], move |node| {
+        let mail = mail.clone();
+        node.keyed(CARTS, move |_| Cart::spec(mail.clone()))
+    });
+    let cluster = cluster.await?;
+    cluster.settle().await?;
+    let node = cluster.node("home", 0);
+    for item in ["tea", "cups"] {
+        node.keyed(CARTS).get("ann").add(item).await??;
+    }
+
+    println!("ann leaves her cart, the node is killed, and a day passes");
+    node.kill().await;
+    cluster.pass(DAY).await;
+    node.restart().await?;
+
+    // Nobody calls the cart: the node starts it for its reminder.
+    let text = tokio::time::timeout(Duration::from_mins(1), inbox.recv()).await?;
+    println!("{}", text.ok_or("no mail")?);
+    node.leave().await?;
+    Ok(())
+}
