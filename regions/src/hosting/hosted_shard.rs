@@ -93,7 +93,7 @@ impl SingletonHost for HostedShard {
 
     fn shard_shapes(&self) -> Option<Shapes> {
         let held = self.held.lock().clone();
-        held.map(|it| it.data().records.shapes())
+        held.map(|it| it.data().shapes())
     }
 
     fn start(

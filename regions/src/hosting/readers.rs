@@ -9,7 +9,8 @@
 //! The target must also read all data of the shard that the holder reads. So two programs that
 //! cannot read each other's data do not pass a shard back and forth.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use quorate::SaveError;
@@ -32,6 +33,28 @@ pub(crate) struct ShardData {
     pub(super) readable: Shapes,
     pub(super) store: Arc<LeaseStore>,
     last_search: Mutex<Option<Search>>,
+    arguments: std::sync::Mutex<ArgumentCounts>,
+}
+
+/// The shapes of the children's arguments. A store may still name those of a stopped child, which
+/// would keep the shard from the node that is to start the child with new arguments.
+#[derive(Default)]
+pub(super) struct ArgumentCounts {
+    /// The number of children with each shape.
+    children: BTreeMap<u64, usize>,
+    /// Whether all children of the saved list are counted.
+    pub(super) is_complete: bool,
+}
+
+impl ArgumentCounts {
+    pub(super) fn add(&mut self, shape: u64) {
+        *self.children.entry(shape).or_default() += 1;
+    }
+
+    pub(super) fn remove(&mut self, shape: u64) {
+        self.children.entry(shape).and_modify(|count| *count -= 1);
+        self.children.retain(|_, count| *count > 0);
+    }
 }
 
 struct Search {
@@ -51,7 +74,23 @@ impl ShardData {
             readable,
             store,
             last_search: Mutex::default(),
+            arguments: std::sync::Mutex::default(),
         }
+    }
+
+    pub(super) fn arguments(&self) -> MutexGuard<'_, ArgumentCounts> {
+        self.arguments
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the shapes that a node needs to run this shard. It never waits.
+    pub(super) fn shapes(&self) -> Shapes {
+        let (mut shapes, counts) = (self.records.shapes(), self.arguments());
+        if counts.is_complete {
+            shapes.arguments = counts.children.keys().copied().collect();
+        }
+        shapes
     }
 
     /// Refuses a request if this node's file does not fit the marker, and tries to move the shard.
@@ -93,7 +132,7 @@ impl ShardData {
         if let Some(search) = last.as_ref().filter(is_fresh) {
             return search.is_found;
         }
-        let saved = self.records.shapes();
+        let saved = self.shapes();
         let needed = wanted.clone().with_common(&saved, &self.readable);
         let is_found = self.store.move_to_reader(needed).await;
         let ended = Instant::now();

@@ -48,6 +48,7 @@ impl<A: Actor> ShardChildren<A> {
             tokio::time::sleep(pause).await;
             pause = RETRY_MAX.min(pause * 2);
         }
+        self.data().arguments().is_complete = true;
         listed.send_replace(Some(Ok(())));
         loop {
             tokio::time::sleep(RELIST_INTERVAL).await;
@@ -129,7 +130,9 @@ impl<A: Actor> ShardChildren<A> {
             tokio::time::sleep(pause).await;
             pause = RETRY_MAX.min(pause * 2);
         }
-        self.children().remove(id);
+        if let Some(child) = self.children().remove(id) {
+            self.data().arguments().remove(child.shape);
+        }
         true
     }
 

@@ -189,6 +189,7 @@ impl<A: Actor> ShardChildren<A> {
             failure: None,
             _pin: pin,
         };
+        self.data().arguments().add(child.shape);
         children.insert(id.to_owned(), child);
     }
 
