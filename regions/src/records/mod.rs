@@ -20,4 +20,6 @@ pub use record::{
     WallTime, bucket_of,
 };
 pub use region::RecordRegion;
+#[cfg(test)]
+pub(crate) use rows::ShardRows;
 pub use table::{MemoryTable, RowIter, RowTable, RowTableMut};

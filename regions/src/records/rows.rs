@@ -42,7 +42,7 @@ const SMALL_BYTES_MAX: u32 = 2_048;
 
 /// The row of a shard, through which its other rows are reached.
 #[derive(Serialize, Deserialize)]
-pub(super) struct ShardRows {
+pub(crate) struct ShardRows {
     id: ResourceId,
     /// Stands for the id in keys. A shard that was never written has 0, and no rows.
     number: u32,

@@ -53,16 +53,16 @@ impl RegionStore {
     ) -> Result<RecordAnswer, ProposeError> {
         let (inner, deadline) = (&self.inner, Instant::now() + timeout);
         self.check_leads()?;
+        // Lost entries may have had records, or a higher fence.
+        if !self.doubted_starts().is_empty() {
+            return Err(ProposeError::Doubtful);
+        }
         change_format(&inner.raft, inner.writer.formats());
         if self.format_version() < FormatVersion::RECORDS {
             return Err(ProposeError::OldFormat);
         }
         if request.ops.len() > OPS_MAX {
             return Err(ProposeError::TooMany(request.ops.len()));
-        }
-        // Lost entries may have had records, or a higher fence.
-        if !self.doubted_starts().is_empty() {
-            return Err(ProposeError::Doubtful);
         }
         let fullness = inner.rpc_server.region_load().fullness;
         let mut refused = Vec::new();

@@ -14,3 +14,4 @@ mod group;
 mod log;
 mod lost_entries;
 mod marks;
+mod records;

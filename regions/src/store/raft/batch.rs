@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::de::{Error as _, SeqAccess, Visitor};
+use serde::ser::SerializeTupleStruct as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::lease::{Op, Outcome};
@@ -44,7 +45,10 @@ impl Serialize for Batch {
             Self::Leases(_) => &[],
             Self::Records(requests) => requests,
         };
-        (Vec::<Op>::new(), requests).serialize(serializer)
+        let mut lists = serializer.serialize_tuple_struct("Batch", 2)?;
+        lists.serialize_field::<[Op]>(&[])?;
+        lists.serialize_field(requests)?;
+        lists.end()
     }
 }
 

@@ -10,12 +10,20 @@ use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Named, Samples, Tracer, TracerConfig};
 
 use super::super::disk::DataDirOwner;
-use super::incoming::SnapshotChunk;
-use super::rpc_server::{RpcRefusal, RpcRequest};
+use super::super::rows::{CheckpointHeader, Fullness};
+use super::followers::DiskLoad;
+use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
 use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
-use crate::id::{RaftId, RaftNode, Scope, SingletonScope};
-use crate::lease::{Acceptor, Answer, OpKind, Outcome, Refusal, Reply, Request, RequestKind};
+use crate::id::{ConfigVersion, GroupId, RaftId, RaftNode, Scope, SingletonScope};
+use crate::lease::{
+    Acceptor, Answer, Binding, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
+};
+use crate::records::{
+    Agenda, Order, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead,
+    ShardRows,
+};
 
 fn trace<'a, T: Deserialize<'a>>(tracer: &mut Tracer, samples: &'a Samples) {
     tracer
@@ -49,6 +57,39 @@ fn encoded_types_are_those_of_the_golden_file() {
     trace::<TransferLeaderRequest<Types>>(&mut tracer, &samples);
     trace::<(Request, Answer)>(&mut tracer, &samples);
     trace::<(NodeStatus, RegionView)>(&mut tracer, &samples);
+
+    // Since format 2.
+    trace::<Agenda>(&mut tracer, &samples);
+    trace::<Order>(&mut tracer, &samples);
+    trace::<ShardOp>(&mut tracer, &samples);
+    trace::<ShardRead>(&mut tracer, &samples);
+    trace::<RecordOp>(&mut tracer, &samples);
+    trace::<RecordReply>(&mut tracer, &samples);
+    trace::<Fullness>(&mut tracer, &samples);
+    trace::<Relayed>(&mut tracer, &samples);
+    trace::<Result<Vec<RecordReply>, Refusal>>(&mut tracer, &samples);
+    trace::<(
+        RecordAnswer,
+        DiskLoad,
+        SnapshotPart,
+        CheckpointHeader,
+        ShardRows,
+    )>(&mut tracer, &samples);
+    // Only a value leads the tracer to the second list of a batch.
+    let binding = Binding {
+        config: ConfigVersion::LOCAL,
+        group: GroupId(7),
+    };
+    let batch = Batch::Records(
+        [RecordRequest {
+            binding,
+            ops: Vec::new(),
+        }]
+        .into(),
+    );
+    tracer
+        .trace_value(&mut Samples::new(), &batch)
+        .expect("a batch has an encoding");
     let registry = tracer.registry().expect("all types are complete");
     let mut found = Vec::new();
     for (name, format) in &registry {

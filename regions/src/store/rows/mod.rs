@@ -13,6 +13,8 @@ mod room;
 mod stored;
 mod view;
 
+#[cfg(test)]
+pub(super) use file::CheckpointHeader;
 pub(super) use file::{Checkpoint, NewRecordsFile, RecordsFile};
 pub use room::DiskRoom;
 pub(super) use room::Fullness;

@@ -86,3 +86,20 @@ fn checksum(key: &[u8], value: &[u8]) -> [u8; 4] {
     }
     (sum as u32).to_le_bytes()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_checksum_never_changes_and_finds_each_flipped_bit() {
+        let stored = with_checksum(b"k", b"123456789");
+        assert_eq!(stored[9..], [8, 235, 108, 125]);
+        assert!(verified(b"k", &stored).is_ok() && verified(b"j", &stored).is_err());
+        for bit in 0..8 * stored.len() {
+            let mut damaged = stored.clone();
+            damaged[bit / 8] ^= 1 << (bit % 8);
+            assert!(verified(b"k", &damaged).is_err());
+        }
+    }
+}

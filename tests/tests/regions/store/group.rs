@@ -15,7 +15,11 @@ use super::region::{
 };
 
 /// Gives `name` an id and starts its replica on an empty disk.
-async fn join(region: &mut Region, leader: &RegionStore, name: &NodeName) -> (RaftId, RegionStore) {
+pub(super) async fn join(
+    region: &mut Region,
+    leader: &RegionStore,
+    name: &NodeName,
+) -> (RaftId, RegionStore) {
     let id = leader.assign_id(TIMEOUT).await.unwrap();
     region
         .save_formation(

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_regions::id::{Ballot, NodeName, ResourceId, ResourceName};
 use quorate_regions::lease::{OpKind, Outcome, Refusal, Reply, Request, RequestKind, Seq};
+use quorate_regions::records::RecordRequest;
 use quorate_regions::store::{DataDir, ProposeError, RegionStore};
 
 use super::region::{
@@ -79,6 +80,12 @@ async fn a_group_that_lost_an_entry_notices_it_before_it_promises_anything() {
     );
     assert!(leader.status().term > 1 << 20, "above the lost terms");
     let refused = leader.handle_request(&prepare(), TIMEOUT).await;
+    assert_eq!(refused, Err(ProposeError::Doubtful));
+    let probe = RecordRequest {
+        binding: binding(),
+        ops: Vec::new(),
+    };
+    let refused = leader.handle_records(probe, TIMEOUT).await;
     assert_eq!(refused, Err(ProposeError::Doubtful));
 
     // Once the region has begun to recover, it answers, but still promises nothing.

@@ -56,14 +56,27 @@ impl StateMachine {
     pub(super) async fn bound_changes(&self) {
         let weight = || self.applied().rows.weight();
         while weight() >= self.checkpoint_weight() && self.failure.get().is_none() {
-            if let Ok(saving) = Arc::clone(&self.saving).try_lock_owned() {
-                let state = self.clone();
-                tokio::spawn(async move { state.checkpoint(saving).await });
-            }
+            self.begin_checkpoint();
             if weight() < CHANGES_WEIGHT_MAX {
                 return;
             }
             drop(self.saving.lock().await);
+        }
+    }
+
+    /// Begins a checkpoint if room is low. Deletes make room only when they are in the file.
+    pub(super) fn reclaim_room(&self) {
+        let has_changes = self.applied().rows.weight() > 0;
+        if has_changes && self.writer.records().room().is_low() {
+            self.begin_checkpoint();
+        }
+    }
+
+    /// Begins a checkpoint, unless one is under way.
+    fn begin_checkpoint(&self) {
+        if let Ok(saving) = Arc::clone(&self.saving).try_lock_owned() {
+            let state = self.clone();
+            tokio::spawn(async move { state.checkpoint(saving).await });
         }
     }
 

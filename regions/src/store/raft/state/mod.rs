@@ -229,6 +229,7 @@ impl RaftStateMachine<Types> for StateMachine {
                 responder.send(outcomes);
             }
         }
+        self.reclaim_room();
         Ok(())
     }
 
