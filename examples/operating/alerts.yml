@@ -28,6 +28,11 @@ groups:
         annotations:
           summary: The replica on {{ $labels.instance }} has stopped, and the node does not vote.
           action: Repair its disk, and start the node again. `quorate status` has the reason.
+      - alert: QuorateDiskFills
+        expr: quorate_replica_disk_used_ratio >= 0.8
+        annotations:
+          summary: The records on {{ $labels.instance }} have used most of their room on disk.
+          action: Enlarge the volume of its data directory, or delete keys.
       - alert: QuorateCertificateExpires
         expr: quorate_certificate_valid_seconds < 14 * 86400
         annotations:

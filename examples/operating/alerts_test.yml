@@ -19,6 +19,8 @@ tests:
         values: 0x5 3x14 3+10x50
       - series: quorate_replica_stopped{instance="c"}
         values: 0x50 1x20
+      - series: quorate_replica_disk_used_ratio{instance="c"}
+        values: 0.79x10 0.8x10
       - series: quorate_certificate_valid_seconds{instance="c"}
         values: 1210200-60x30
     alert_rule_test:
@@ -65,3 +67,12 @@ tests:
             exp_annotations:
               summary: The certificate of c expires within 14 days.
               action: Replace the files of [tls]. The node needs no restart.
+      - eval_time: 10m
+        alertname: QuorateDiskFills
+      - eval_time: 12m
+        alertname: QuorateDiskFills
+        exp_alerts:
+          - exp_labels: { instance: c }
+            exp_annotations:
+              summary: The records on c have used most of their room on disk.
+              action: Enlarge the volume of its data directory, or delete keys.

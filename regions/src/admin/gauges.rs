@@ -22,6 +22,7 @@ const HELD: &str = "quorate_leases_held";
 const LEADS: &str = "quorate_replica_leads";
 const STOPPED: &str = "quorate_replica_stopped";
 const UNAPPLIED: &str = "quorate_replica_unapplied";
+const DISK: &str = "quorate_replica_disk_used_ratio";
 const PROBLEMS: &str = "quorate_problems";
 
 /// Updates the gauges as long as this is polled.
@@ -47,7 +48,14 @@ pub(crate) async fn update(node: AdminNode) {
         PROBLEMS,
         "Things that need an operator, as /status lists them."
     );
+    describe_gauge!(
+        DISK,
+        "The share of its room on disk that this node's replica has used."
+    );
     loop {
+        if let Some(disk) = node.disk() {
+            gauge!(DISK).set(disk.percent as f64 / 100.0);
+        }
         if let Ok(status) = node.shared_status().await {
             set(&status);
         }

@@ -60,6 +60,10 @@ fn questions() -> Router<AdminNode> {
             get(async |node: Asked| respond(JSON, node.status().await)),
         )
         .route(
+            "/records",
+            get(async |node: Asked| respond(JSON, node.records().await)),
+        )
+        .route(
             "/moves",
             get(async |node: Asked, Query(Named { name })| respond(JSON, node.moves(name).await)),
         )

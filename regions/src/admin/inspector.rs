@@ -79,8 +79,36 @@ impl Inspector {
     /// Begins to move the records of a name to a store, and returns the progress as JSON.
     pub(crate) fn move_records(&mut self, name: String, to: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move {
-            super::move_records::begin(&node.parts()?.names, &name, &to).await
+            super::move_records::begin(&node, &name, &to).await
         });
+    }
+
+    /// Returns the amounts of records and the fullest disks, as JSON.
+    pub(crate) fn records(&mut self, reply: ReplyPort<AdminReply>) {
+        self.answer(reply, |node| async move { node.records().await });
+    }
+
+    /// Returns the disk of this node's replica, as JSON.
+    pub(crate) fn disk(&mut self) -> AdminReply {
+        json(&self.node.disk())
+    }
+
+    /// Returns the next keys of a name, as JSON.
+    pub(crate) fn keys(
+        &mut self,
+        name: String,
+        prefix: String,
+        after: Option<String>,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        self.answer(reply, |node| async move {
+            node.keys(&name, &prefix, after.as_deref()).await
+        });
+    }
+
+    /// Returns the record of a key, as JSON.
+    pub(crate) fn state(&mut self, name: String, key: String, reply: ReplyPort<AdminReply>) {
+        self.answer(reply, |node| async move { node.state(&name, &key).await });
     }
 
     /// As `retire`, on this node only.

@@ -2,7 +2,7 @@
 //!
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.
-//! - `move_records`: moves the records of a name to another store.
+//! - `records`: amounts, disks, keys and states; `move_records` moves a name to another store.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
 //! - `json`, `tree`: the answers as types.
@@ -19,6 +19,7 @@ mod names;
 mod node;
 mod plan;
 mod recorder;
+mod records;
 mod server;
 mod survey;
 mod tree;
@@ -34,4 +35,6 @@ pub(crate) use self::node::{AdminNode, NodeParts};
 #[cfg(feature = "cli")]
 pub(crate) use self::node::{AdminReply, NOT_FOUND, no_answer};
 pub(crate) use self::recorder::install as record_metrics;
+#[cfg(feature = "cli")]
+pub(crate) use self::records::{JsonRecord, JsonRecords};
 pub(crate) use self::server::serve;

@@ -3,11 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
-use crate::hosting::{NamedRecords, ReadError};
-use crate::id::name_of;
+use crate::hosting::ReadError;
 
-use super::names;
-use super::node::{AdminReply, CONFLICT, NOT_FOUND, json};
+use super::node::{AdminNode, AdminReply, CONFLICT, NOT_FOUND, json};
+use super::records::full_name;
 
 /// The progress of a move.
 #[derive(Serialize, Deserialize)]
@@ -21,13 +20,11 @@ pub(crate) struct MoveProgress {
 }
 
 /// Begins the move of each shard that needs one. The request may be repeated.
-pub(super) async fn begin(all: &[NamedRecords], name: &str, to: &str) -> AdminReply {
+pub(super) async fn begin(node: &AdminNode, name: &str, to: &str) -> AdminReply {
     let unknown = |_| (NOT_FOUND, format!("the node knows no store {to:?}"));
     let to: StoreKind = to.parse().map_err(unknown)?;
-    let full_name = |records: &NamedRecords| name_of(&records.shards()[0]);
-    let name = names::find(&all.iter().map(full_name).collect(), name)?;
-    let records = all.iter().find(|it| full_name(it) == name);
-    let records = records.expect("the name was found among these");
+    let records = node.records_of(name)?;
+    let name = full_name(records);
     let (remaining, obstacle) = match records.move_to(to).await {
         Ok(mut shards) => {
             shards.retain(|it| !it.is_settled_in(to));

@@ -11,7 +11,7 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use crate::hosting::NamedRecords;
 use crate::id::{MemberName, ResourceId, name_of};
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
-use crate::rpc::Sessions;
+use crate::rpc::{Replica, Sessions};
 use crate::singleton::Event;
 
 use super::inspector::{INSPECTOR, Inspector};
@@ -40,6 +40,8 @@ const NOT_READY: u16 = 503;
 pub(crate) struct AdminNode {
     parts: Arc<OnceLock<NodeParts>>,
     last_status: Arc<Mutex<Option<LastStatus>>>,
+    /// The last answer about the amounts of records, with its time.
+    pub(super) last_records: Arc<Mutex<Option<(Instant, String)>>>,
 }
 
 struct LastStatus {
@@ -63,6 +65,7 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) replica: Replica,
 }
 
 impl AdminNode {

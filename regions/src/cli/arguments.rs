@@ -51,7 +51,7 @@ pub(super) enum CliCommand {
 /// A request to a running cluster. Some change the cluster.
 #[derive(Subcommand)]
 pub(super) enum Question {
-    /// Show the regions, the singletons, and what needs an operator
+    /// Show the regions, the singletons, the records, and what needs an operator
     Status {
         /// Repeat it every second, until Ctrl-C
         #[arg(long, conflicts_with = "json")]
@@ -84,6 +84,24 @@ pub(super) enum Question {
         name: String,
         /// The region
         region: String,
+    },
+    /// List the keys that have a record, in the order of their bytes
+    Keys {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// List only the keys that begin with this text
+        #[arg(long, default_value = "", hide_default_value = true)]
+        prefix: String,
+        /// Begin after this key
+        #[arg(long, value_name = "KEY")]
+        after: Option<String>,
+    },
+    /// Show the saved state and the reminders of one key, without starting its actor
+    State {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The key, or the id of a child
+        key: String,
     },
     /// Move the records of a name to another store, while calls go on
     MoveRecords {

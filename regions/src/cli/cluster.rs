@@ -11,8 +11,11 @@ use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::move_records;
 use super::print::Printer;
+use super::records;
 use crate::admin::json::JsonStatus;
-use crate::admin::{AdminReply, INSPECTOR, Inspector, NOT_FOUND, drain, more_helpful, no_answer};
+use crate::admin::{
+    AdminReply, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful, no_answer,
+};
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
 
@@ -22,6 +25,8 @@ const WATCH_EVERY: Duration = Duration::from_secs(1);
 const PROGRESS_EVERY: Duration = Duration::from_secs(4);
 /// Time limit for an answer that other nodes take part in.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
+
+type Overview = (JsonStatus, Option<JsonRecords>);
 
 pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Exit {
     let own_region = config.node.region.to_string();
@@ -50,12 +55,40 @@ async fn answer(
     Ok(match question {
         Question::Status { watch: true, .. } => watch(client, region, printer).await,
         Question::Status { json: true, .. } => {
-            let answer = ask_status(client, region).await?;
+            let answer = text(any_inspector(client, region).await?.status().await)?;
             let found: JsonStatus = read(&answer)?;
             printer.line(answer);
             Exit::of(&found.problems)
         }
-        Question::Status { .. } => status(printer, &read(&ask_status(client, region).await?)?),
+        Question::Status { .. } => show_overview(printer, &ask_overview(client, region).await?),
+        Question::Keys {
+            name,
+            prefix,
+            after,
+        } => {
+            let (name, prefix) = (&name, &prefix);
+            let page = |after: Option<String>| async move {
+                let first = any_inspector(client, region).await?;
+                let keys = ask_about_name(client, first, |node| {
+                    let (name, prefix, after) = (name.clone(), prefix.clone(), after.clone());
+                    async move {
+                        node.keys(name, prefix, after)
+                            .timeout(SLOW_ANSWER_TIMEOUT)
+                            .await
+                    }
+                });
+                read(&keys.await?)
+            };
+            records::keys(printer, after, page).await?
+        }
+        Question::State { name, key } => {
+            let first = any_inspector(client, region).await?;
+            let record = ask_about_name(client, first, |node| {
+                let (name, key) = (name.clone(), key.clone());
+                async move { node.state(name, key).timeout(SLOW_ANSWER_TIMEOUT).await }
+            });
+            records::state(printer, read(&record.await?)?)
+        }
         Question::Tree { node } => {
             let node = inspector_of(client, &node).await?;
             tree(printer, &read(&text(node.tree().await)?)?)
@@ -115,9 +148,23 @@ async fn answer(
     })
 }
 
-/// Asks for the status. Looks for a node each time, as the last one may be lost.
-async fn ask_status(client: &Client, region: &str) -> Result<String, String> {
-    text(any_inspector(client, region).await?.status().await)
+/// Asks for the status and the records. A node of an earlier release has no answer about records.
+/// Looks for a node each time, as the last one may be lost.
+async fn ask_overview(client: &Client, region: &str) -> Result<Overview, String> {
+    let node = any_inspector(client, region).await?;
+    let (status, records) = tokio::join!(node.status(), node.records());
+    Ok((
+        read(&text(status)?)?,
+        text(records).and_then(|it| read(&it)).ok(),
+    ))
+}
+
+fn show_overview(printer: &mut Printer<'_>, (found, records): &Overview) -> Exit {
+    let exit = status(printer, found);
+    if let Some(records) = records {
+        records::amounts(printer, records);
+    }
+    exit
 }
 
 /// Asks `first`, and then the other nodes until one knows the name and the question. Nodes may have
@@ -208,10 +255,10 @@ async fn watch(client: &Client, region: &str, printer: &mut Printer<'_>) -> Exit
     let mut last = Exit::Well;
     loop {
         tokio::select! {
-            answer = ask_status(client, region) => {
+            answer = ask_overview(client, region) => {
                 printer.clear();
-                last = match answer.and_then(|json| read(&json)) {
-                    Ok(found) => status(printer, &found),
+                last = match answer {
+                    Ok(found) => show_overview(printer, &found),
                     Err(reason) => printer.fail(reason),
                 };
             }

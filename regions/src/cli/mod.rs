@@ -7,7 +7,7 @@
 //! - `arguments`: the command line.
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
-//! - `move_records`: follows a move to another store.
+//! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `print`: tables and colours, on a terminal.
 
 mod answers;
@@ -17,6 +17,7 @@ mod cluster;
 mod discover;
 mod move_records;
 mod print;
+mod records;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};

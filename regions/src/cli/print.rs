@@ -17,6 +17,7 @@ pub(super) struct Printer<'a> {
     output: &'a mut (dyn Write + Send),
     is_terminal: bool,
     has_colours: bool,
+    is_closed: bool,
 }
 
 impl<'a> Printer<'a> {
@@ -25,12 +26,18 @@ impl<'a> Printer<'a> {
             output,
             is_terminal,
             has_colours: is_terminal && std::env::var_os("NO_COLOR").is_none(),
+            is_closed: false,
         }
     }
 
     pub(super) fn text(&mut self, text: &str) {
-        let _ = self.output.write_all(text.as_bytes());
-        let _ = self.output.flush();
+        let written = self.output.write_all(text.as_bytes());
+        self.is_closed |= written.and_then(|()| self.output.flush()).is_err();
+    }
+
+    /// Returns whether the reader has gone away.
+    pub(super) fn is_closed(&self) -> bool {
+        self.is_closed
     }
 
     pub(super) fn line(&mut self, line: impl Display) {

@@ -61,6 +61,9 @@ pub mod guarantees {}
 #[doc = include_str!("lease_protocol.md")]
 pub mod lease_protocol {}
 
+#[doc = include_str!("record_protocol.md")]
+pub mod record_protocol {}
+
 #[doc = include_str!("way_of_a_key.md")]
 pub mod way_of_a_key {}
 

@@ -10,8 +10,6 @@
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `readers`: keeps shards on nodes that can read them; `shapes` tells which nodes can.
 
-#![allow(dead_code, unused_imports)]
-
 mod actors;
 mod children;
 mod client;
@@ -29,12 +27,12 @@ mod store;
 
 pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
 pub use client::{ForgetError, KeyCursor, ReadError};
-pub(crate) use client::{NamedRecords, ask};
+pub(crate) use client::{NameUsage, NamedRecords, ask};
 pub(crate) use host::{HostedSingleton, START_MAX, SingletonHost};
 pub(crate) use hosted_shard::HostedShard;
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
 pub(crate) use name::{HostedName, NodeStores};
-pub(crate) use saved::{ShapedBytes, ShardStorage, stored};
+pub(crate) use saved::{ShapedBytes, stored};
 pub use shapes::Shapes;
 pub(crate) use shard::{KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory};
 pub(crate) use store::{LeaseStore, StoreRequest};

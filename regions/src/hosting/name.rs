@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use crate::config::StoreKind;
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::lease::Mutations;
-use crate::records::{Record, WallTime};
+use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::Replica;
 use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
 
@@ -26,6 +26,7 @@ use super::store::{LeaseStore, Task};
 pub(crate) struct NodeStores {
     pub(crate) stores: Arc<Stores>,
     pub(crate) replica: Replica,
+    pub(crate) clock: RegionsClock,
     pub(crate) limits: Arc<BackgroundLimits>,
 }
 
@@ -112,6 +113,20 @@ impl HostedName {
         (self.marker(shard) == Some(marker)).then_some(loaded)
     }
 
+    /// Returns the figures of a shard in a store. A reminder is late after being due for `late`.
+    pub(super) async fn usage(
+        &self,
+        shard: usize,
+        store: StoreKind,
+        late: Duration,
+    ) -> Option<ShardUsage> {
+        let (node, shard) = (self.node.upgrade()?, &self.shards[shard]);
+        let (stores, clock) = (Arc::clone(&node.stores), node.clock.of(shard));
+        drop(node);
+        let now = clock.now().await;
+        stores.usage(store, shard, (now, now.before(late))).await
+    }
+
     /// Returns at most one sentence for each kind of problem, and logs those that are new.
     pub(super) fn review(&self) -> Vec<String> {
         let name = self.name;
@@ -180,7 +195,14 @@ struct NodeBackend {
 
 impl ShardBackend for NodeBackend {
     fn ready(&self) -> Task<()> {
-        Box::pin(std::future::pending())
+        let regions = self.name.node.upgrade().map(|it| it.stores.regions.clone());
+        let shard = self.shard.clone();
+        Box::pin(async move {
+            match regions {
+                Some(regions) => regions.ready(&shard).await,
+                None => std::future::pending().await,
+            }
+        })
     }
 
     fn first_store(&self) -> StoreKind {
@@ -218,6 +240,10 @@ impl ShardBackend for NodeBackend {
 
     fn lifetime(&self, key: &str) -> Option<Duration> {
         self.actors.lifetime(key)
+    }
+
+    fn view(&self, key: &str, record: &Record) -> Option<String> {
+        self.actors.view(key, record)
     }
 
     fn is_lease_valid(&self) -> bool {

@@ -8,8 +8,7 @@
 use quorate::{Actor, StoredState, message};
 
 use crate::config::StoreKind;
-use crate::records::Record;
-use crate::storage::SavedShapes;
+use crate::records::{Record, SavedShapes};
 
 use super::saved::Marker;
 

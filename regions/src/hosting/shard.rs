@@ -296,6 +296,11 @@ impl Shard {
         });
     }
 
+    /// See [`ShardRecords::viewed`].
+    pub(crate) fn viewed_record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move { records.viewed(&key).await });
+    }
+
     /// Returns a page of keys, and the first key of the next page.
     pub(crate) fn keys(&mut self, from: String, limit: u16, reply: ReplyPort<EncodedAnswer>) {
         self.answer_encoded(reply, |records| async move {

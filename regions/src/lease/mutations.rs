@@ -65,8 +65,6 @@ pub enum Mutation {
     KeepsOldRanks,
     /// A region saves records of an epoch below its fence (breaks K1).
     NoFence,
-    /// Only an Open raises the fence (breaks K1).
-    OnlyOpenFences,
     /// A region replaces a record by one with an older label (breaks K2).
     IgnoresLabels,
     /// A region answers holders before it has imported the records of the others (breaks K5).
@@ -75,6 +73,46 @@ pub enum Mutation {
     IgnoresBinding,
     /// A region drops tombstones and raises no floor (breaks K11).
     NoFloor,
+    /// A region drops tombstones for a holder that does not know of its recovery (breaks K11).
+    SweepsAfterRecovery,
+    /// A holder raises the floor of a region that is no source (breaks K11).
+    SweepsAll,
+    /// A holder raises the floor of a bucket while a save is under way (breaks K11).
+    SweepsDuringSaves,
+    /// A load prefers any row to the floor of another region (breaks K11).
+    IgnoresFloors,
+    /// An imported row counts like a saved one when regions are compared (breaks K4).
+    CopiesAgree,
+    /// A tombstone agrees with a key that has no row (breaks K8).
+    TombstonesAgree,
+    /// A region becomes a source although it has missed a save during the comparison (breaks K7).
+    CountsLateOpens,
+    /// A holder forgets a loaded record while an actor runs from it (breaks K9).
+    PinsNothing,
+    /// A holder forgets a save that no majority has confirmed (breaks K9).
+    ForgetsFailedSaves,
+    /// A region stays a source although it has missed a save (breaks K10).
+    KeepsLaggingSources,
+    /// A read counts from a replica that lags behind the answers of its region (breaks K10).
+    ReadsStaleReplicas,
+    /// A region stays a source although it has recovered (breaks K10).
+    IgnoresGenerations,
+    /// A list comes from one region fewer than a majority (breaks K13).
+    ListsFromTooFew,
+    /// Answers count together however late they are (breaks K5).
+    EndlessRounds,
+    /// A region imports records before its wait is over (breaks K5).
+    ImportsEarly,
+    /// A region ends its recovery without records (breaks K5).
+    ImportsNothing,
+    /// A region imports from just enough others, which may be recovering too (breaks K5).
+    ImportsFromTooFew,
+    /// A region imports no fence (breaks K5).
+    ImportsNoFence,
+    /// A region imports no floors (breaks K5).
+    ImportsNoFloors,
+    /// A region that recovers keeps its rows of keys that the others have swept (breaks K5).
+    KeepsOwnRows,
     /// A delete leaves nothing that hides the key in the source of a move (breaks K14).
     DeletesWithoutBlank,
 }

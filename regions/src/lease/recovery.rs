@@ -9,7 +9,8 @@
 //!    one.
 //! 4. After the wait it copies the states that singletons have saved in the other regions (L34).
 //! 5. It proposes [`OpKind::EndRecovery`] with the chosen ballot as the floor. The driver holds
-//!    this step back until the [`VoteRecovery`](super::VoteRecovery) is complete.
+//!    this step back until the [`VoteRecovery`](super::VoteRecovery) and the import of
+//!    records (K5) are complete.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -48,6 +48,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            replica: node.replica.clone(),
         };
         self.node.set(parts).await;
         self.tasks

@@ -47,6 +47,7 @@ impl<'a> Registrar<'a> {
         let stores = Arc::new(NodeStores {
             stores: Arc::clone(&node.stores),
             replica: node.replica.clone(),
+            clock: node.clock.clone(),
             limits: Arc::default(),
         });
         Self {

@@ -28,6 +28,7 @@ use crate::lease::{
 };
 use crate::os::clock::HostClock;
 use crate::os::random;
+use crate::records::{ImportAnswer, ImportTag, RecordImport};
 use crate::rpc::{FormationCall, RegionClient, RemoteActors, Voter, VoterTransport};
 use crate::store::{
     DataDir, KnownDoubts, RaftTiming, RegionStore, ReplicaStatus, StartError, StopCause,
@@ -70,6 +71,8 @@ pub(super) enum GroupEvent {
         Option<ResourceId>,
         Vec<(ResourceId, SavedState)>,
     ),
+    /// The result of a request with which this region's recovery imports records.
+    Imported(ImportTag, ImportAnswer),
     /// A question what keeps this node from joining.
     Missing(oneshot::Sender<String>),
 }
@@ -106,6 +109,7 @@ pub(super) struct Group {
     pub(super) replica_watch: Option<ReplicaWatch>,
     pub(super) recovery: Recovery,
     pub(super) vote_recovery: VoteRecovery,
+    pub(super) import: RecordImport,
     /// Whether another group has taken the place of this one.
     pub(super) is_replaced: bool,
     /// The group whose replica can start now.
@@ -173,6 +177,7 @@ impl Group {
             next_reply,
             replica_watch,
             recovery: Recovery::default(),
+            import: RecordImport::default(),
             is_replaced: false,
             ready: None,
         }
@@ -255,6 +260,7 @@ impl Group {
             Some(GroupEvent::States(region, after, states)) => {
                 self.recovery.handle_states(&region, after.as_ref(), states);
             }
+            Some(GroupEvent::Imported(tag, answer)) => self.import.handle_answer(now, tag, answer),
             // The receiver is gone when the node has joined meanwhile.
             Some(GroupEvent::Missing(reply)) => drop(reply.send(self.missing(now))),
             None => self.formation.handle_timeout(now),

@@ -10,7 +10,7 @@
 //! - `admin`: starts the answers over HTTP.
 //! - `client`: a program outside of the cluster; `lookup` finds actors for both.
 //! - `runtime`: creates and connects the threads, systems and tasks of a node; `data_dir` opens its
-//!   disk.
+//!   disk, and `settings` reads its configuration.
 //! - `connections`: the settings of its sessions with other nodes; `options` has the settings
 //!   that no file has.
 //! - `identity`: the certificates of this node, and the check of the others' names.
@@ -53,6 +53,7 @@ mod recovery;
 mod ref_names;
 mod run;
 mod runtime;
+mod settings;
 mod supervisor;
 mod waiting;
 

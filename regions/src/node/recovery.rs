@@ -10,6 +10,8 @@ use crate::lease::{
     Binding, OpKind, Outcome, RecoveryCommand, Reply, Request, RequestKind, Seq, VoteProposal,
     VoteRecovery,
 };
+use crate::records::{ImportAnswer, ImportRequest};
+use crate::rpc::RecordsError;
 use crate::store::{OpenError, RegionStore, StartError, StopCause};
 
 use super::group::{Group, GroupEvent, formation};
@@ -17,6 +19,8 @@ use super::group_calls::{REQUEST_TIMEOUT, new_id};
 
 /// Time between two requests for a proof, while no leader answers.
 const ASK_INTERVAL: Duration = Duration::from_millis(100);
+/// Time limit for a request of the import of records.
+const IMPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Group {
     /// Asks the region's leader to commit an entry before this node's replica starts. If it does,
@@ -79,6 +83,29 @@ impl Group {
         });
     }
 
+    /// Sends a request of the import of records (K5).
+    fn send_import(&self, replica: &RegionStore, import: ImportRequest) {
+        let is_own = import.region == self.settings.cluster.region;
+        let client = self.regions.get(&import.region).cloned();
+        let (replica, sender) = (replica.clone(), self.sender.clone());
+        tokio::spawn(async move {
+            let answer = match client {
+                _ if is_own => {
+                    let answer = replica.handle_records(import.request, IMPORT_TIMEOUT).await;
+                    answer.map_err(|_| RecordsError::NoAnswer)
+                }
+                Some(client) => client.records(&import.request, IMPORT_TIMEOUT).await,
+                None => Err(RecordsError::NoAnswer),
+            };
+            let answer = match answer {
+                Ok(answer) => ImportAnswer::Answered(answer),
+                Err(RecordsError::OldFormat) => ImportAnswer::OldFormat,
+                Err(RecordsError::NoAnswer) => ImportAnswer::Silent,
+            };
+            drop(sender.send(GroupEvent::Imported(import.tag, answer)).await);
+        });
+    }
+
     /// If the group has lost entries that this node's replica has applied (L26), or another group
     /// has taken its place (L28), removes the replica and lets the node join its region as a new
     /// one.
@@ -101,6 +128,7 @@ impl Group {
         self.is_replaced = false;
         self.vote_recovery = VoteRecovery::new(self.settings.process);
         self.cluster = ClusterFormation::new(self.settings.cluster.clone(), self.clock.now());
+        self.import.reset();
         self.replica.send_replace(None);
         self.replica_watch = None;
         let dir = replica.discard().await;
@@ -118,17 +146,22 @@ impl Group {
     pub(super) fn recover(&mut self, replica: &RegionStore) {
         let doubted = replica.doubted_starts();
         let (recovery, vote) = (&mut self.recovery, &mut self.vote_recovery);
-        let (commands, proposals, config) = replica.read(|acceptor, apply_times, now| {
+        let import = &mut self.import;
+        let (commands, proposals, imports, config) = replica.read(|acceptor, apply_times, now| {
             let elapsed = apply_times.recovery_elapsed(acceptor, now);
             let proposals = vote.advance(now, acceptor, elapsed);
             let mut commands = recovery.advance(now, acceptor, elapsed, doubted);
-            if !vote.is_complete(acceptor) {
+            let imports = import.advance(now, acceptor, elapsed);
+            if !vote.is_complete(acceptor) || !import.is_complete(acceptor) {
                 commands.retain(|it| {
                     !matches!(it, RecoveryCommand::Propose(OpKind::EndRecovery { .. }))
                 });
             }
-            (commands, proposals, acceptor.config().cloned())
+            (commands, proposals, imports, acceptor.config().cloned())
         });
+        for request in imports {
+            self.send_import(replica, request);
+        }
         let version = config
             .as_ref()
             .map_or(ConfigVersion::LOCAL, |config| config.version);

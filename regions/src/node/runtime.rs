@@ -10,12 +10,11 @@ use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{Config, DiscoveryConfig, RegionConfig, SingletonConfig};
+use crate::config::{Config, RegionConfig, SingletonConfig};
 use crate::discovery::{Contacts, Discovery};
-use crate::formation::{ClusterSettings, FormationSettings};
 use crate::hosting::{NamedRecords, SingletonHost};
-use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RaftNode, RegionName, ResourceId};
-use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq, Timing};
+use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName, ResourceId};
+use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
@@ -29,15 +28,16 @@ use crate::singleton::{
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches,
     SingletonManager,
 };
-use crate::storage::{RegionsClock, Stores};
-use crate::store::{Freed, RaftTiming, StartError};
+use crate::storage::{RegionsClock, RegionsStore, Stores};
+use crate::store::{Freed, StartError};
 
 use super::connections::{ACCEPTED, Connections, load_credentials};
 use super::data_dir;
 use super::error::JoinError;
-use super::group::{self, Group, GroupEvent, GroupParts, GroupSettings};
+use super::group::{self, Group, GroupEvent, GroupParts};
 use super::guard::keep_will;
 use super::options::JoinOptions;
+use super::settings::{group_settings, timing};
 
 /// Labels by which the node's one listener tells its three systems apart.
 pub(super) const STORE: &str = "store";
@@ -169,12 +169,11 @@ impl NodeRuntime {
             cluster: config.cluster.name.clone(),
             timeout: config.timings.call_timeout,
         };
-        let actors = Arc::new(RemoteActors::new(
-            connections.sessions(store, STORE),
-            VOTER,
-            own_node.clone(),
-            voter.clone(),
-        ));
+        let voters = |sessions| {
+            let (own, voter) = (own_node.clone(), voter.clone());
+            Arc::new(RemoteActors::new(sessions, VOTER, own, voter))
+        };
+        let actors = voters(connections.sessions(store, STORE));
         let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock
             .clone()
@@ -197,6 +196,19 @@ impl NodeRuntime {
             events,
             sender: events_sender.clone(),
         });
+        let records = RegionsStore::new(
+            config.node.region.clone(),
+            timing(config),
+            HostClock::start(ClockRole::Holder, drift),
+            clients(
+                &discoveries,
+                &voters(connections.sessions(app.clone(), STORE)),
+            ),
+        );
+        let (store, known) = (records.clone(), replica.clone());
+        store_thread.handle().spawn(async move {
+            store.adopt(&config_of(known, ConfigVersion::FIRST).await);
+        });
         let (failed, group_failed) = watch::channel(None);
         store_thread.handle().spawn(async move {
             if let Err(error) = group.run().await {
@@ -216,7 +228,7 @@ impl NodeRuntime {
             voter,
             discoveries,
             replica,
-            stores: Arc::new(Stores::new(config, None).map_err(JoinError::Postgres)?),
+            stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
             names: Vec::new(),
             group: group_failed,
             group_events: events_sender,
@@ -235,10 +247,7 @@ impl NodeRuntime {
     ) -> Result<Joined, JoinError> {
         let known = self.region_config().await?;
         let drift = known.drift;
-        let timing = Timing {
-            term: config.timings.lease,
-            stop_budget: config.timings.stop_budget,
-        };
+        let timing = timing(config);
         timing.check(&known).map_err(JoinError::Timing)?;
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         let endpoint = self
@@ -254,26 +263,18 @@ impl NodeRuntime {
             .await
             .map_err(JoinError::Control)?;
         let address = self.own_node.address.clone();
-        let voters = Arc::new(RemoteActors::new(
-            self.connections.sessions(self.lease.clone(), STORE),
-            VOTER,
-            self.own_node.clone(),
-            self.voter.clone(),
-        ));
         let endpoints = Arc::new(RemoteActors::new(
             self.connections.sessions(self.lease.clone(), LEASE),
             MANAGER_ENDPOINT,
             self.own_node.clone(),
             endpoint,
         ));
-        let state_voters = Arc::new(RemoteActors::new(
-            self.connections.sessions(self.lease.clone(), STORE),
-            VOTER,
-            self.own_node.clone(),
-            self.voter.clone(),
-        ));
-        let state_clients = clients(&self.discoveries, &state_voters);
-        let clients = clients(&self.discoveries, &voters);
+        let [state_clients, clients] = [(); 2].map(|()| {
+            let sessions = self.connections.sessions(self.lease.clone(), STORE);
+            let (own, voter) = (self.own_node.clone(), self.voter.clone());
+            let voters = RemoteActors::new(sessions, VOTER, own, voter);
+            clients(&self.discoveries, &Arc::new(voters))
+        });
         if let Some(dead) = self.dead_process {
             let release = release_dead(clients.clone(), known.clone(), self.process, dead);
             // After a lease term they have expired.
@@ -439,55 +440,4 @@ pub(super) fn clients(
         (region.clone(), Arc::new(client))
     };
     discoveries.iter().map(client).collect()
-}
-
-fn group_settings(
-    config: &Config,
-    own: &RegionConfig,
-    node: &OwnNode,
-    process: ProcessId,
-    drift: Drift,
-    poll_interval: Duration,
-) -> GroupSettings {
-    let automatic = FormationSettings::automatic(usize::from(own.voters));
-    let formation = match &own.initial_voters {
-        Some(names) => FormationSettings::literal(names.iter().cloned()),
-        None => FormationSettings {
-            stable_margin: config.formation.stable_margin,
-            ..automatic
-        },
-    };
-    let formation = FormationSettings {
-        may_form: config.cluster.form,
-        poll_interval,
-        ..formation
-    };
-    let is_dns_a = |method| matches!(method, &DiscoveryConfig::DnsA { .. });
-    let timings = &config.timings;
-    GroupSettings {
-        node: RaftNode {
-            name: config.node.name.clone(),
-            address: node.address.to_string(),
-        },
-        process,
-        formation,
-        is_dual_stack: own.discovery.iter().all(is_dns_a),
-        cluster: ClusterSettings {
-            process,
-            region: config.node.region.clone(),
-            regions: config.regions.keys().cloned().collect(),
-            lost_group: own.lost_group,
-            first_version: config.cluster.first_version(),
-            drift,
-            term_max: timings.lease_max,
-            poll_interval,
-        },
-        raft: RaftTiming {
-            heartbeat: timings.heartbeat,
-            election_min: timings.election_min,
-            election_max: timings.election_max,
-            replace_after: config.formation.replace_after,
-            ..RaftTiming::default()
-        },
-    }
 }

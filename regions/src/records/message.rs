@@ -13,6 +13,8 @@ use super::record::{
 
 /// The most keys or shards in one page of a list.
 pub const PAGE_KEYS_MAX: usize = 1_024;
+/// The most tombstones that one sweep drops, so that its log entry is applied quickly.
+pub(super) const SWEPT_MAX: usize = 256;
 /// An upper bound for the encoding of an operation, without its key and its record.
 const OP_BYTES: usize = 512;
 
@@ -41,12 +43,14 @@ pub enum RecordOp {
     Read(ResourceId, Option<Epoch>, ShardRead),
     /// Changes a shard, and raises its fence to this epoch (K1).
     Write(ResourceId, Epoch, ShardOp),
+    /// Changes nothing. The answer names a position after all that the region has answered.
+    Barrier,
 }
 
 impl RecordOp {
     /// Returns whether the operation needs a log entry.
     pub fn is_write(&self) -> bool {
-        matches!(self, Self::Write(..))
+        matches!(self, Self::Write(..) | Self::Barrier)
     }
 
     /// Returns an upper bound for the size of the operation's encoding.
@@ -139,6 +143,35 @@ pub struct RecordAnswer {
     pub lacks_room: bool,
     /// The replies in the order of the operations, or the reason why the binding is wrong.
     pub replies: Result<Vec<RecordReply>, Refusal>,
+}
+
+impl RecordAnswer {
+    /// Returns the answer to each operation, in their order.
+    ///
+    /// # Errors
+    ///
+    /// The reason why the binding is wrong.
+    pub fn split(self) -> Result<impl Iterator<Item = OpAnswer>, Refusal> {
+        Ok(self.replies?.into_iter().map(move |reply| OpAnswer {
+            position: self.position,
+            is_recovering: self.is_recovering,
+            lacks_room: self.lacks_room,
+            reply,
+        }))
+    }
+}
+
+/// The part of a [`RecordAnswer`] that concerns one operation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpAnswer {
+    /// The state from which the replica has answered.
+    pub position: LogPosition,
+    /// Whether the region may lack records.
+    pub is_recovering: bool,
+    /// Whether records should not grow.
+    pub lacks_room: bool,
+    /// The reply.
+    pub reply: RecordReply,
 }
 
 /// The result of one operation.

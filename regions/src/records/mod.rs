@@ -1,23 +1,34 @@
 //! One record for each key of a shard, on a majority of the regions. Pure code; the page
-//! `record_protocol` has the rules, which comments cite as `K1`.
+//! [`record_protocol`](crate::docs::record_protocol) has the rules, which comments cite as `K1`.
 //!
-//! - `record`, `message`: the stored values, and the requests to a region.
+//! - `record`, `message`: the stored values, and the requests to a region; `merge` joins answers.
 //! - `table`, `rows`: the ordered table in which a replica keeps them, and its layout.
 //! - `region`: the answers of one region.
+//! - `holder`: loads, saves, lists and repairs, for the node that has the lease of a shard.
+//! - `import`, `shard_import`: copies all records into a region that recovers.
 
+mod holder;
+mod import;
+mod merge;
 mod message;
 mod record;
 mod region;
 mod rows;
+mod shard_import;
 mod table;
 
+pub use holder::{
+    ListedKey, OpTag, RecordFailure, RecordOutcome, RecordTicket, ShardCommand, ShardHolder,
+};
+pub use import::{ImportAnswer, ImportRequest, ImportTag, RecordImport};
+pub(crate) use merge::agendas as merge_agendas;
 pub use message::{
-    DuePage, HeadPage, LogPosition, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply,
-    RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
+    DuePage, HeadPage, LogPosition, OpAnswer, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp,
+    RecordReply, RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
 };
 pub use record::{
-    Agenda, BUCKETS, BucketSet, BucketSummary, Head, MARKER_SHAPE, Record, ShardTotals, Versioned,
-    WallTime, bucket_of,
+    Agenda, BUCKETS, BucketSet, BucketSummary, Head, MARKER_SHAPE, Record, SavedShapes,
+    ShardTotals, Versioned, WallTime, bucket_of,
 };
 pub use region::RecordRegion;
 #[cfg(test)]

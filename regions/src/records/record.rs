@@ -1,6 +1,6 @@
 //! The record of a key, and the summaries by which regions are compared.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,11 @@ impl WallTime {
             self.0
                 .saturating_add(u64::try_from(time.as_millis()).unwrap_or(u64::MAX)),
         )
+    }
+
+    /// Returns an earlier time, or the first one that there is.
+    pub(crate) fn before(self, time: Duration) -> Self {
+        Self(self.0.saturating_sub(Self(0).after(time).0))
     }
 }
 
@@ -129,6 +134,9 @@ pub struct Versioned {
 pub struct BucketSet(u64);
 
 impl BucketSet {
+    /// All buckets.
+    pub const ALL: Self = Self(u64::MAX);
+
     /// Returns the buckets that meet a condition.
     pub fn of(is_member: impl Fn(u8) -> bool) -> Self {
         let members = (0..BUCKETS).filter(|bucket| is_member(*bucket));
@@ -137,6 +145,10 @@ impl BucketSet {
 
     pub(super) fn has(self, bucket: u8) -> bool {
         self.0 >> bucket & 1 == 1
+    }
+
+    pub(super) fn remove(&mut self, bucket: u8) {
+        self.0 &= !(1 << bucket);
     }
 
     pub(super) fn iter(self) -> impl Iterator<Item = u8> {
@@ -170,4 +182,26 @@ pub struct ShardTotals {
     pub states: BTreeMap<u64, u64>,
     /// The number of children's arguments of each shape.
     pub arguments: BTreeMap<u64, u64>,
+}
+
+/// The shapes in the records of a shard.
+#[derive(Debug, Clone, Default)]
+pub struct SavedShapes {
+    /// The shapes of the states.
+    pub states: BTreeSet<u64>,
+    /// The shapes of children's arguments.
+    pub arguments: BTreeSet<u64>,
+}
+
+impl SavedShapes {
+    pub(crate) fn add_record(&mut self, record: &Record) {
+        self.states.extend(record.shape);
+        let arguments = record.arguments.as_ref();
+        self.arguments.extend(arguments.map(|it| it.shape));
+    }
+
+    pub(crate) fn add_totals(&mut self, totals: &ShardTotals) {
+        self.states.extend(totals.states.keys());
+        self.arguments.extend(totals.arguments.keys());
+    }
 }

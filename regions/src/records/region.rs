@@ -11,7 +11,7 @@ use crate::lease::{Acceptor, Mutation, Mutations, OPS_MAX, Refusal, STATE_BYTES_
 
 use super::message::{
     DuePage, HeadPage, LogPosition, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply,
-    RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
+    RecordRequest, SWEPT_MAX, ShardOp, ShardRead, ShardSummary, ShardUsage,
 };
 use super::record::{Agenda, BucketSet, Head, Record, Versioned, bucket_of};
 use super::rows::ShardRows;
@@ -21,8 +21,6 @@ use super::table::{RowTable, RowTableMut};
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// The size that a listed key has in an answer beside its text, roughly.
 const ENTRY_BYTES: usize = 64;
-/// The most tombstones that one sweep drops, so that its log entry is applied quickly.
-const SWEPT_MAX: usize = 256;
 
 /// One request, with all that its answer needs to know of the region's leases.
 ///
@@ -60,7 +58,8 @@ impl<'a> RecordRegion<'a> {
     pub fn apply(&self, table: &mut dyn RowTableMut) -> io::Result<RecordAnswer> {
         self.answer(|op| match op {
             RecordOp::Write(shard, epoch, op) => self.write(table, shard, *epoch, op),
-            _ => Ok(RecordReply::Refused),
+            RecordOp::Barrier => Ok(RecordReply::Done),
+            RecordOp::Shards(_) | RecordOp::Read(..) => Ok(RecordReply::Refused),
         })
     }
 
@@ -85,7 +84,7 @@ impl<'a> RecordRegion<'a> {
                     }
                     read(table, rows, question)?
                 }
-                RecordOp::Write(..) => RecordReply::Refused,
+                RecordOp::Write(..) | RecordOp::Barrier => RecordReply::Refused,
             };
             bytes += size(&reply);
             Ok(reply)
@@ -126,7 +125,10 @@ impl<'a> RecordRegion<'a> {
             _ if !(is_holder && self.serves_holders()) => false,
             ShardOp::Open => true,
             ShardOp::Save { record, .. } => record.iter().all(|it| it.size() <= STATE_BYTES_MAX),
-            ShardOp::Sweep { generation, .. } => *generation == self.position.generation,
+            ShardOp::Sweep { generation, .. } => {
+                *generation == self.position.generation
+                    || self.mutations.has(Mutation::SweepsAfterRecovery)
+            }
         };
         if !is_allowed {
             return Ok(RecordReply::Refused);
@@ -136,9 +138,7 @@ impl<'a> RecordRegion<'a> {
             version: *version,
         };
         rows.change(table, |rows, table| {
-            if *op == ShardOp::Open || !self.mutations.has(Mutation::OnlyOpenFences) {
-                rows.fence = rows.fence.max(Some(epoch));
-            }
+            rows.fence = rows.fence.max(Some(epoch));
             match op {
                 ShardOp::Open => return summary(table, rows),
                 ShardOp::Save {

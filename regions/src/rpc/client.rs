@@ -50,7 +50,6 @@ const RELAY_FOR: Duration = Duration::from_secs(10);
 /// renewal.
 const IN_FLIGHT_MAX: usize = 256;
 /// The most bytes of record requests to one region that are under way. Further requests wait.
-/// Renewals share their connection, and must not queue behind more than this.
 const RECORD_BYTES_MAX: usize = 4 << 20;
 /// The least that a record request counts for, which bounds their number.
 const RECORD_BYTES_MIN: usize = RECORD_BYTES_MAX / 64;
@@ -160,13 +159,11 @@ impl RegionClient {
         self.exchange(requests, timeout).await.unwrap_or_default()
     }
 
-    /// Returns the answer of the region's leader. A request without operations asks only whether
-    /// the region can keep records.
+    /// Returns the answer of the region's leader.
     ///
     /// # Cancel safety
     ///
     /// As for [`call`](Self::call).
-    #[allow(dead_code)]
     pub(crate) async fn records(
         &self,
         request: &RecordRequest,

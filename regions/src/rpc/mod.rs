@@ -16,7 +16,6 @@ mod voter;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-#[allow(unused_imports)]
 pub(crate) use client::{RecordsError, RegionClient};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use sessions::{AddressBook, Sessions};

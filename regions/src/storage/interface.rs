@@ -1,13 +1,12 @@
 //! The promises of every store of records.
 
 use std::any::Any;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use quorate::Storing;
 
 use crate::id::{Epoch, ResourceId};
-use crate::records::{Agenda, DuePage, Record, WallTime};
+use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
 
 /// A store for the records of any number of shards.
 pub(crate) trait RecordStore: Send + Sync + 'static {
@@ -64,11 +63,4 @@ pub(crate) struct KeyPage {
     pub(crate) keys: Vec<String>,
     /// The key with which the next page begins.
     pub(crate) next: Option<String>,
-}
-
-/// The shapes in the records of a shard.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct SavedShapes {
-    pub(crate) states: BTreeSet<u64>,
-    pub(crate) arguments: BTreeSet<u64>,
 }

@@ -3,17 +3,18 @@
 //! - `clock`, `clock_table`: the time that a majority of the regions has passed.
 //! - `interface`: the promises of every store.
 //! - `postgres`: records in a database of the user.
+//! - `regions`: records in the regions.
 //! - `stores`: the stores of a node, by name.
-
-#![allow(dead_code, unused_imports)]
 
 mod clock;
 mod clock_table;
 mod interface;
 #[cfg(feature = "postgres")]
 mod postgres;
+mod regions;
 mod stores;
 
 pub(crate) use clock::RegionsClock;
-pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, SavedShapes, ShardStore};
+pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
+pub(crate) use regions::RegionsStore;
 pub(crate) use stores::{StoreIdentity, Stores, View};

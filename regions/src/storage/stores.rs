@@ -12,6 +12,7 @@ use crate::id::{Epoch, ResourceId, ResourceName};
 use crate::records::{Record, ShardUsage, WallTime};
 
 use super::interface::RecordStore;
+use super::regions::RegionsStore;
 
 /// Returns the JSON that shows the record of a key to SQL. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
@@ -24,7 +25,7 @@ pub(crate) struct StoreIdentity(pub(super) i64);
 /// The stores that this node can use.
 pub(crate) struct Stores {
     names: BTreeMap<ResourceName, StoreKind>,
-    regions: Option<Arc<dyn RecordStore>>,
+    pub(crate) regions: RegionsStore,
     database: Option<Box<dyn ExternalStore>>,
 }
 
@@ -48,10 +49,7 @@ pub(super) trait ExternalStore: Send + Sync {
 impl Stores {
     /// Checks the files that `[postgres]` names. Connections are made on first use, so a node
     /// starts and votes while its database is down.
-    pub(crate) fn new(
-        config: &Config,
-        regions: Option<Arc<dyn RecordStore>>,
-    ) -> Result<Self, String> {
+    pub(crate) fn new(config: &Config, regions: RegionsStore) -> Result<Self, String> {
         let database: Option<Box<dyn ExternalStore>> = match &config.stores().postgres {
             None => None,
             #[cfg(feature = "postgres")]
@@ -104,19 +102,27 @@ impl Stores {
         view: Option<View>,
     ) -> Result<Arc<dyn RecordStore>, SaveError> {
         match kind {
-            StoreKind::Regions => self.regions.clone().ok_or(SaveError::InDoubt),
+            StoreKind::Regions => Ok(Arc::new(self.regions.clone())),
             StoreKind::Postgres => Ok(self.database()?.get(identity, view)),
         }
     }
 
-    /// Returns the figures of a shard in the database, without the shapes.
-    pub(crate) async fn database_usage(
+    /// Returns the figures of a shard in a store; `None` if the store does not answer.
+    pub(crate) async fn usage(
         &self,
+        kind: StoreKind,
         shard: &ResourceId,
-        due_by: WallTime,
-        late_by: WallTime,
-    ) -> Result<ShardUsage, SaveError> {
-        self.database()?.usage(shard, due_by, late_by).await
+        (due_by, late_by): (WallTime, WallTime),
+    ) -> Option<ShardUsage> {
+        match kind {
+            StoreKind::Regions => self.regions.usage(shard, due_by, late_by).await,
+            StoreKind::Postgres => self
+                .database()
+                .ok()?
+                .usage(shard, due_by, late_by)
+                .await
+                .ok(),
+        }
     }
 
     /// Returns the reason why a shard of this node cannot use the database at present.

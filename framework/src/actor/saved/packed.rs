@@ -143,6 +143,13 @@ impl StoredState {
         Some(time_of(self.extras()?.next()?.due))
     }
 
+    /// Returns the name, the method, the time and the number of failures of each reminder.
+    pub fn reminders(&self) -> Vec<(String, String, SystemTime, u32)> {
+        let reminders = self.extras().unwrap_or_default().reminders.into_iter();
+        let parts = |it: Reminder| (it.name, it.message.method, time_of(it.due), it.failures);
+        reminders.map(parts).collect()
+    }
+
     /// Describes each reminder whose message the actor could not read at the last attempt.
     pub fn stuck_reminders(&self) -> Vec<String> {
         let reminders = self.extras().unwrap_or_default().reminders.into_iter();

@@ -1,7 +1,7 @@
 // The live page. It asks the node that it came from, and nobody else.
 "use strict";
 
-const STATUS_EVERY = 500, MOVES_EVERY = 1000, NODE_EVERY = 2000;
+const STATUS_EVERY = 500, MOVES_EVERY = 1000, NODE_EVERY = 2000, RECORDS_EVERY = 3000;
 const $ = (id) => document.getElementById(id);
 const state = { status: null, movesOf: new Map(), heard: 0, open: new Set(), node: null, details: null, times: new Map() };
 
@@ -237,6 +237,31 @@ function simpleTable(head, rows, none) {
     el("tbody", null, ...rows.map((row) => el("tr", null, ...row.map(cell("td")))))));
 }
 
+function size(bytes) {
+  const unit = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return unit ? `${(bytes / 1024 ** unit).toFixed(1)} ${["KiB", "MiB", "GiB", "TiB"][unit - 1]}` : `${bytes} B`;
+}
+
+function showRecords({ names, disks }) {
+  $("records-section").hidden = !names.length;
+  const count = (number) => [number.toLocaleString("en")];
+  const rows = names.map((it) => [it.name, it.stores.join(" and "), count(it.records), [size(it.bytes)], count(it.reminded), count(it.due), count(it.late)]);
+  const notes = names.flatMap((it) => [
+    it.undeliverable ? `${it.name}: ${plural(it.undeliverable, "reminder", "reminders")} cannot be delivered.` : null,
+    it.silent_shards ? `${it.name}: the figures lack ${plural(it.silent_shards, "silent shard", "silent shards")}.` : null]);
+  const disk = disks[0];
+  if (disk) notes.push(`The fullest region is ${disk.region}: its voter ${disk.node} has used ${disk.percent} % of its room, and has ${size(disk.room_bytes)} left.`);
+  show("records", el("div", { class: "card" },
+    simpleTable(["Name", "Store", ["Records"], ["Size"], ["With a reminder"], ["Due"], ["Late"]], rows, "None."),
+    ...notes.filter(Boolean).map((note) => el("p", null, note))));
+}
+
+async function askRecords() {
+  try {
+    showRecords(await (await ask("records")).json());
+  } catch { /* The state says that the node does not answer. */ }
+}
+
 function showNode() {
   $("node-title").textContent = state.node ? `Node ${state.node}` : "Node";
   const details = state.details;
@@ -319,4 +344,5 @@ setInterval(() => {
 showNode();
 repeat(askStatus, STATUS_EVERY);
 repeat(askMoves, MOVES_EVERY);
+repeat(askRecords, RECORDS_EVERY);
 repeat(askNode, NODE_EVERY);

@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use crate::config::StoreKind;
 use crate::format;
 use crate::hosting::name::HostedName;
-use crate::hosting::saved::ShardStorage;
+use crate::hosting::saved::{ShardStorage, ViewedRecord};
 use crate::hosting::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
 use crate::id::{ResourceId, shard_of};
 use crate::records::Record;
@@ -23,7 +23,7 @@ use super::retry::ask;
 /// The handle for the records of one name. A clone costs two reference counts.
 #[derive(Clone)]
 pub(crate) struct NamedRecords {
-    name: Arc<HostedName>,
+    pub(super) name: Arc<HostedName>,
     holders: Arc<[ActorRef<Shard>]>,
 }
 
@@ -57,6 +57,12 @@ impl NamedRecords {
         }
         let holder = &self.holders[shard_of(key)];
         read(|timeout| holder.record(key.to_owned()).timeout(timeout)).await
+    }
+
+    /// As [`record`](Self::record), with the view of the state.
+    pub(crate) async fn viewed_record(&self, key: &str) -> Result<Option<ViewedRecord>, ReadError> {
+        let holder = &self.holders[shard_of(key)];
+        read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await
     }
 
     /// Returns the record in the nearest copy, or the holder's record during a move.
@@ -105,7 +111,7 @@ impl NamedRecords {
     }
 
     /// Asks each holder once. A holder that is silent, fails or has an older release gives `None`.
-    pub(crate) async fn storage(&self, timeout: Duration) -> Vec<Option<ShardStorage>> {
+    pub(super) async fn storage(&self, timeout: Duration) -> Vec<Option<ShardStorage>> {
         let ask = |holder: ActorRef<Shard>| async move {
             decode(holder.storage().timeout(timeout).await).ok()
         };

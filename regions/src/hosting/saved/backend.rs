@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 
 use crate::config::StoreKind;
 use crate::hosting::store::Task;
-use crate::records::WallTime;
+use crate::records::{Record, WallTime};
 use crate::storage::{ShardStore, StoreIdentity};
 
 use super::marker::Marker;
@@ -40,6 +40,9 @@ pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
 
     /// Returns the lifetime in the spec of a key.
     fn lifetime(&self, key: &str) -> Option<Duration>;
+
+    /// Returns the JSON that the spec of a key makes of its state.
+    fn view(&self, key: &str, record: &Record) -> Option<String>;
 
     fn is_lease_valid(&self) -> bool;
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use quorate::SaveError;
 
-use crate::records::{Agenda, DuePage, Record, WallTime};
-use crate::storage::{KeyPage, SavedShapes, ShardStore};
+use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime, merge_agendas};
+use crate::storage::{KeyPage, ShardStore};
 
 use super::map::MapStore;
 use super::marker::{Marker, MoveStage};
@@ -71,12 +71,7 @@ impl StoreLayout {
         }
         let own = self.store.due(agenda, after.clone(), limit);
         let (own, other) = try_join(own, source.due(agenda, after, limit)).await?;
-        let unfinished = [&own, &other].into_iter().filter(|page| page.has_more);
-        let last = unfinished.filter_map(|it| it.entries.last()).min().cloned();
-        let mut entries = union(own.entries, other.entries);
-        entries.retain(|entry| last.as_ref().is_none_or(|last| entry <= last));
-        let has_more = last.is_some();
-        Ok(DuePage { entries, has_more })
+        Ok(merge_agendas(vec![own, other]))
     }
 
     pub(super) fn shapes(&self) -> SavedShapes {

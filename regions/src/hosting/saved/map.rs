@@ -10,8 +10,8 @@ use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, message}
 use serde::{Deserialize, Serialize};
 
 use crate::lease::{STATE_BYTES_MAX, State};
-use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore};
+use crate::records::{Agenda, DuePage, Record, SavedShapes, ShardTotals, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore};
 
 use super::key_store::{record_of, stored};
 

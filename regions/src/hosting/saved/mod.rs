@@ -25,4 +25,4 @@ pub(super) use key_store::{DueTimes, KeyStore, record_of};
 pub(crate) use map::ShapedBytes;
 pub(super) use marker::{Marker, MoveStage};
 pub(super) use records::ShardRecords;
-pub(crate) use records::ShardStorage;
+pub(crate) use records::{ShardStorage, ViewedRecord};

@@ -34,6 +34,9 @@ const MOVING_PAGE_KEYS: u16 = 8;
 /// The longest wait for the first marker of a move. The move may still begin later.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// A record, and the JSON that the spec of its key makes of the state.
+pub(crate) type ViewedRecord = (Record, Option<String>);
+
 /// The records of one shard.
 pub(in crate::hosting) struct ShardRecords {
     pub(super) backend: Arc<dyn ShardBackend>,
@@ -139,6 +142,13 @@ impl ShardRecords {
         };
         loaded.record.take_if(|it| is_blank(it));
         self.if_valid(loaded)
+    }
+
+    /// Loads a record, with the JSON that the spec of its key makes of the state.
+    pub(crate) async fn viewed(&self, key: &str) -> Result<Option<ViewedRecord>, SaveError> {
+        let record = self.load(key).await?.record;
+        let view = record.as_ref().and_then(|it| self.backend.view(key, it));
+        Ok(record.map(|record| (record, view)))
     }
 
     /// Saves a record with the present time. A record without state and arguments is a delete.

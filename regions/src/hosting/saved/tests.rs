@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::config::StoreKind::{self, Postgres, Regions};
 use crate::hosting::store::Task;
 use crate::lease::{Mutation, Mutations};
-use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore, StoreIdentity};
+use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, SavedShapes, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
 
 use super::map::SavedStates;
 use super::{Marker, MoveStage, ShardBackend, ShardRecords, ShardStorage, record_of};
@@ -172,6 +172,10 @@ impl ShardBackend for Holder {
 
     fn lifetime(&self, _: &str) -> Option<Duration> {
         Some(LIFETIME)
+    }
+
+    fn view(&self, _: &str, _: &Record) -> Option<String> {
+        None
     }
 
     fn is_lease_valid(&self) -> bool {

@@ -39,6 +39,8 @@ pub(crate) struct Inspection {
     survive: Option<SurvivalGoal>,
     trust: Trust,
     lateness: Lateness,
+    /// The warning about the disk that the log has.
+    disk_warning: Option<&'static str>,
 }
 
 impl Inspection {
@@ -56,6 +58,7 @@ impl Inspection {
             survive,
             trust: Trust::new(probation),
             lateness: Lateness::new(&timing),
+            disk_warning: None,
         }
     }
 
@@ -115,6 +118,13 @@ impl Inspection {
         {
             problems.push(cause.to_string());
         }
+        let warning = (self.node.replica.borrow().as_ref()).and_then(|it| it.room().warning());
+        if std::mem::replace(&mut self.disk_warning, warning) != warning
+            && let Some(warning) = warning
+        {
+            tracing::warn!("this node needs room: {warning}");
+        }
+        problems.extend(warning.map(str::to_owned));
         if self.lateness.is_starved(now) {
             let starved =
                 "it gets too little processor time; give it more, or set a longer timings.lease";

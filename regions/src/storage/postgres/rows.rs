@@ -6,8 +6,10 @@ use tokio_postgres::Row;
 
 use crate::id::{ClusterName, Epoch, ResourceId, SHARD_SUFFIX, Scope};
 use crate::lease::State;
-use crate::records::{Agenda, DuePage, PAGE_KEYS_MAX, Record, ShardTotals, ShardUsage, WallTime};
-use crate::storage::{KeyPage, SavedShapes, StoreIdentity};
+use crate::records::{
+    Agenda, DuePage, PAGE_KEYS_MAX, Record, SavedShapes, ShardTotals, ShardUsage, WallTime,
+};
+use crate::storage::{KeyPage, StoreIdentity};
 
 use super::error::DatabaseError;
 use super::pool::{ConnectionPool, SqlValues};

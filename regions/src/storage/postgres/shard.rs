@@ -10,8 +10,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 
 use crate::lease::STATE_BYTES_MAX;
-use crate::records::{Agenda, DuePage, Record, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, SavedShapes, ShardStore, View};
+use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore, View};
 
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;

@@ -14,7 +14,7 @@ use quorate::SaveError;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until};
 
-use crate::storage::SavedShapes;
+use crate::records::SavedShapes;
 
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;
@@ -209,10 +209,7 @@ impl DatabaseWriter {
         }
         self.shapes.send_modify(|shapes| {
             for record in changes.iter().filter_map(|it| it.record.as_ref()) {
-                shapes.states.extend(record.shape);
-                shapes
-                    .arguments
-                    .extend(record.arguments.as_ref().map(|it| it.shape));
+                shapes.add_record(record);
             }
         });
         let was_in_doubt = std::mem::replace(is_in_doubt, true);

@@ -13,6 +13,8 @@ use super::file::{FILE, RowSizes};
 
 /// The largest reserve. A small volume reserves a quarter of its size.
 const RESERVE_BYTES_MAX: u64 = 1 << 30;
+/// The share of its room from which a replica warns, in percent.
+const WARN_PERCENT: u64 = 80;
 /// How many times their size rows are taken to need in the file. The rest of it is free pages.
 const FILE_FACTOR_MAX: u64 = 3;
 
@@ -68,6 +70,34 @@ impl DiskRoom {
         self.free.saturating_add(self.reusable)
     }
 
+    /// Returns the share of its room that the replica has used, in percent. At 100, records must
+    /// not grow.
+    pub fn percent(&self) -> u64 {
+        let taken = u128::from(self.used.saturating_sub(self.reusable));
+        let left = u128::from(self.available().saturating_sub(self.reserve));
+        match left {
+            _ if self.reserve == 0 => 0,
+            0 => 100,
+            _ => (100 * taken / (taken + left)) as u64,
+        }
+    }
+
+    /// Returns the sentence for an operator, from well before the disk is full. It has no figure,
+    /// because each change of a node's problems costs a log entry.
+    pub(crate) fn warning(&self) -> Option<&'static str> {
+        if self.is_low() {
+            Some(
+                "the disk of its data directory is full, and records cannot grow in its region; enlarge the volume, or delete keys",
+            )
+        } else if self.percent() >= WARN_PERCENT || self.available() < 2 * self.reserve {
+            Some(
+                "the disk of its data directory will soon be full; enlarge the volume, or delete keys",
+            )
+        } else {
+            None
+        }
+    }
+
     /// Returns whether records should not grow any more.
     pub fn is_low(&self) -> bool {
         self.fullness() >= Fullness::Low
@@ -113,6 +143,24 @@ mod tests {
         assert_eq!(fullness(1_000_000, 1_100, 400), Fullness::Ample);
         assert_eq!(fullness(1_000_000, 900, 400), Fullness::Low);
         assert_eq!(fullness(0, 0, 400), Fullness::Ample, "the size is unknown");
+    }
+
+    #[test]
+    fn the_warning_comes_long_before_the_disk_is_full() {
+        let warning = |total: u64, used: u64, free: u64| {
+            let [total, bytes, free] = [total, used, free].map(|it| it << 30);
+            let room = DiskRoom::new((total, free), 0, bytes, RowSizes { bytes, peak: bytes });
+            (room.percent(), room.warning().map(|it| it.contains("soon")))
+        };
+        assert_eq!(warning(101, 79, 22), (79, None));
+        assert_eq!(warning(101, 80, 21), (80, Some(true)));
+        assert_eq!(warning(101, 101, 0), (100, Some(false)));
+        assert_eq!(
+            warning(101, 1, 1),
+            (100, Some(true)),
+            "others fill the disk"
+        );
+        assert_eq!(warning(0, 1, 0), (0, None), "the size is unknown");
     }
 
     #[test]

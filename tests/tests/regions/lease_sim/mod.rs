@@ -8,7 +8,7 @@
 //! `LEASE_SEEDS=17..18` replaces the default seeds, to repeat a failed one or to run many more.
 
 mod check;
-mod dice;
+pub(crate) mod dice;
 mod forgotten_votes;
 mod managers;
 mod node;

@@ -1,0 +1,195 @@
+//! Answers about records: the amounts of each name, the disks, the keys, and one key's record.
+
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::hosting::{NameUsage, NamedRecords, ReadError, stored};
+use crate::id::name_of;
+use crate::records::WallTime;
+use crate::store::DiskRoom;
+
+use super::names;
+use super::node::{AdminNode, AdminReply, NO_ANSWER, NOT_FOUND, json};
+
+/// Time limit for each question behind the amounts. A silent node must not delay the status.
+const USAGE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The amounts are given out for so long, because they cost a request for each shard.
+const USAGE_AGE_MAX: Duration = Duration::from_secs(1);
+/// The most keys in one answer.
+const PAGE_KEYS: usize = 4_096;
+
+/// The records of all names of a node.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonRecords {
+    pub(crate) names: Vec<JsonName>,
+    /// The fullest voter of each region, the fullest region first.
+    pub(crate) disks: Vec<JsonDisk>,
+}
+
+/// See [`NameUsage`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonName {
+    pub(crate) name: String,
+    pub(crate) stores: Vec<String>,
+    pub(crate) records: u64,
+    pub(crate) bytes: u64,
+    pub(crate) reminded: u64,
+    pub(crate) due: u64,
+    pub(crate) late: u64,
+    pub(crate) undeliverable: u64,
+    pub(crate) silent_shards: u64,
+}
+
+/// See [`DiskRoom`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonDisk {
+    pub(crate) region: String,
+    pub(crate) node: String,
+    pub(crate) used_bytes: u64,
+    pub(crate) room_bytes: u64,
+    pub(crate) percent: u64,
+}
+
+/// The record of one key. Times are milliseconds since 1970.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonRecord {
+    /// `None` for a state that is still in the map of format 1.
+    pub(crate) saved_at: Option<u64>,
+    pub(crate) expires_at: Option<u64>,
+    /// The JSON that the spec's `view` makes of the state.
+    pub(crate) view: Option<String>,
+    pub(crate) state: Option<Vec<u8>>,
+    pub(crate) arguments: Option<Vec<u8>>,
+    pub(crate) reminders: Vec<JsonReminder>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonReminder {
+    pub(crate) name: String,
+    pub(crate) method: String,
+    pub(crate) due_at: u64,
+    pub(crate) failures: u32,
+}
+
+impl AdminNode {
+    /// Returns the amounts of a moment ago.
+    pub(super) async fn records(&self) -> AdminReply {
+        let mut last = self.last_records.lock().await;
+        if let Some((_, text)) = last.as_ref().filter(|it| it.0.elapsed() < USAGE_AGE_MAX) {
+            return Ok(text.clone());
+        }
+        let names = self.parts()?.names.iter();
+        let names = names.map(async |it| json_name(it, &it.usage(USAGE_TIMEOUT).await));
+        let (names, disks) = tokio::join!(join_all(names), self.fullest_disks());
+        let disks = disks?;
+        let text = json(&JsonRecords { names, disks })?;
+        *last = Some((Instant::now(), text.clone()));
+        Ok(text)
+    }
+
+    /// Returns the disk of this node's replica, if that runs.
+    pub(super) fn disk(&self) -> Option<JsonDisk> {
+        let node = self.parts().ok()?;
+        let room: DiskRoom = node.replica.borrow().as_ref()?.room();
+        Some(JsonDisk {
+            region: node.name.region.to_string(),
+            node: node.name.node.to_string(),
+            used_bytes: room.used,
+            room_bytes: room.available().saturating_sub(room.reserve),
+            percent: room.percent(),
+        })
+    }
+
+    async fn fullest_disks(&self) -> Result<Vec<JsonDisk>, (u16, String)> {
+        let status = self.shared_status().await?;
+        let regions = status.regions.iter().filter(|it| it.answers);
+        let fullest = regions.map(async |region| {
+            let voters = region.voters.iter().filter(|it| it.answers);
+            let disks = voters.map(|it| self.disk_of(format!("{}/{}", region.region, it.node)));
+            let disks = join_all(disks).await.into_iter().flatten();
+            disks.max_by_key(|it| it.percent)
+        });
+        let mut disks: Vec<_> = join_all(fullest).await.into_iter().flatten().collect();
+        disks.sort_by_key(|it| (std::cmp::Reverse(it.percent), it.room_bytes));
+        Ok(disks)
+    }
+
+    async fn disk_of(&self, node: String) -> Option<JsonDisk> {
+        let ask = async {
+            match self.inspector_of(&node).await.ok()? {
+                Some(other) => serde_json::from_str(&other.disk().await.ok()?.ok()?).ok()?,
+                None => self.disk(),
+            }
+        };
+        tokio::time::timeout(USAGE_TIMEOUT, ask).await.ok()?
+    }
+
+    /// Returns the next keys of a name. The list is empty after the last key.
+    pub(super) async fn keys(&self, name: &str, prefix: &str, after: Option<&str>) -> AdminReply {
+        let mut cursor = self.records_of(name)?.keys(prefix, after);
+        let mut keys = Vec::new();
+        while keys.len() < PAGE_KEYS
+            && let Some(key) = cursor.next().await.map_err(|it| unread(&it))?
+        {
+            keys.push(key);
+        }
+        json(&keys)
+    }
+
+    /// Returns the record of a key, or `null`.
+    pub(super) async fn state(&self, name: &str, key: &str) -> AdminReply {
+        let found = self.records_of(name)?.viewed_record(key).await;
+        let found = found.map_err(|it| unread(&it))?.map(|(record, view)| {
+            let state = record.state.map(stored);
+            let reminders = state.iter().flat_map(quorate::StoredState::reminders);
+            let reminders = reminders.map(|(name, method, due_at, failures)| JsonReminder {
+                name,
+                method,
+                due_at: WallTime::from(due_at).0,
+                failures,
+            });
+            JsonRecord {
+                saved_at: Some(record.saved_at.0).filter(|it| *it > 0),
+                expires_at: record.expires_at.map(|it| it.0),
+                view,
+                reminders: reminders.collect(),
+                state: state.and_then(|it| Some(it.into_parts().0?.bytes)),
+                arguments: record.arguments.map(|it| it.bytes.into()),
+            }
+        });
+        json(&found)
+    }
+
+    /// Finds the keyed actors or the cluster supervisor that an operator has named.
+    pub(super) fn records_of(&self, name: &str) -> Result<&NamedRecords, (u16, String)> {
+        let all = &self.parts()?.names;
+        let name = names::find(&all.iter().map(full_name).collect(), name)?;
+        let found = all.iter().find(|it| full_name(it) == name);
+        found.ok_or((NOT_FOUND, name))
+    }
+}
+
+/// Returns the name with its scope.
+pub(super) fn full_name(records: &NamedRecords) -> String {
+    name_of(&records.shards()[0])
+}
+
+fn json_name(records: &NamedRecords, usage: &NameUsage) -> JsonName {
+    JsonName {
+        name: full_name(records),
+        stores: usage.stores.iter().map(ToString::to_string).collect(),
+        records: usage.records,
+        bytes: usage.bytes,
+        reminded: usage.reminded,
+        due: usage.due,
+        late: usage.late,
+        undeliverable: usage.undeliverable,
+        silent_shards: usage.silent_shards,
+    }
+}
+
+fn unread(error: &ReadError) -> (u16, String) {
+    (NO_ANSWER, error.to_string())
+}

@@ -1,0 +1,152 @@
+//! The answers about records as text.
+
+use std::fmt::Write as _;
+use std::time::SystemTime;
+
+use super::Exit;
+use super::print::Printer;
+use crate::admin::{JsonRecord, JsonRecords};
+use crate::records::WallTime;
+
+/// The bytes in one line of a dump.
+const LINE_BYTES: usize = 16;
+
+/// Prints the amounts of each name, and the fullest region.
+pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
+    if records.names.is_empty() {
+        return;
+    }
+    let rows = records.names.iter().map(|it| {
+        let mut notes = Vec::new();
+        if it.undeliverable > 0 {
+            notes.push(format!(
+                "{} reminders cannot be delivered",
+                it.undeliverable
+            ));
+        }
+        if it.silent_shards > 0 {
+            notes.push(format!("without {} silent shards", it.silent_shards));
+        }
+        [
+            it.name.clone(),
+            it.stores.join(" and "),
+            it.records.to_string(),
+            size(it.bytes),
+            it.reminded.to_string(),
+            it.due.to_string(),
+            it.late.to_string(),
+            notes.join("; "),
+        ]
+    });
+    let head = [
+        "NAME", "STORE", "RECORDS", "SIZE", "REMINDED", "DUE", "LATE", "",
+    ];
+    printer.table(head, &rows.collect::<Vec<_>>());
+    if let Some(disk) = records.disks.first() {
+        printer.line(format_args!(
+            "The fullest region is {}: its voter {} has used {} % of its room, and has {} left.",
+            disk.region,
+            disk.node,
+            disk.percent,
+            size(disk.room_bytes)
+        ));
+    }
+}
+
+/// Prints all keys, one in each line. `page` returns the keys after a key.
+pub(super) async fn keys<F>(
+    printer: &mut Printer<'_>,
+    mut after: Option<String>,
+    page: impl Fn(Option<String>) -> F,
+) -> Result<Exit, String>
+where
+    F: Future<Output = Result<Vec<String>, String>>,
+{
+    while !printer.is_closed() {
+        let mut keys = page(after).await?;
+        for key in &keys {
+            printer.line(printable(key));
+        }
+        after = keys.pop();
+        if after.is_none() {
+            break;
+        }
+    }
+    Ok(Exit::Well)
+}
+
+pub(super) fn state(printer: &mut Printer<'_>, record: Option<JsonRecord>) -> Exit {
+    let Some(record) = record else {
+        return printer.fail("the key has no record");
+    };
+    let times = [("saved", record.saved_at), ("expires", record.expires_at)];
+    for (label, at) in times {
+        if let Some(at) = at {
+            printer.line(format_args!("{label}: {}", time(at)));
+        }
+    }
+    for it in &record.reminders {
+        let failures = match it.failures {
+            0 => String::new(),
+            count => format!(", after {count} failed attempts"),
+        };
+        let (name, method, due) = (&it.name, printable(&it.method), time(it.due_at));
+        printer.line(format_args!(
+            "reminder {name:?}: {method} at {due}{failures}"
+        ));
+    }
+    if let Some(arguments) = &record.arguments {
+        dump(printer, "arguments", arguments);
+    }
+    match (record.view, &record.state) {
+        (Some(view), _) => printer.line(format_args!("state: {}", printable(&view))),
+        (None, Some(state)) => dump(printer, "state", state),
+        (None, None) => {}
+    }
+    Exit::Well
+}
+
+/// Prints an archive in the manner of `hexdump -C`.
+fn dump(printer: &mut Printer<'_>, label: &str, bytes: &[u8]) {
+    printer.line(format_args!("{label}: {} bytes", bytes.len()));
+    for (number, line) in bytes.chunks(LINE_BYTES).enumerate() {
+        let (mut hex, mut text) = (String::new(), String::new());
+        for byte in line {
+            let _ = write!(hex, "{byte:02x} ");
+            text.push(if matches!(byte, b' '..=b'~') {
+                char::from(*byte)
+            } else {
+                '.'
+            });
+        }
+        let (offset, width) = (number * LINE_BYTES, 3 * LINE_BYTES);
+        printer.line(format_args!("{offset:08x}  {hex:width$} |{text}|"));
+    }
+}
+
+/// Escapes control characters. Keys come from the program's users, and must not steer a terminal.
+fn printable(text: &str) -> String {
+    let escape = |it: char| {
+        if it.is_control() {
+            it.escape_default().to_string()
+        } else {
+            it.to_string()
+        }
+    };
+    text.chars().map(escape).collect()
+}
+
+fn time(millis: u64) -> String {
+    /// The end of the year 9999, beyond which RFC 3339 has no dates.
+    const LAST: u64 = 253_402_300_799_000;
+    let time = SystemTime::from(WallTime(millis.min(LAST)));
+    humantime::format_rfc3339_seconds(time).to_string()
+}
+
+fn size(bytes: u64) -> String {
+    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
+    match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
+        Some((shift, unit)) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << shift) as f64),
+        None => format!("{bytes} B"),
+    }
+}

@@ -1,0 +1,70 @@
+//! The settings of a node's parts, as they follow from its configuration.
+
+use std::time::Duration;
+
+use crate::config::{Config, DiscoveryConfig, RegionConfig};
+use crate::formation::{ClusterSettings, FormationSettings};
+use crate::id::{ProcessId, RaftNode};
+use crate::lease::{Drift, Timing};
+use crate::rpc::OwnNode;
+use crate::store::RaftTiming;
+
+use super::group::GroupSettings;
+
+pub(super) fn timing(config: &Config) -> Timing {
+    Timing {
+        term: config.timings.lease,
+        stop_budget: config.timings.stop_budget,
+    }
+}
+
+pub(super) fn group_settings(
+    config: &Config,
+    own: &RegionConfig,
+    node: &OwnNode,
+    process: ProcessId,
+    drift: Drift,
+    poll_interval: Duration,
+) -> GroupSettings {
+    let automatic = FormationSettings::automatic(usize::from(own.voters));
+    let formation = match &own.initial_voters {
+        Some(names) => FormationSettings::literal(names.iter().cloned()),
+        None => FormationSettings {
+            stable_margin: config.formation.stable_margin,
+            ..automatic
+        },
+    };
+    let formation = FormationSettings {
+        may_form: config.cluster.form,
+        poll_interval,
+        ..formation
+    };
+    let is_dns_a = |method| matches!(method, &DiscoveryConfig::DnsA { .. });
+    let timings = &config.timings;
+    GroupSettings {
+        node: RaftNode {
+            name: config.node.name.clone(),
+            address: node.address.to_string(),
+        },
+        process,
+        formation,
+        is_dual_stack: own.discovery.iter().all(is_dns_a),
+        cluster: ClusterSettings {
+            process,
+            region: config.node.region.clone(),
+            regions: config.regions.keys().cloned().collect(),
+            lost_group: own.lost_group,
+            first_version: config.cluster.first_version(),
+            drift,
+            term_max: timings.lease_max,
+            poll_interval,
+        },
+        raft: RaftTiming {
+            heartbeat: timings.heartbeat,
+            election_min: timings.election_min,
+            election_max: timings.election_max,
+            replace_after: config.formation.replace_after,
+            ..RaftTiming::default()
+        },
+    }
+}

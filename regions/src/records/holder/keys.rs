@@ -1,0 +1,297 @@
+//! Loads and saves the records of keys (K8 to K10).
+//!
+//! ```text
+//!  load --> Loading -- one source, or an agreeing majority, has answered ------------+
+//!              | the regions differ, or the key is to be repaired                     |
+//!              v                                                                      v
+//!  save --> Saving -- a majority has it --> Spreading -- no answer is missing --> Resting
+//! ```
+//!
+//! A save replaces the work in any state. A resting key is forgotten when it has no pin.
+
+use crate::lease::{Mutation, Time};
+use crate::records::message::{RecordReply, ShardOp, ShardRead};
+use crate::records::record::{Record, Versioned, bucket_of};
+
+use super::rounds::RoundPurpose;
+use super::{RecordFailure, RecordOutcome, RecordTicket, ShardHolder};
+
+/// A key that is in use.
+#[derive(Debug, Default)]
+pub(super) struct KeyEntry {
+    stage: KeyStage,
+    /// The record that was loaded, or sent last (K9).
+    record: Option<Record>,
+    /// The number of loads whose callers rely on the record.
+    pins: usize,
+    waiters: Vec<Waiter>,
+    /// Whether a comparison waits for this key to reach all regions.
+    is_in_repair: bool,
+}
+
+/// The stages of a key, with the numbers of their rounds.
+#[derive(Debug, Clone, Copy, Default)]
+enum KeyStage {
+    #[default]
+    Resting,
+    Loading(u64),
+    Saving(u64),
+    Spreading(u64),
+}
+
+#[derive(Debug)]
+struct Waiter {
+    ticket: RecordTicket,
+    deadline: Time,
+    is_load: bool,
+}
+
+impl KeyEntry {
+    /// Returns whether a region may still lack a save.
+    pub(super) fn is_written(&self) -> bool {
+        matches!(self.stage, KeyStage::Saving(_) | KeyStage::Spreading(_))
+    }
+}
+
+impl ShardHolder {
+    /// Loads a record that cannot be lost any more. After a success, call [`unpin`](Self::unpin).
+    pub fn load(&mut self, now: Time, ticket: RecordTicket, key: &str) {
+        if !self.keys.contains_key(key) {
+            if !self.admit(ticket) {
+                return;
+            }
+            self.begin_load(now, key);
+        }
+        self.add_waiter(now, ticket, key, true);
+        if let KeyStage::Resting | KeyStage::Spreading(_) = self.entry(key).stage {
+            self.complete_waiters(key);
+        }
+    }
+
+    /// Ends the use of a loaded record.
+    pub fn unpin(&mut self, key: &str) {
+        if let Some(entry) = self.keys.get_mut(key) {
+            entry.pins = entry.pins.saturating_sub(1);
+            self.forget_if_unused(key);
+        }
+    }
+
+    /// Saves a record; `None` deletes it. The holder goes on after a failure, until a majority has
+    /// this record or a later one (K9).
+    pub fn save(&mut self, now: Time, ticket: RecordTicket, key: &str, record: Option<Record>) {
+        let size = |record: Option<&Record>| record.map_or(0, Record::size);
+        let known = self.keys.get(key).and_then(|it| it.record.as_ref());
+        let lacking = self.regions.iter().filter(|it| it.lacks_room).count();
+        let is_full = lacking > 0 && self.regions.len() - lacking < self.quorum();
+        if is_full && size(record.as_ref()) > size(known) {
+            self.complete(ticket, Err(RecordFailure::Full));
+            return self.compare_soon(now);
+        }
+        if self.admit(ticket) {
+            self.begin_save(now, key, record);
+            self.add_waiter(now, ticket, key, false);
+            // A key that is saved all the time never rests, and needs no repair either.
+            self.end_repair_of(now, key);
+        }
+    }
+
+    /// Saves the present record of a key again. Returns false if a save is under way anyway.
+    pub(super) fn repair(&mut self, now: Time, key: &str) -> bool {
+        match self.keys.get(key) {
+            Some(entry) if entry.is_written() || entry.is_in_repair => return false,
+            Some(entry) if matches!(entry.stage, KeyStage::Resting) => {
+                self.begin_save(now, key, entry.record.clone());
+            }
+            Some(_) => {}
+            None => self.begin_load(now, key),
+        }
+        self.entry(key).is_in_repair = true;
+        true
+    }
+
+    pub(super) fn advance_load(&mut self, now: Time, round: u64, key: &str) {
+        let Some((record, is_safe)) = self.loaded(round, key) else {
+            return self.ask(round, false);
+        };
+        if !is_safe || self.entry(key).is_in_repair {
+            return self.begin_save(now, key, record);
+        }
+        self.rounds.remove(&round);
+        let entry = self.entry(key);
+        (entry.stage, entry.record) = (KeyStage::Resting, record);
+        self.complete_waiters(key);
+        self.forget_if_unused(key);
+    }
+
+    /// Returns the record that the answers show, and whether later holders will go on from it (K8).
+    fn loaded(&self, round: u64, key: &str) -> Option<(Option<Record>, bool)> {
+        let replies = self.rounds[&round].replies();
+        let rows = replies.filter_map(|(region, reply)| match reply {
+            RecordReply::Loaded(row) => Some((region, row)),
+            _ => None,
+        });
+        let is_source = |region: usize| self.regions[region].sources.has(bucket_of(key));
+        if let Some((_, row)) = rows.clone().find(|(region, _)| is_source(*region)) {
+            return Some((row.record.clone(), true));
+        }
+        let rows: Vec<&Versioned> = rows.map(|(_, row)| row).collect();
+        let lacking = usize::from(self.mutations.has(Mutation::LoadsFromTooFew));
+        if rows.len() + lacking < self.quorum() {
+            return None;
+        }
+        let ignores_floors = self.mutations.has(Mutation::IgnoresFloors);
+        let label = |row: &Versioned| {
+            row.head
+                .label
+                .filter(|_| row.head.has_row || !ignores_floors)
+        };
+        let last = rows.iter().max_by_key(|it| (label(it), !it.head.has_row))?;
+        let agrees = |row: &&&Versioned| {
+            let is_copy = row.head.is_copy && !self.mutations.has(Mutation::CopiesAgree);
+            let are_empty = row.record.is_none() && last.record.is_none();
+            (row.head.label == last.head.label && !is_copy)
+                || (are_empty && self.mutations.has(Mutation::TombstonesAgree))
+        };
+        // A floor rises only over keys whose deletion a majority has (K11).
+        let is_safe = !last.head.has_row || rows.iter().filter(agrees).count() >= self.quorum();
+        Some((last.record.clone(), is_safe))
+    }
+
+    pub(super) fn advance_save(&mut self, now: Time, round: u64, key: &str) {
+        let found = &self.rounds[&round];
+        let is_waiting = found.is_waiting();
+        if found.replies().count() < self.quorum() {
+            return;
+        }
+        self.entry(key).stage = KeyStage::Spreading(round);
+        self.complete_waiters(key);
+        if !is_waiting {
+            self.end_save(now, round, key);
+        }
+    }
+
+    /// Handles a round that has lasted for a term.
+    pub(super) fn expire_key(&mut self, now: Time, round: u64, key: &str) {
+        let goes_back = self.mutations.has(Mutation::ForgetsFailedSaves);
+        let entry = self.entry(key);
+        match entry.stage {
+            KeyStage::Spreading(_) => self.end_save(now, round, key),
+            KeyStage::Saving(_) if !goes_back => self.restart_round(now, round),
+            _ if entry.waiters.is_empty() && !entry.is_in_repair => {
+                self.rounds.remove(&round);
+                self.keys.remove(key);
+            }
+            _ => self.restart_round(now, round),
+        }
+    }
+
+    /// Notes the new round of a key. Its answers count from nothing.
+    pub(super) fn note_restart(&mut self, key: &str, round: u64) {
+        let entry = self.entry(key);
+        entry.stage = match entry.stage {
+            KeyStage::Loading(_) => KeyStage::Loading(round),
+            _ => KeyStage::Saving(round),
+        };
+    }
+
+    /// Fails the requests that have waited for a term.
+    pub(super) fn expire_waiters(&mut self, now: Time) {
+        if self.mutations.has(Mutation::EndlessRounds) {
+            return;
+        }
+        let mut late = Vec::new();
+        for round in self.rounds.values() {
+            if let RoundPurpose::Load(key) | RoundPurpose::Save(key) = &round.purpose
+                && let Some(entry) = self.keys.get_mut(key)
+            {
+                late.extend(entry.waiters.extract_if(.., |it| it.deadline <= now));
+            }
+        }
+        for waiter in late {
+            self.complete(waiter.ticket, Err(RecordFailure::Unconfirmed));
+        }
+    }
+
+    fn begin_load(&mut self, now: Time, key: &str) {
+        let op = self.read_op(ShardRead::Load(key.to_owned()));
+        let round = self.begin_round(now, RoundPurpose::Load(key.to_owned()), op);
+        self.entry(key).stage = KeyStage::Loading(round);
+    }
+
+    fn begin_save(&mut self, now: Time, key: &str, record: Option<Record>) {
+        match &record {
+            Some(record) => self.shapes.add_record(record),
+            None => self.tombstones[usize::from(bucket_of(key))] += 1,
+        }
+        let version = self.next_version();
+        let op = self.write_op(ShardOp::Save {
+            key: key.to_owned(),
+            version,
+            record: record.clone(),
+        });
+        let round = self.begin_round(now, RoundPurpose::Save(key.to_owned()), op);
+        let entry = self.entry(key);
+        entry.record = record;
+        if let KeyStage::Loading(old) | KeyStage::Saving(old) | KeyStage::Spreading(old) =
+            std::mem::replace(&mut entry.stage, KeyStage::Saving(round))
+        {
+            self.rounds.remove(&old);
+        }
+    }
+
+    /// Ends a confirmed save. A region that has not confirmed it is no source any more (K10).
+    fn end_save(&mut self, now: Time, round: u64, key: &str) {
+        let Some(round) = self.rounds.remove(&round) else {
+            return;
+        };
+        for region in (0..self.regions.len()).filter(|it| !round.has_answer_of(*it)) {
+            self.note_missed_save(now, region, bucket_of(key));
+        }
+        self.entry(key).stage = KeyStage::Resting;
+        self.end_repair_of(now, key);
+        self.forget_if_unused(key);
+    }
+
+    fn end_repair_of(&mut self, now: Time, key: &str) {
+        if std::mem::take(&mut self.entry(key).is_in_repair) {
+            self.end_repair(now);
+        }
+    }
+
+    fn add_waiter(&mut self, now: Time, ticket: RecordTicket, key: &str, is_load: bool) {
+        let deadline = now.after(self.timing.term);
+        self.entry(key).waiters.push(Waiter {
+            ticket,
+            deadline,
+            is_load,
+        });
+    }
+
+    fn complete_waiters(&mut self, key: &str) {
+        for waiter in std::mem::take(&mut self.entry(key).waiters) {
+            let outcome = if waiter.is_load {
+                let pins = usize::from(!self.mutations.has(Mutation::PinsNothing));
+                let entry = self.entry(key);
+                entry.pins += pins;
+                RecordOutcome::Loaded(entry.record.clone())
+            } else {
+                RecordOutcome::Saved
+            };
+            self.complete(waiter.ticket, Ok(outcome));
+        }
+    }
+
+    fn forget_if_unused(&mut self, key: &str) {
+        let entry = self.keys.get(key);
+        if entry.is_some_and(|it| it.pins == 0 && matches!(it.stage, KeyStage::Resting)) {
+            self.keys.remove(key);
+        }
+    }
+
+    fn entry(&mut self, key: &str) -> &mut KeyEntry {
+        if !self.keys.contains_key(key) {
+            self.keys.insert(key.to_owned(), KeyEntry::default());
+        }
+        self.keys.get_mut(key).expect("the key was just inserted")
+    }
+}

@@ -1,0 +1,232 @@
+//! A round sends one operation to the regions, and collects their answers.
+//!
+//! Answers count together only within one round, and a round lasts one lease term at most. A region
+//! that has lost its memory waits longer than that before it imports. So no round counts an answer
+//! that its region has forgotten and cannot learn again from the others (K5).
+
+use crate::id::ConfigVersion;
+use crate::lease::{Mutation, Time};
+use crate::records::message::{LogPosition, RecordOp, RecordReply, ShardOp, ShardRead};
+use crate::records::record::bucket_of;
+
+use super::{KnownRegion, RecordFailure, RecordTicket, ShardCommand, ShardHolder};
+
+/// The most rounds of one shard. Further requests are refused.
+const ROUNDS_MAX: usize = 16_384;
+
+/// Leads the answer to an operation back to its round.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct OpTag {
+    pub(super) round: u64,
+    pub(super) config: ConfigVersion,
+    pub(super) region: usize,
+    /// The position that a replica must have applied for its answer to count (K10).
+    pub(super) least: Option<LogPosition>,
+}
+
+/// One operation, with its progress in each region.
+#[derive(Debug)]
+pub(super) struct Round {
+    pub(super) purpose: RoundPurpose,
+    op: RecordOp,
+    since: Time,
+    slots: Vec<RoundSlot>,
+}
+
+/// The work that a round serves.
+#[derive(Debug, Clone)]
+pub(super) enum RoundPurpose {
+    Load(String),
+    Save(String),
+    List(RecordTicket),
+    /// The first step of a comparison.
+    Open,
+    /// A page of a comparison.
+    Scan,
+}
+
+#[derive(Debug, Clone)]
+enum RoundSlot {
+    Unsent,
+    Sent,
+    Failed,
+    Answered(RecordReply),
+}
+
+impl Round {
+    /// Returns the regions that have answered, by their index, with their replies.
+    pub(super) fn replies(&self) -> impl Iterator<Item = (usize, &RecordReply)> + Clone {
+        let slots = self.slots.iter().enumerate();
+        slots.filter_map(|(region, slot)| match slot {
+            RoundSlot::Answered(reply) => Some((region, reply)),
+            _ => None,
+        })
+    }
+
+    pub(super) fn has_answer_of(&self, region: usize) -> bool {
+        matches!(self.slots[region], RoundSlot::Answered(_))
+    }
+
+    /// Returns whether an answer is still expected.
+    pub(super) fn is_waiting(&self) -> bool {
+        self.slots.iter().any(|it| matches!(it, RoundSlot::Sent))
+    }
+
+    fn has_failure(&self) -> bool {
+        self.slots.iter().any(|it| matches!(it, RoundSlot::Failed))
+    }
+}
+
+impl ShardHolder {
+    pub(super) fn read_op(&self, question: ShardRead) -> RecordOp {
+        RecordOp::Read(self.shard.clone(), Some(self.epoch), question)
+    }
+
+    pub(super) fn write_op(&self, op: ShardOp) -> RecordOp {
+        RecordOp::Write(self.shard.clone(), self.epoch, op)
+    }
+
+    /// Refuses a request if the shard has too many. Returns whether the request may go on.
+    pub(super) fn admit(&mut self, ticket: RecordTicket) -> bool {
+        let has_room = self.rounds.len() < ROUNDS_MAX;
+        if !has_room {
+            self.complete(ticket, Err(RecordFailure::Overloaded));
+        }
+        has_room
+    }
+
+    /// Begins a round, and returns its number.
+    pub(super) fn begin_round(&mut self, now: Time, purpose: RoundPurpose, op: RecordOp) -> u64 {
+        self.last_round += 1;
+        let round = Round {
+            purpose,
+            op,
+            since: now,
+            slots: vec![RoundSlot::Unsent; self.regions.len()],
+        };
+        self.rounds.insert(self.last_round, round);
+        self.ask(self.last_round, false);
+        self.tick_soon(now);
+        self.last_round
+    }
+
+    /// Replaces a round by one with the same operation and without answers.
+    pub(super) fn restart_round(&mut self, now: Time, round: u64) {
+        let Some(Round { purpose, op, .. }) = self.rounds.remove(&round) else {
+            return;
+        };
+        match &purpose {
+            RoundPurpose::Load(key) | RoundPurpose::Save(key) => {
+                let round = self.begin_round(now, purpose.clone(), op);
+                self.note_restart(key, round);
+            }
+            RoundPurpose::List(_) => drop(self.begin_round(now, purpose, op)),
+            RoundPurpose::Open | RoundPurpose::Scan => {}
+        }
+    }
+
+    /// Asks the regions again that have failed, or ends a round that has lasted for a term.
+    pub(super) fn repeat_round(&mut self, now: Time, round: u64) {
+        let Some(found) = self.rounds.get(&round) else {
+            return;
+        };
+        if !self.is_expired(now, found) {
+            return self.ask(round, true);
+        }
+        match found.purpose.clone() {
+            RoundPurpose::Load(key) | RoundPurpose::Save(key) => self.expire_key(now, round, &key),
+            RoundPurpose::List(ticket) => {
+                self.rounds.remove(&round);
+                self.complete(ticket, Err(RecordFailure::Unconfirmed));
+            }
+            RoundPurpose::Open => self.end_open(now, round),
+            RoundPurpose::Scan => self.end_comparison(now),
+        }
+    }
+
+    /// Notes the reply of a region. Returns false if the round has no use for it.
+    pub(super) fn note_reply(&mut self, now: Time, tag: OpTag, reply: Option<RecordReply>) -> bool {
+        let is_late = self.rounds.get(&tag.round);
+        let is_late = is_late.is_none_or(|round| self.is_expired(now, round));
+        let Some(round) = self.rounds.get_mut(&tag.round).filter(|_| !is_late) else {
+            return false;
+        };
+        if round.has_answer_of(tag.region) {
+            return false;
+        }
+        round.slots[tag.region] = match reply {
+            None | Some(RecordReply::Refused | RecordReply::Postponed) => RoundSlot::Failed,
+            Some(reply) => RoundSlot::Answered(reply),
+        };
+        true
+    }
+
+    /// Sends the reads that have waited for a region to open.
+    pub(super) fn ask_opened(&mut self) {
+        let rounds: Vec<_> = self.rounds.keys().copied().collect();
+        for round in rounds {
+            self.ask(round, false);
+        }
+    }
+
+    /// Sends the operation to the regions that the round needs. Only a repetition asks a region
+    /// that has failed, so that a refusal causes no busy loop.
+    pub(super) fn ask(&mut self, number: u64, is_repetition: bool) {
+        for index in 0..self.regions.len() {
+            let (round, region) = (&self.rounds[&number], &self.regions[index]);
+            let is_due = match round.slots[index] {
+                RoundSlot::Unsent => true,
+                RoundSlot::Failed => is_repetition,
+                RoundSlot::Sent | RoundSlot::Answered(_) => false,
+            };
+            if is_due
+                && (region.is_open || round.op.is_write())
+                && self.needs(round, index, is_repetition)
+            {
+                self.send(index, number, round.op.clone());
+                if let Some(round) = self.rounds.get_mut(&number) {
+                    round.slots[index] = RoundSlot::Sent;
+                }
+            }
+        }
+    }
+
+    pub(super) fn send(&mut self, index: usize, round: u64, op: RecordOp) {
+        let region = &self.regions[index];
+        self.commands.push_back(ShardCommand::Send {
+            region: region.name.clone(),
+            binding: region.binding,
+            op,
+            tag: OpTag {
+                round,
+                config: self.config,
+                region: index,
+                least: region.answered,
+            },
+        });
+    }
+
+    fn needs(&self, round: &Round, index: usize, is_repetition: bool) -> bool {
+        let region = &self.regions[index];
+        let answers = round.replies().count();
+        match &round.purpose {
+            RoundPurpose::Load(key) => {
+                let is_near_source =
+                    |it: &KnownRegion| it.name == self.near && it.sources.has(bucket_of(key));
+                let is_near_enough = !is_repetition && answers == 0 && !round.has_failure();
+                region.name == self.near
+                    || !(is_near_enough && self.regions.iter().any(is_near_source))
+            }
+            RoundPurpose::Save(_) => answers < self.quorum(),
+            RoundPurpose::List(_) => true,
+            // The others are left alone until a region answers that has been away.
+            RoundPurpose::Open if is_repetition => !region.is_open,
+            RoundPurpose::Open => region.is_behind() || region.lacks_room || answers > 0,
+            RoundPurpose::Scan => self.comparison.scans(index),
+        }
+    }
+
+    fn is_expired(&self, now: Time, round: &Round) -> bool {
+        now >= round.since.after(self.timing.term) && !self.mutations.has(Mutation::EndlessRounds)
+    }
+}

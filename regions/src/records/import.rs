@@ -1,0 +1,309 @@
+//! Imports the records of the other regions into a region that recovers (K5).
+//!
+//! ```text
+//!  the wait of L26 --> a barrier in each region --> a page of shards --> each shard --> complete
+//!                                                        ^------------------+
+//! ```
+//!
+//! The leader of the region runs the import. It is kept in memory only: another leader begins anew,
+//! and skips the buckets that are equal by then. `shard_import` has the steps for one shard.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::id::{RegionName, ResourceId, Scope};
+use crate::lease::{Acceptor, Binding, Mutation, Mutations, OpIndex, Time, majority};
+
+use super::message::{LogPosition, RecordAnswer, RecordOp, RecordReply, RecordRequest};
+use super::shard_import::{ImportOps, OWN, ShardImport};
+
+/// The most shards that are imported at once.
+const SHARDS_MAX: usize = 16;
+/// The pause before a request is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// The import of one recovery.
+#[derive(Debug, Default)]
+pub struct RecordImport {
+    /// The beginning of the recovery, and the configuration, to which the other fields belong.
+    subject: Option<(OpIndex, Binding)>,
+    /// The own region first, then the others that are read.
+    regions: Vec<ImportRegion>,
+    quorum: usize,
+    /// The time for which a region must fail before the import goes on without it.
+    patience: Duration,
+    steps: BTreeMap<u64, Step>,
+    /// The listed shards whose import has not begun.
+    waiting: BTreeSet<ResourceId>,
+    /// The last listed shard, while more may follow.
+    listed: Option<ResourceId>,
+    last_request: u64,
+    mutations: Mutations,
+}
+
+#[derive(Debug)]
+struct ImportRegion {
+    name: RegionName,
+    binding: Binding,
+    /// The position of the barrier. A replica before it may be a leader that was replaced.
+    least: LogPosition,
+    failing_since: Option<Time>,
+}
+
+/// Requests whose replies are all needed for the next piece of work.
+#[derive(Debug)]
+struct Step {
+    work: Work,
+    requests: BTreeMap<usize, StepRequest>,
+}
+
+#[derive(Debug)]
+enum Work {
+    Barrier,
+    Listing,
+    Shard(ShardImport),
+}
+
+#[derive(Debug)]
+struct StepRequest {
+    ops: Vec<RecordOp>,
+    /// The request is sent at this time. `None` while it is under way.
+    due: Option<Time>,
+    replies: Option<Vec<RecordReply>>,
+}
+
+/// A request that the driver must send. The result goes to [`RecordImport::handle_answer`].
+#[derive(Debug)]
+pub struct ImportRequest {
+    /// The receiver. A request to the own region goes straight to the own replica: in a network it
+    /// could arrive during a later recovery, after the rows that it relies on were lost.
+    pub region: RegionName,
+    /// The request.
+    pub request: RecordRequest,
+    /// The value that leads the answer back.
+    pub tag: ImportTag,
+}
+
+/// Leads an answer back to its step.
+#[derive(Debug, Clone, Copy)]
+pub struct ImportTag {
+    step: u64,
+    region: usize,
+    sent: Time,
+}
+
+/// The result of an [`ImportRequest`].
+#[derive(Debug)]
+pub enum ImportAnswer {
+    /// The region's answer.
+    Answered(RecordAnswer),
+    /// The region writes format 1, so it has no records.
+    OldFormat,
+    /// There was no answer in time.
+    Silent,
+}
+
+impl RecordImport {
+    /// Returns the next requests. `elapsed` is the time since the recovery in progress began.
+    pub fn advance(
+        &mut self,
+        now: Time,
+        acceptor: &Acceptor,
+        elapsed: Duration,
+    ) -> Vec<ImportRequest> {
+        if self.subject != subject(acceptor) {
+            self.begin(now, acceptor, elapsed);
+        }
+        let mut requests = Vec::new();
+        for (number, step) in &mut self.steps {
+            for (index, request) in &mut step.requests {
+                if request.due.take_if(|at| *at <= now).is_some() {
+                    let (region, ops) = (&self.regions[*index], request.ops.clone());
+                    let binding = region.binding;
+                    requests.push(ImportRequest {
+                        region: region.name.clone(),
+                        request: RecordRequest { binding, ops },
+                        tag: ImportTag {
+                            step: *number,
+                            region: *index,
+                            sent: now,
+                        },
+                    });
+                }
+            }
+        }
+        requests
+    }
+
+    /// Returns whether the recovery in progress has all records, and so may end.
+    pub fn is_complete(&self, acceptor: &Acceptor) -> bool {
+        self.subject.is_some() && self.subject == subject(acceptor) && self.steps.is_empty()
+    }
+
+    /// Forgets the import. Answers that are still under way are ignored.
+    pub fn reset(&mut self) {
+        *self = Self {
+            last_request: self.last_request,
+            ..Self::default()
+        };
+    }
+
+    /// Handles the result of a request. Call [`advance`](Self::advance) afterwards.
+    pub fn handle_answer(&mut self, now: Time, tag: ImportTag, answer: ImportAnswer) {
+        let Some(step) = self.steps.get_mut(&tag.step) else {
+            return;
+        };
+        let (region, request) = (
+            &mut self.regions[tag.region],
+            step.requests.get_mut(&tag.region),
+        );
+        let Some(request) = request.filter(|it| it.replies.is_none()) else {
+            return;
+        };
+        request.replies = match (answer, &step.work) {
+            (ImportAnswer::OldFormat, Work::Barrier) => return self.leave_out(now, tag.region),
+            (ImportAnswer::Answered(answer), Work::Barrier) => {
+                region.least = answer.position;
+                answer.replies.ok()
+            }
+            (ImportAnswer::Answered(answer), _)
+                if answer.position >= region.least
+                    || self.mutations.has(Mutation::ReadsStaleReplicas) =>
+            {
+                let is_whole = |all: &Vec<_>| {
+                    all.len() == request.ops.len() && !all.contains(&RecordReply::Refused)
+                };
+                answer.replies.ok().filter(is_whole)
+            }
+            _ => None,
+        };
+        if request.replies.is_none() {
+            request.due = Some(now.after(RETRY_PAUSE));
+            let since = *region.failing_since.get_or_insert(tag.sent);
+            if now.since(since) >= self.patience
+                && tag.region != OWN
+                && self.regions.len() > self.quorum
+            {
+                self.leave_out(now, tag.region);
+            }
+            return;
+        }
+        region.failing_since = None;
+        if step.requests.values().all(|it| it.replies.is_some())
+            && let Some(step) = self.steps.remove(&tag.step)
+        {
+            self.end_step(now, step);
+        }
+    }
+
+    fn begin(&mut self, now: Time, acceptor: &Acceptor, elapsed: Duration) {
+        self.reset();
+        let (Some(config), Some(own)) = (acceptor.config(), acceptor.region()) else {
+            return;
+        };
+        self.mutations = acceptor.mutations();
+        self.patience = config.drift.stretch(config.term_max);
+        let has_waited = elapsed >= self.patience || self.mutations.has(Mutation::ImportsEarly);
+        if acceptor.recovery().is_none() || !has_waited {
+            return;
+        }
+        let regions = config.regions.iter().map(|(name, group)| ImportRegion {
+            name: name.clone(),
+            binding: Binding {
+                config: config.version,
+                group: *group,
+            },
+            least: LogPosition::default(),
+            failing_since: None,
+        });
+        self.regions = regions.collect();
+        self.regions.sort_by_key(|it| it.name != *own);
+        self.quorum = majority(self.regions.len());
+        if self.mutations.has(Mutation::ImportsFromTooFew) {
+            self.regions.truncate(self.regions.len() - self.quorum + 2);
+        } else if self.mutations.has(Mutation::ImportsNothing) {
+            self.regions.truncate(1);
+        }
+        self.subject = subject(acceptor);
+        self.begin_barrier(now);
+    }
+
+    /// Begins anew without a region. Its floors must not be imported without all of its rows.
+    fn leave_out(&mut self, now: Time, region: usize) {
+        self.regions.remove(region);
+        self.steps.clear();
+        self.waiting.clear();
+        self.listed = None;
+        self.begin_barrier(now);
+    }
+
+    fn begin_barrier(&mut self, now: Time) {
+        let others = OWN + 1..self.regions.len();
+        let ops = others.map(|region| (region, vec![RecordOp::Barrier]));
+        self.begin_step(now, Work::Barrier, ops.collect());
+    }
+
+    fn begin_listing(&mut self, now: Time, after: Option<&ResourceId>) {
+        let others = OWN + 1..self.regions.len();
+        let ops = others.map(|region| (region, vec![RecordOp::Shards(after.cloned())]));
+        self.begin_step(now, Work::Listing, ops.collect());
+    }
+
+    fn begin_step(&mut self, now: Time, work: Work, ops: ImportOps) {
+        let request = |ops| StepRequest {
+            ops,
+            due: Some(now),
+            replies: None,
+        };
+        let requests = ops.into_iter().map(|(region, ops)| (region, request(ops)));
+        let requests: BTreeMap<_, _> = requests.collect();
+        if !requests.is_empty() {
+            self.last_request += 1;
+            let step = Step { work, requests };
+            self.steps.insert(self.last_request, step);
+        }
+    }
+
+    fn end_step(&mut self, now: Time, Step { work, requests }: Step) {
+        let replies = requests.into_iter();
+        let replies = replies.map(|(region, it)| (region, it.replies.unwrap_or_default()));
+        match work {
+            Work::Barrier => self.begin_listing(now, None),
+            Work::Listing => self.note_shards(replies.flat_map(|(_, all)| all)),
+            Work::Shard(mut shard) => {
+                let ops = shard.handle_replies(replies.collect());
+                self.begin_step(now, Work::Shard(shard), ops);
+            }
+        }
+        while self.steps.len() < SHARDS_MAX
+            && let Some(shard) = self.waiting.pop_first()
+        {
+            let regions = self.regions.len();
+            let (shard, ops) = ShardImport::new(shard, regions, self.quorum, self.mutations);
+            self.begin_step(now, Work::Shard(shard), ops);
+        }
+        if self.steps.is_empty()
+            && let Some(last) = self.listed.take()
+        {
+            self.begin_listing(now, Some(&last));
+        }
+    }
+
+    /// Notes the shards up to the end of the shortest page. Regions list them by their text.
+    fn note_shards(&mut self, replies: impl Iterator<Item = RecordReply>) {
+        let pages = replies.filter_map(|reply| match reply {
+            RecordReply::Shards(page) => Some(page),
+            _ => None,
+        });
+        let pages: Vec<_> = pages.collect();
+        let ends = pages.iter().filter_map(|page| page.last());
+        self.listed = ends.min_by_key(ToString::to_string).cloned();
+        let end = self.listed.as_ref().map(ToString::to_string);
+        let is_next = |it: &ResourceId| it.scope == Scope::Global && Some(it.to_string()) <= end;
+        self.waiting = pages.into_iter().flatten().filter(is_next).collect();
+    }
+}
+
+fn subject(acceptor: &Acceptor) -> Option<(OpIndex, Binding)> {
+    acceptor.recovery().zip(acceptor.binding())
+}

@@ -1,0 +1,226 @@
+//! Imports the records of one shard from the other regions (K5).
+//!
+//! ```text
+//!  summaries --> a page of heads --> loads --> rows --> ... --> floors and fence --> complete
+//!                      ^-------------------------+
+//! ```
+//!
+//! The floors are read before the rows, and written after them. Otherwise a floor could hide a
+//! record that was saved meanwhile, or one that an interrupted import has not copied yet.
+
+use std::collections::BTreeMap;
+
+use crate::id::{Epoch, ResourceId};
+use crate::lease::{Mutation, Mutations, OPS_MAX, STATE_BYTES_MAX, SaveLabel};
+
+use super::merge::{self, MergedHeads};
+use super::message::{Order, PAGE_KEYS_MAX, RecordOp, RecordReply, ShardOp, ShardRead};
+use super::record::{BucketSet, Head, Versioned, bucket_of};
+
+/// The index of the region that recovers.
+pub(super) const OWN: usize = 0;
+
+/// The operations for some regions, by their index. None are left when the work is complete.
+pub(super) type ImportOps = BTreeMap<usize, Vec<RecordOp>>;
+
+/// The import of one shard.
+#[derive(Debug)]
+pub(super) struct ShardImport {
+    shard: ResourceId,
+    regions: usize,
+    quorum: usize,
+    stage: ImportStage,
+    fence: Epoch,
+    floors: BTreeMap<u8, SaveLabel>,
+    /// The buckets in which another region differs.
+    buckets: BucketSet,
+    /// The keys of the page that are still to be loaded.
+    wanted: Vec<Wanted>,
+    /// The rows that are still to be written.
+    loaded: Vec<(String, Versioned)>,
+    /// The first key of the next page.
+    next: Option<String>,
+    mutations: Mutations,
+}
+
+#[derive(Debug)]
+enum ImportStage {
+    Summaries,
+    Heads,
+    Loads(Vec<Wanted>),
+    Rows,
+    Floors,
+}
+
+/// A key of which another region has a later row.
+#[derive(Debug)]
+struct Wanted {
+    key: String,
+    region: usize,
+    /// The label that a majority of the regions has. Any other one becomes a copy (K4).
+    proven: Option<SaveLabel>,
+}
+
+impl ShardImport {
+    pub(super) fn new(
+        shard: ResourceId,
+        regions: usize,
+        quorum: usize,
+        mutations: Mutations,
+    ) -> (Self, ImportOps) {
+        let import = Self {
+            shard,
+            regions,
+            quorum,
+            stage: ImportStage::Summaries,
+            fence: Epoch(0),
+            floors: BTreeMap::new(),
+            buckets: BucketSet::default(),
+            wanted: Vec::new(),
+            loaded: Vec::new(),
+            next: None,
+            mutations,
+        };
+        let ops = import.ask_all(&ShardRead::Summary);
+        (import, ops)
+    }
+
+    /// Handles the replies to the last operations, and returns the next ones.
+    pub(super) fn handle_replies(
+        &mut self,
+        replies: BTreeMap<usize, Vec<RecordReply>>,
+    ) -> ImportOps {
+        let replies: Vec<_> = replies.into_values().flatten().collect();
+        match std::mem::replace(&mut self.stage, ImportStage::Rows) {
+            ImportStage::Summaries => self.note_summaries(&replies),
+            ImportStage::Heads => self.note_heads(&replies),
+            ImportStage::Loads(asked) => self.note_loads(asked, replies),
+            ImportStage::Rows => {}
+            ImportStage::Floors => return ImportOps::new(),
+        }
+        if !self.loaded.is_empty() {
+            self.write_rows()
+        } else if !self.wanted.is_empty() {
+            self.load_rows()
+        } else if self.buckets != BucketSet::default() {
+            self.stage = ImportStage::Heads;
+            let (order, from) = (Order::Buckets(self.buckets), self.next.take());
+            self.ask_all(&ShardRead::Heads(order, from, PAGE_KEYS_MAX as u16))
+        } else {
+            self.stage = ImportStage::Floors;
+            let floors = std::mem::take(&mut self.floors);
+            [(OWN, vec![self.write_op(ShardOp::ImportFloors(floors))])].into()
+        }
+    }
+
+    fn note_summaries(&mut self, replies: &[RecordReply]) {
+        let summaries = replies.iter().filter_map(|reply| match reply {
+            RecordReply::Summary(summary) => Some(summary),
+            _ => None,
+        });
+        if !self.mutations.has(Mutation::ImportsNoFence) {
+            let fences = summaries.clone().filter_map(|it| it.fence);
+            self.fence = fences.fold(self.fence, Ord::max);
+        }
+        for (bucket, summary) in summaries.clone().flat_map(|it| &it.buckets) {
+            if let Some(floor) = summary.floor
+                && !self.mutations.has(Mutation::ImportsNoFloors)
+            {
+                let known = self.floors.entry(*bucket).or_insert(floor);
+                *known = floor.max(*known);
+            }
+        }
+        self.buckets = BucketSet::of(|bucket| {
+            let found = summaries.clone().map(|it| it.buckets.get(&bucket));
+            let digests: Vec<_> = found.map(|it| it.map_or(0, |it| it.digest)).collect();
+            digests.iter().any(|it| *it != digests[OWN])
+        });
+    }
+
+    fn note_heads(&mut self, replies: &[RecordReply]) {
+        let pages = replies.iter().filter_map(|reply| match reply {
+            RecordReply::Heads(page) => Some(page),
+            _ => None,
+        });
+        let pages: Vec<_> = pages.collect();
+        let MergedHeads { rows, next } = merge::heads(Order::Buckets(self.buckets), &pages);
+        for (key, heads) in rows {
+            let all = heads.iter().enumerate();
+            let Some((region, last)) = all.max_by_key(|(_, it)| it.label) else {
+                continue;
+            };
+            let is_kept = !last.has_row && self.mutations.has(Mutation::KeepsOwnRows);
+            // A key without a row gets the floor anyway, unless the floor has risen since.
+            let floor = self.floors.get(&bucket_of(&key)).copied();
+            let is_covered = !last.has_row && !heads[OWN].has_row && last.label <= floor;
+            if last.label > heads[OWN].label && !is_kept && !is_covered {
+                let agreeing = heads
+                    .iter()
+                    .filter(|it| it.label == last.label && !it.is_copy);
+                let proven = last.label.filter(|_| agreeing.count() >= self.quorum);
+                self.wanted.push(Wanted {
+                    key,
+                    region,
+                    proven,
+                });
+            }
+        }
+        if next.is_none() {
+            self.buckets = BucketSet::default();
+        }
+        self.next = next;
+    }
+
+    fn load_rows(&mut self) -> ImportOps {
+        let rest = self.wanted.len().saturating_sub(OPS_MAX);
+        let mut asked = self.wanted.split_off(rest);
+        // The replies come in the order of the regions.
+        asked.sort_by_key(|it| it.region);
+        let mut ops = ImportOps::new();
+        for Wanted { key, region, .. } in &asked {
+            let load = self.read_op(ShardRead::Load(key.clone()));
+            ops.entry(*region).or_default().push(load);
+        }
+        self.stage = ImportStage::Loads(asked);
+        ops
+    }
+
+    fn note_loads(&mut self, asked: Vec<Wanted>, replies: Vec<RecordReply>) {
+        for (wanted, reply) in asked.into_iter().zip(replies) {
+            match reply {
+                RecordReply::Loaded(Versioned { head, record }) => {
+                    let is_copy = head.label != wanted.proven;
+                    let head = Head { is_copy, ..head };
+                    self.loaded.push((wanted.key, Versioned { head, record }));
+                }
+                _ => self.wanted.push(wanted),
+            }
+        }
+    }
+
+    /// Writes as many rows as fit into a log entry.
+    fn write_rows(&mut self) -> ImportOps {
+        let (mut ops, mut bytes) = (Vec::new(), 0);
+        while bytes < STATE_BYTES_MAX / 2
+            && let Some((key, row)) = self.loaded.pop()
+        {
+            let op = self.write_op(ShardOp::Import(key, row));
+            bytes += op.size();
+            ops.push(op);
+        }
+        [(OWN, ops)].into()
+    }
+
+    fn ask_all(&self, question: &ShardRead) -> ImportOps {
+        let ask = |region| (region, vec![self.read_op(question.clone())]);
+        (0..self.regions).map(ask).collect()
+    }
+
+    fn read_op(&self, question: ShardRead) -> RecordOp {
+        RecordOp::Read(self.shard.clone(), None, question)
+    }
+
+    fn write_op(&self, op: ShardOp) -> RecordOp {
+        RecordOp::Write(self.shard.clone(), self.fence, op)
+    }
+}

@@ -1,0 +1,160 @@
+//! Carries operations on records to one region. Those that wait at the same time share a request.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::time::Instant;
+
+use crate::lease::{Binding, OPS_MAX, Refusal, RegionSet, STATE_BYTES_MAX};
+use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
+use crate::rpc::RegionClient;
+
+/// The most requests of one kind that are under way. Fewer make larger batches, and longer waits.
+const REQUESTS_MAX: usize = 4;
+/// The most bytes of operations of one kind that wait. Further ones fail at once.
+const WAITING_BYTES_MAX: usize = 64 << 20;
+
+/// Takes the answer to an operation; `None` if there is none.
+pub(super) type OnAnswer = Box<dyn FnOnce(Option<OpAnswer>) + Send>;
+
+/// The way to one region.
+pub(super) struct RegionLink {
+    client: Arc<RegionClient>,
+    /// The time for which an operation may wait, and for which a request may be under way.
+    timeout: Duration,
+    /// The newest configuration that any region has named.
+    config: watch::Sender<Option<RegionSet>>,
+    runtime: Handle,
+    /// The reads, then the writes.
+    queues: [Mutex<Queue>; 2],
+}
+
+#[derive(Default)]
+struct Queue {
+    waiting: VecDeque<Waiting>,
+    bytes: usize,
+    senders: usize,
+}
+
+struct Waiting {
+    binding: Binding,
+    op: RecordOp,
+    deadline: Instant,
+    on_answer: OnAnswer,
+}
+
+impl RegionLink {
+    pub(super) fn new(
+        client: Arc<RegionClient>,
+        timeout: Duration,
+        config: watch::Sender<Option<RegionSet>>,
+    ) -> Self {
+        Self {
+            client,
+            timeout,
+            config,
+            runtime: Handle::current(),
+            queues: Default::default(),
+        }
+    }
+
+    /// Sends an operation. `on_answer` is called once, and perhaps before this returns.
+    pub(super) fn send(self: &Arc<Self>, binding: Binding, op: RecordOp, on_answer: OnAnswer) {
+        let deadline = Instant::now() + self.timeout;
+        self.enqueue(Waiting {
+            binding,
+            op,
+            deadline,
+            on_answer,
+        });
+    }
+
+    fn enqueue(self: &Arc<Self>, waiting: Waiting) {
+        let is_write = waiting.op.is_write();
+        let mut queue = self.queue(is_write);
+        if queue.bytes >= WAITING_BYTES_MAX {
+            drop(queue);
+            return (waiting.on_answer)(None);
+        }
+        queue.bytes += waiting.op.size();
+        queue.waiting.push_back(waiting);
+        // A sender that has not begun yet takes this operation too.
+        if queue.senders < REQUESTS_MAX && (queue.waiting.len() == 1 || queue.senders == 0) {
+            queue.senders += 1;
+            self.runtime.spawn(Arc::clone(self).send_all(is_write));
+        }
+    }
+
+    async fn send_all(self: Arc<Self>, is_write: bool) {
+        while let Some(batch) = self.next_batch(is_write) {
+            let now = Instant::now();
+            let (late, batch): (Vec<_>, Vec<_>) =
+                batch.into_iter().partition(|it| it.deadline <= now);
+            for waiting in late {
+                (waiting.on_answer)(None);
+            }
+            if let Some(binding) = batch.first().map(|it| it.binding) {
+                let ops = batch.iter().map(|it| it.op.clone()).collect();
+                let request = RecordRequest { binding, ops };
+                let answer = self.client.records(&request, self.timeout).await;
+                self.pass_on(batch, answer.ok());
+            }
+        }
+    }
+
+    /// Returns the operations of the next request. Without any, the sender must end.
+    fn next_batch(self: &Arc<Self>, is_write: bool) -> Option<Vec<Waiting>> {
+        let mut queue = self.queue(is_write);
+        let Some(binding) = queue.waiting.front().map(|it| it.binding) else {
+            queue.senders -= 1;
+            return None;
+        };
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        while let Some(next) = queue.waiting.pop_front_if(|it| {
+            let fits = batch.len() < OPS_MAX && bytes + it.op.size() <= STATE_BYTES_MAX;
+            batch.is_empty() || (fits && it.binding == binding)
+        }) {
+            bytes += next.op.size();
+            batch.push(next);
+        }
+        queue.bytes -= bytes;
+        if queue.senders < REQUESTS_MAX && !queue.waiting.is_empty() {
+            queue.senders += 1;
+            self.runtime.spawn(Arc::clone(self).send_all(is_write));
+        }
+        Some(batch)
+    }
+
+    fn pass_on(self: &Arc<Self>, batch: Vec<Waiting>, answer: Option<RecordAnswer>) {
+        let answers = answer.map(RecordAnswer::split);
+        if let Some(Err(Refusal::OutdatedConfig(newer))) = &answers {
+            adopt(&self.config, newer);
+        }
+        let mut answers = answers.into_iter().flatten().flatten();
+        for waiting in batch {
+            match answers.next() {
+                Some(answer) if answer.reply == RecordReply::Postponed => self.enqueue(waiting),
+                answer => (waiting.on_answer)(answer),
+            }
+        }
+    }
+
+    fn queue(&self, is_write: bool) -> MutexGuard<'_, Queue> {
+        let queue = self.queues[usize::from(is_write)].lock();
+        queue.unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Replaces the known configuration by a newer one.
+pub(super) fn adopt(known: &watch::Sender<Option<RegionSet>>, config: &RegionSet) {
+    known.send_if_modified(|known| {
+        let is_newer = known.as_ref().is_none_or(|it| it.version < config.version);
+        if is_newer {
+            *known = Some(config.clone());
+        }
+        is_newer
+    });
+}

@@ -1,0 +1,11 @@
+//! Records in the regions: the drivers of the pure code in [`records`](crate::records).
+//!
+//! - `store`: the regions as one store, for all shards of a node.
+//! - `shard`: drives the holder of one shard.
+//! - `link`: carries the operations of all shards to one region, in batches.
+
+mod link;
+mod shard;
+mod store;
+
+pub(crate) use store::RegionsStore;

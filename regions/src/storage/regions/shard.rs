@@ -1,0 +1,251 @@
+//! An open shard: drives its [`ShardHolder`].
+//!
+//! Callers and links take their steps under a lock. One task keeps the deadlines.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use futures_util::future::try_join_all;
+use quorate::{SaveError, Storing};
+use tokio::sync::{Notify, oneshot};
+
+use crate::lease::Time;
+use crate::records::{
+    Agenda, DuePage, ListedKey, OpAnswer, OpTag, Record, RecordFailure, RecordOutcome,
+    RecordTicket, SavedShapes, ShardCommand, ShardHolder, WallTime,
+};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore};
+
+use super::store::RegionsStore;
+
+/// The result of a request, with the pin of a load.
+type Completed = Result<(RecordOutcome, Option<Pin>), RecordFailure>;
+
+/// The records of one shard in the regions, under one lease.
+pub(super) struct RegionsShard(Arc<Driver>);
+
+struct Driver {
+    store: RegionsStore,
+    /// `None` when the shard is closed.
+    open: Mutex<Option<Open>>,
+    /// Tells the task of an earlier deadline, or of the end.
+    changed: Notify,
+}
+
+struct Open {
+    holder: ShardHolder,
+    /// The callers that wait. A load has its key.
+    callers: HashMap<RecordTicket, (oneshot::Sender<Completed>, Option<String>)>,
+    last_ticket: RecordTicket,
+}
+
+/// Keeps a loaded record in the holder.
+struct Pin(Weak<Driver>, String);
+
+impl RegionsShard {
+    pub(super) fn open(store: RegionsStore, holder: ShardHolder) -> Self {
+        let open = Open {
+            holder,
+            callers: HashMap::new(),
+            last_ticket: 0,
+        };
+        let driver = Arc::new(Driver {
+            store,
+            open: Mutex::new(Some(open)),
+            changed: Notify::new(),
+        });
+        let task = Arc::clone(&driver).keep_deadlines();
+        driver.store.runtime().spawn(task);
+        Self(driver)
+    }
+}
+
+impl Driver {
+    async fn keep_deadlines(self: Arc<Self>) {
+        let mut config = self.store.watch_config();
+        loop {
+            let known = config.borrow_and_update().clone();
+            let Some(wait) = self.step(|open, now| {
+                if let Some(config) = &known {
+                    open.holder.adopt_config(now, config);
+                }
+                open.holder.handle_timeout(now);
+                open.holder.next_deadline().map(|at| at.since(now))
+            }) else {
+                return;
+            };
+            tokio::select! {
+                () = tokio::time::sleep(wait.unwrap_or_default()), if wait.is_some() => {}
+                () = self.changed.notified() => {}
+                Ok(()) = config.changed() => {}
+            }
+        }
+    }
+
+    /// Passes an input to the holder, and carries out its commands. `None` if the shard is closed.
+    fn step<T>(self: &Arc<Self>, input: impl FnOnce(&mut Open, Time) -> T) -> Option<T> {
+        let mut guard = self.lock();
+        let open = guard.as_mut()?;
+        let deadline = open.holder.next_deadline();
+        let result = input(open, self.store.now());
+        if open.holder.next_deadline() != deadline {
+            self.changed.notify_one();
+        }
+        let (mut sends, mut results) = (Vec::new(), Vec::new());
+        while let Some(command) = open.holder.poll_command() {
+            match command {
+                ShardCommand::Send {
+                    region,
+                    binding,
+                    op,
+                    tag,
+                } => sends.push((region, binding, op, tag)),
+                ShardCommand::Complete(ticket, result) => {
+                    results.extend(open.callers.remove(&ticket).zip(Some(result)));
+                }
+            }
+        }
+        // A link that refuses, and a pin that nobody takes, come back here at once.
+        drop(guard);
+        for (region, binding, op, tag) in sends {
+            let driver = Arc::downgrade(self);
+            self.store.send(&region, binding, op, move |answer| {
+                if let Some(driver) = driver.upgrade() {
+                    driver.handle_answer(tag, answer);
+                }
+            });
+        }
+        for ((caller, key), result) in results {
+            let pin = |key| Pin(Arc::downgrade(self), key);
+            drop(caller.send(result.map(|outcome| (outcome, key.map(pin)))));
+        }
+        Some(result)
+    }
+
+    fn handle_answer(self: &Arc<Self>, tag: OpTag, answer: Option<OpAnswer>) {
+        self.step(|open, now| open.holder.handle_answer(now, tag, answer));
+    }
+
+    /// Begins a request at once, so that requests keep the order of the calls.
+    fn request<R: FnOnce(&mut ShardHolder, Time, RecordTicket)>(
+        self: &Arc<Self>,
+        loaded_key: Option<&str>,
+        request: R,
+    ) -> impl Future<Output = Result<(RecordOutcome, Option<Pin>), SaveError>> + use<R> {
+        let (caller, completed) = oneshot::channel();
+        self.step(|open, now| {
+            open.last_ticket += 1;
+            let caller = (caller, loaded_key.map(str::to_owned));
+            open.callers.insert(open.last_ticket, caller);
+            request(&mut open.holder, now, open.last_ticket);
+        });
+        outcome_of(completed)
+    }
+
+    fn load(self: &Arc<Self>, key: &str) -> Storing<LoadedRecord> {
+        let own = key.to_owned();
+        let loading = self.request(Some(key), move |it, now, ticket| it.load(now, ticket, &own));
+        Box::pin(async move {
+            let (RecordOutcome::Loaded(record), pin) = loading.await? else {
+                return Err(SaveError::InDoubt);
+            };
+            let pin = Box::new(pin);
+            Ok(LoadedRecord { record, pin })
+        })
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Option<Open>> {
+        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+async fn outcome_of(
+    completed: oneshot::Receiver<Completed>,
+) -> Result<(RecordOutcome, Option<Pin>), SaveError> {
+    let result = completed.await.map_err(|_| SaveError::InDoubt)?;
+    result.map_err(|failure| match failure {
+        RecordFailure::Unconfirmed => SaveError::InDoubt,
+        RecordFailure::Full => SaveError::Full,
+        RecordFailure::Overloaded => SaveError::Failed(
+            "too many requests of this shard wait for the regions; try again later".into(),
+        ),
+    })
+}
+
+impl ShardStore for RegionsShard {
+    fn load(&self, key: &str) -> Storing<LoadedRecord> {
+        self.0.load(key)
+    }
+
+    fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
+        let key = key.to_owned();
+        let save = move |it: &mut ShardHolder, now, ticket| it.save(now, ticket, &key, record);
+        let saving = self.0.request(None, save);
+        Box::pin(async move { saving.await.map(drop) })
+    }
+
+    fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage> {
+        let (driver, from) = (Arc::clone(&self.0), from.to_owned());
+        Box::pin(async move {
+            let listing = driver.request(None, |it, now, ticket| {
+                it.list_keys(now, ticket, &from, limit);
+            });
+            let (RecordOutcome::Keys(listed, next), _) = listing.await? else {
+                return Err(SaveError::InDoubt);
+            };
+            let driver = &driver;
+            let present = try_join_all(listed.into_iter().map(|key| async move {
+                Ok::<_, SaveError>(match key {
+                    ListedKey::Present(key) => Some(key),
+                    ListedKey::Disputed(key) => driver.load(&key).await?.record.map(|_| key),
+                })
+            }));
+            let keys = present.await?.into_iter().flatten().collect();
+            Ok(KeyPage { keys, next })
+        })
+    }
+
+    fn due(
+        &self,
+        agenda: Agenda,
+        after: Option<(WallTime, String)>,
+        limit: u16,
+    ) -> Storing<DuePage> {
+        let listing = self.0.request(None, move |it, now, ticket| {
+            it.list_due(now, ticket, agenda, after, limit);
+        });
+        Box::pin(async move {
+            match listing.await? {
+                (RecordOutcome::Due(page), _) => Ok(page),
+                _ => Err(SaveError::InDoubt),
+            }
+        })
+    }
+
+    fn shapes(&self) -> SavedShapes {
+        let shapes = self.0.lock().as_ref().map(|it| it.holder.shapes().clone());
+        shapes.unwrap_or_default()
+    }
+
+    fn close(&self) {
+        let open = self.0.lock().take();
+        drop(open);
+        self.0.changed.notify_one();
+    }
+}
+
+impl Drop for RegionsShard {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
+impl Drop for Pin {
+    fn drop(&mut self) {
+        if let Some(driver) = self.0.upgrade()
+            && let Some(open) = driver.lock().as_mut()
+        {
+            open.holder.unpin(&self.1);
+        }
+    }
+}

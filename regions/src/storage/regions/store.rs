@@ -1,0 +1,190 @@
+//! The regions as one store of records, for all shards of a node.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use quorate::{SaveError, Storing};
+use tokio::runtime::Handle;
+use tokio::sync::{OnceCell, oneshot, watch};
+
+use crate::id::{Epoch, RegionName, ResourceId, Scope};
+use crate::lease::{Binding, Mutations, RegionSet, Time, Timing};
+use crate::os::clock::HostClock;
+use crate::records::{
+    OpAnswer, Record, RecordOp, RecordReply, ShardHolder, ShardRead, ShardUsage, WallTime,
+};
+use crate::rpc::RegionClient;
+use crate::storage::{RecordStore, ShardStore};
+
+use super::link::{RegionLink, adopt};
+use super::shard::RegionsShard;
+
+/// The pause between two questions to regions that do not write format 2 yet.
+const READY_PAUSE: Duration = Duration::from_millis(500);
+
+/// The records in the regions. Clones share their links.
+#[derive(Clone)]
+pub(crate) struct RegionsStore(Arc<Shared>);
+
+struct Shared {
+    own: RegionName,
+    timing: Timing,
+    clock: HostClock,
+    runtime: Handle,
+    config: watch::Sender<Option<RegionSet>>,
+    links: BTreeMap<RegionName, Arc<RegionLink>>,
+    /// Set when the regions keep records: for regional names, then for global ones.
+    ready: [OnceCell<()>; 2],
+}
+
+impl RegionsStore {
+    /// Creates the store on the present runtime. Requests wait for [`adopt`](Self::adopt).
+    pub(crate) fn new(
+        own: RegionName,
+        timing: Timing,
+        clock: HostClock,
+        clients: BTreeMap<RegionName, Arc<RegionClient>>,
+    ) -> Self {
+        let config = watch::Sender::default();
+        let link = |client| Arc::new(RegionLink::new(client, timing.term, config.clone()));
+        let links = clients.into_iter().map(|(name, it)| (name, link(it)));
+        let links = links.collect();
+        Self(Arc::new(Shared {
+            own,
+            timing,
+            clock,
+            runtime: Handle::current(),
+            config,
+            links,
+            ready: Default::default(),
+        }))
+    }
+
+    /// Notes a common configuration. The regions name later ones in their answers.
+    pub(crate) fn adopt(&self, config: &RegionSet) {
+        adopt(&self.0.config, config);
+    }
+
+    /// Completes when all regions of this shard write the format that has records (K14).
+    pub(crate) async fn ready(&self, shard: &ResourceId) {
+        let is_global = shard.scope == Scope::Global;
+        let asking = async || {
+            while !self.have_records(shard).await {
+                tokio::time::sleep(READY_PAUSE).await;
+            }
+        };
+        self.0.ready[usize::from(is_global)]
+            .get_or_init(asking)
+            .await;
+    }
+
+    /// Asks the regions. One with a global shard proves that all have once been ready, so a region
+    /// that is down keeps no new name from its records.
+    async fn have_records(&self, shard: &ResourceId) -> bool {
+        let voters = self.voters(shard).await;
+        let asks = voters.into_iter();
+        let asks = asks.map(|(region, binding)| self.ask(region, binding, RecordOp::Shards(None)));
+        let (mut answers, mut have_all): (FuturesUnordered<_>, _) = (asks.collect(), true);
+        while let Some(answer) = answers.next().await {
+            match answer {
+                Some(RecordReply::Shards(all))
+                    if all.iter().any(|it| it.scope == Scope::Global) =>
+                {
+                    return true;
+                }
+                answer => have_all &= answer.is_some(),
+            }
+        }
+        have_all
+    }
+
+    /// Returns the figures of a shard in the nearest region.
+    pub(in crate::storage) async fn usage(
+        &self,
+        shard: &ResourceId,
+        due_by: WallTime,
+        late_by: WallTime,
+    ) -> Option<ShardUsage> {
+        match self
+            .ask_nearby(shard, ShardRead::Usage { due_by, late_by })
+            .await?
+        {
+            RecordReply::Usage(usage) => Some(usage),
+            _ => None,
+        }
+    }
+
+    async fn ask_nearby(&self, shard: &ResourceId, question: ShardRead) -> Option<RecordReply> {
+        let voters = self.voters(shard).await.into_iter();
+        let (region, binding) = voters.min_by_key(|(region, _)| *region != self.0.own)?;
+        let op = RecordOp::Read(shard.clone(), None, question);
+        self.ask(region, binding, op).await
+    }
+
+    async fn voters(&self, shard: &ResourceId) -> Vec<(RegionName, Binding)> {
+        let mut watched = self.watch_config();
+        let known = watched.wait_for(Option::is_some).await;
+        let known = known.ok().and_then(|it| it.clone());
+        let voters = known.iter().flat_map(|known| {
+            let config = known.version;
+            let voters = known.voters(shard);
+            voters.map(move |(name, group)| (name.clone(), Binding { config, group }))
+        });
+        voters.collect()
+    }
+
+    /// Returns the reply of a region, unless the region recovers and so may lack records.
+    async fn ask(&self, region: RegionName, binding: Binding, op: RecordOp) -> Option<RecordReply> {
+        let (answer, answered) = oneshot::channel();
+        self.send(&region, binding, op, |it| drop(answer.send(it)));
+        let answer = answered.await.ok()??;
+        (!answer.is_recovering).then_some(answer.reply)
+    }
+
+    /// Sends an operation. `on_answer` is called once, and perhaps before this returns.
+    pub(super) fn send(
+        &self,
+        region: &RegionName,
+        binding: Binding,
+        op: RecordOp,
+        on_answer: impl FnOnce(Option<OpAnswer>) + Send + 'static,
+    ) {
+        match self.0.links.get(region) {
+            Some(link) => link.send(binding, op, Box::new(on_answer)),
+            None => on_answer(None),
+        }
+    }
+
+    pub(super) fn watch_config(&self) -> watch::Receiver<Option<RegionSet>> {
+        self.0.config.subscribe()
+    }
+
+    pub(super) fn now(&self) -> Time {
+        self.0.clock.now()
+    }
+
+    pub(super) fn runtime(&self) -> &Handle {
+        &self.0.runtime
+    }
+}
+
+impl RecordStore for RegionsStore {
+    fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
+        let (near, timing) = (self.0.own.clone(), self.0.timing);
+        let holder = ShardHolder::new(shard.clone(), epoch, near, timing, Mutations::default());
+        Arc::new(RegionsShard::open(self.clone(), holder))
+    }
+
+    fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {
+        let (store, shard, key) = (self.clone(), shard.clone(), key.to_owned());
+        Box::pin(async move {
+            match store.ask_nearby(&shard, ShardRead::Load(key)).await {
+                Some(RecordReply::Loaded(row)) => Ok(row.record),
+                _ => Err(SaveError::InDoubt),
+            }
+        })
+    }
+}

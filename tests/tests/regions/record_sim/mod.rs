@@ -1,0 +1,15 @@
+//! Simulation of the [protocol of records](quorate_regions::docs::record_protocol), with the real
+//! holder, region and import. Leases are left out: any holder may be replaced at any step.
+//!
+//! - `world`: holders and the network; `region`: one region; `history`: checks the invariants.
+//! - `schedules`: directed runs, each with its deliberate fault; `walk`: random ones.
+//! - `costs`: the messages that requests take, and work that needs several pages.
+//!
+//! `RECORD_SEEDS=17..18` replaces the default seeds, to repeat a failed one or to run many more.
+
+mod costs;
+mod history;
+mod region;
+mod schedules;
+mod walk;
+mod world;
