@@ -66,7 +66,8 @@
 //! - [`docs::choosing`]: which kind of actor to use, also for those who know another system.
 //! - [`docs::saved_state`], [`docs::keyed_actors`], [`docs::cluster_supervisors`]: actors that
 //!   outlive their node.
-//! - [`docs::postgres`]: their records in your own database, with the feature `postgres`.
+//! - [`docs::reminders`]: messages for a later time, which outlive all nodes.
+//! - [`docs::postgres`]: records in your own database, with the feature `postgres`.
 //! - [`docs::nodes`]: which nodes come and go, and how to empty one.
 //! - [`docs::operating`]: the command `quorate`, the live page, health checks, metrics and alerts.
 //! - [`docs::certificates`]: how nodes prove their identity.
@@ -74,6 +75,7 @@
 //! - [`docs::partitions`]: how singletons and their callers behave in each kind of failure.
 //! - [`docs::guarantees`]: the guarantees and limits in full.
 //! - [`docs::lease_protocol`]: the specification. Code and tests cite its rules as `L1` to `L36`.
+//! - [`docs::record_protocol`]: the same for the records of keys, with the rules `K1` to `K14`.
 //! - [`docs::way_of_a_key`]: how a keyed actor starts and moves, file by file.
 //! - [`docs::glossary`]: the words of this crate.
 //!
@@ -85,6 +87,7 @@
 //! id           names and numbers that all modules share
 //! format       the version in front of every value on disk and between nodes
 //! lease        acceptor, candidate and holder: the whole lease protocol               pure
+//! records      one record for each key: region, holder and import                     pure
 //! config       regions.toml and the environment; reports all mistakes at once
 //! discovery    addresses of a region's nodes, from DNS or from a list
 //! formation    how a region's voters, and then the regions, become one cluster        pure
@@ -93,6 +96,7 @@
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! report       status, problems, history, and what a loss would stop                  pure
+//! storage      the stores of records, in the regions or in PostgreSQL; the time
 //! hosting      runs singletons, keyed actors and supervised children under a lease
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! admin        answers operators over HTTP

@@ -275,6 +275,14 @@ impl<A: Actor> Redirector<A> {
         self.0.held_casts.get_or_init(make);
     }
 
+    /// Waits until the casts that are held now are sent or given up.
+    #[doc(hidden)]
+    pub async fn flush_casts(&self) {
+        if let Some(casts) = self.0.held_casts.get() {
+            casts.flushed().await;
+        }
+    }
+
     /// Ends the calls that wait with [`CallError::Exited`](crate::CallError::Exited) and this
     /// reason.
     pub fn fail(&self, reason: ExitReason) {

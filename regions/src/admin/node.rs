@@ -1,7 +1,7 @@
 //! The node that answers, and its answers as text. HTTP and the [`Inspector`] give them out.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
 use quorate::{ActorRef, System};
@@ -65,7 +65,8 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
-    pub(crate) replica: Replica,
+    /// Weak, so that an inspector which outlives its node does not keep the data directory open.
+    pub(crate) replica: Weak<Replica>,
 }
 
 impl AdminNode {

@@ -36,7 +36,7 @@ where
         let line: Vec<_> = remaining.into_iter().chain(obstacle).collect();
         let line = line.join("; ");
         if line != shown {
-            printer.progress(format_args!("{line}; Ctrl-C does not cancel the move"));
+            printer.progress(format_args!("{line}; after Ctrl-C, run the command again"));
             shown = line;
         }
         tokio::time::sleep(ASK_EVERY).await;

@@ -22,6 +22,9 @@ use super::shapes::Shapes;
 use super::shard::ShardFactory;
 use super::store::{LeaseStore, Task};
 
+/// The pause between two looks at the marker of the first shard.
+const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
+
 /// The parts of a node that its shards use.
 pub(crate) struct NodeStores {
     pub(crate) stores: Arc<Stores>,
@@ -194,18 +197,30 @@ struct NodeBackend {
 }
 
 impl ShardBackend for NodeBackend {
-    fn ready(&self) -> Task<()> {
+    fn first_store(&self) -> Task<StoreKind> {
         let regions = self.name.node.upgrade().map(|it| it.stores.regions.clone());
-        let shard = self.shard.clone();
+        let (name, shard, named) = (
+            Arc::clone(&self.name),
+            self.shard.clone(),
+            self.named_store(),
+        );
         Box::pin(async move {
             match regions {
                 Some(regions) => regions.ready(&shard).await,
                 None => std::future::pending().await,
             }
+            // The holder of the first shard decides, so that nodes with different files agree.
+            while shard != name.shards[0] {
+                if let Some(first) = name.marker(&name.shards[0]) {
+                    return first.store;
+                }
+                tokio::time::sleep(FIRST_MARKER_PAUSE).await;
+            }
+            named
         })
     }
 
-    fn first_store(&self) -> StoreKind {
+    fn named_store(&self) -> StoreKind {
         self.name.named.unwrap_or(StoreKind::Regions)
     }
 

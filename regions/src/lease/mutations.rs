@@ -87,6 +87,10 @@ pub enum Mutation {
     TombstonesAgree,
     /// A region becomes a source although it has missed a save during the comparison (breaks K7).
     CountsLateOpens,
+    /// A region takes a save that the holder had given up before its last Open (breaks K3).
+    TakesLateSaves,
+    /// A load counts an answer that a region gave before it became a source (breaks K8).
+    TrustsLaterSources,
     /// A holder forgets a loaded record while an actor runs from it (breaks K9).
     PinsNothing,
     /// A holder forgets a save that no majority has confirmed (breaks K9).

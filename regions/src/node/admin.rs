@@ -14,6 +14,8 @@ use {
 pub(super) struct Admin {
     #[cfg(feature = "admin")]
     node: AdminNode,
+    #[cfg(feature = "admin")]
+    replica: Option<Arc<crate::rpc::Replica>>,
     pub(super) address: Option<std::net::SocketAddr>,
     /// Aborted when this is dropped.
     pub(super) tasks: tokio::task::JoinSet<()>,
@@ -32,6 +34,7 @@ impl Admin {
         let (address, tasks) = server.map_err(JoinError::Admin)?;
         Ok(Self {
             node,
+            replica: None,
             address: Some(address),
             tasks,
         })
@@ -48,7 +51,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
-            replica: node.replica.clone(),
+            replica: Arc::downgrade(self.replica.insert(Arc::new(node.replica.clone()))),
         };
         self.node.set(parts).await;
         self.tasks

@@ -110,6 +110,8 @@ pub(super) struct Group {
     pub(super) recovery: Recovery,
     pub(super) vote_recovery: VoteRecovery,
     pub(super) import: RecordImport,
+    /// Whether the log says that the import waits for format 2.
+    pub(super) has_logged_format: bool,
     /// Whether another group has taken the place of this one.
     pub(super) is_replaced: bool,
     /// The group whose replica can start now.
@@ -178,6 +180,7 @@ impl Group {
             replica_watch,
             recovery: Recovery::default(),
             import: RecordImport::default(),
+            has_logged_format: false,
             is_replaced: false,
             ready: None,
         }
@@ -260,7 +263,7 @@ impl Group {
             Some(GroupEvent::States(region, after, states)) => {
                 self.recovery.handle_states(&region, after.as_ref(), states);
             }
-            Some(GroupEvent::Imported(tag, answer)) => self.import.handle_answer(now, tag, answer),
+            Some(GroupEvent::Imported(tag, answer)) => self.handle_imported(tag, answer),
             // The receiver is gone when the node has joined meanwhile.
             Some(GroupEvent::Missing(reply)) => drop(reply.send(self.missing(now))),
             None => self.formation.handle_timeout(now),
@@ -363,6 +366,8 @@ impl Group {
         let (now, leads) = (self.clock.now(), replica.status().is_leader());
         if leads {
             self.recover(&replica);
+        } else {
+            self.import.reset();
         }
         match replica.read(|acceptor, _, _| RegionView::of(acceptor)) {
             None if leads => Self::propose(&replica, self.form_op(replica.group())),

@@ -87,12 +87,14 @@ impl<A: Actor> KeyedActors<A> {
     ///   node hears of an end on another node half a round trip after the actor's `#[stopped]`.
     /// - The mailbox on another node stays full.
     /// - One of the two nodes ends, or their connection.
+    ///
+    /// [`ActorRef::send`] is for actors of this process, and starts none. Use the methods instead.
     pub fn get(&self, key: &str) -> ActorRef<A> {
         self.find(key).actor()
     }
 
     /// Returns the redirector of the ref to a key's actor.
-    fn find(&self, key: &str) -> Redirector<A> {
+    pub(super) fn find(&self, key: &str) -> Redirector<A> {
         let is_too_long = key.len() > KEY_BYTES_MAX;
         if is_too_long {
             let why = ExitReason::error(too_long(key));

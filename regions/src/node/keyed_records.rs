@@ -80,6 +80,8 @@ impl<A: Actor> KeyedActors<A> {
         if self.ref_name(key).is_current() {
             return Err(ForgetError::OwnKey);
         }
+        // An earlier cast must not start the actor after the delete.
+        self.find(key).flush_casts().await;
         self.records().forget(key).await
     }
 

@@ -10,9 +10,9 @@ use crate::lease::{
     Binding, OpKind, Outcome, RecoveryCommand, Reply, Request, RequestKind, Seq, VoteProposal,
     VoteRecovery,
 };
-use crate::records::{ImportAnswer, ImportRequest};
+use crate::records::{ImportAnswer, ImportRequest, ImportTag};
 use crate::rpc::RecordsError;
-use crate::store::{OpenError, RegionStore, StartError, StopCause};
+use crate::store::{OpenError, ProposeError, RegionStore, StartError, StopCause};
 
 use super::group::{Group, GroupEvent, formation};
 use super::group_calls::{REQUEST_TIMEOUT, new_id};
@@ -90,10 +90,10 @@ impl Group {
         let (replica, sender) = (replica.clone(), self.sender.clone());
         tokio::spawn(async move {
             let answer = match client {
-                _ if is_own => {
-                    let answer = replica.handle_records(import.request, IMPORT_TIMEOUT).await;
-                    answer.map_err(|_| RecordsError::NoAnswer)
-                }
+                _ if is_own => match replica.handle_records(import.request, IMPORT_TIMEOUT).await {
+                    Err(ProposeError::OldFormat) => Err(RecordsError::OldFormat),
+                    answer => answer.map_err(|_| RecordsError::NoAnswer),
+                },
                 Some(client) => client.records(&import.request, IMPORT_TIMEOUT).await,
                 None => Err(RecordsError::NoAnswer),
             };
@@ -104,6 +104,18 @@ impl Group {
             };
             drop(sender.send(GroupEvent::Imported(import.tag, answer)).await);
         });
+    }
+
+    pub(super) fn handle_imported(&mut self, tag: ImportTag, answer: ImportAnswer) {
+        if tag.is_own()
+            && matches!(answer, ImportAnswer::OldFormat)
+            && !std::mem::replace(&mut self.has_logged_format, true)
+        {
+            tracing::warn!(
+                "the recovery of this region waits, because it must import records and still writes format 1; start all of its voters, with the new release"
+            );
+        }
+        self.import.handle_answer(self.clock.now(), tag, answer);
     }
 
     /// If the group has lost entries that this node's replica has applied (L26), or another group

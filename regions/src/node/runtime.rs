@@ -173,7 +173,7 @@ impl NodeRuntime {
             let (own, voter) = (own_node.clone(), voter.clone());
             Arc::new(RemoteActors::new(sessions, VOTER, own, voter))
         };
-        let actors = voters(connections.sessions(store, STORE));
+        let actors = voters(connections.sessions(store.clone(), STORE));
         let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock
             .clone()
@@ -196,19 +196,15 @@ impl NodeRuntime {
             events,
             sender: events_sender.clone(),
         });
+        // Records have sessions of their own, so that they do not delay the messages of Raft.
         let records = RegionsStore::new(
             config.node.region.clone(),
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
-            clients(
-                &discoveries,
-                &voters(connections.sessions(app.clone(), STORE)),
-            ),
+            clients(&discoveries, &voters(connections.sessions(store, STORE))),
         );
-        let (store, known) = (records.clone(), replica.clone());
-        store_thread.handle().spawn(async move {
-            store.adopt(&config_of(known, ConfigVersion::FIRST).await);
-        });
+        let adopting = adopt_configs(replica.clone(), records.clone());
+        store_thread.handle().spawn(adopting);
         let (failed, group_failed) = watch::channel(None);
         store_thread.handle().spawn(async move {
             if let Err(error) = group.run().await {
@@ -377,6 +373,23 @@ pub(super) async fn config_of(mut replica: Replica, least: ConfigVersion) -> Reg
         }
         if applied.changed().await.is_err() {
             return std::future::pending().await;
+        }
+    }
+}
+
+/// Tells the store the configuration of each replica that this node starts. A replica that was
+/// discarded may have named a group which no region answers for any more.
+async fn adopt_configs(mut replica: Replica, store: RegionsStore) {
+    loop {
+        let adopted = async |replica| {
+            store.adopt(&config_of(replica, ConfigVersion::FIRST).await);
+            std::future::pending().await
+        };
+        tokio::select! {
+            () = adopted(replica.clone()) => {}
+            changed = replica.changed() => if changed.is_err() {
+                return;
+            }
         }
     }
 }

@@ -92,6 +92,13 @@ pub struct ImportTag {
     sent: Time,
 }
 
+impl ImportTag {
+    /// Returns whether the request was for the region that recovers.
+    pub fn is_own(self) -> bool {
+        self.region == OWN
+    }
+}
+
 /// The result of an [`ImportRequest`].
 #[derive(Debug)]
 pub enum ImportAnswer {

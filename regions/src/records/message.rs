@@ -68,8 +68,8 @@ impl RecordOp {
 /// A change of a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ShardOp {
-    /// Only raises the fence. The reply is the summary (K3).
-    Open,
+    /// Raises the fence, and refuses saves below this version. The reply is the summary (K3).
+    Open(u64),
     /// Saves a record, unless the key has a later label (K2).
     Save {
         /// The key.

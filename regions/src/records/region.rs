@@ -120,11 +120,21 @@ impl<'a> RecordRegion<'a> {
     ) -> io::Result<RecordReply> {
         let rows = ShardRows::read(table, shard)?;
         let is_holder = Some(epoch) >= rows.fence || self.mutations.has(Mutation::NoFence);
+        let label = |version: &u64| SaveLabel {
+            epoch,
+            version: *version,
+        };
+        let is_late = |version| {
+            let is_below = |it: SaveLabel| it.epoch == epoch && label(version) < it;
+            rows.oldest.is_some_and(is_below) && !self.mutations.has(Mutation::TakesLateSaves)
+        };
         let is_allowed = match op {
             ShardOp::Import(..) | ShardOp::ImportFloors(_) => self.is_recovering,
             _ if !(is_holder && self.serves_holders()) => false,
-            ShardOp::Open => true,
-            ShardOp::Save { record, .. } => record.iter().all(|it| it.size() <= STATE_BYTES_MAX),
+            ShardOp::Open(_) => true,
+            ShardOp::Save {
+                version, record, ..
+            } => !is_late(version) && record.iter().all(|it| it.size() <= STATE_BYTES_MAX),
             ShardOp::Sweep { generation, .. } => {
                 *generation == self.position.generation
                     || self.mutations.has(Mutation::SweepsAfterRecovery)
@@ -133,14 +143,13 @@ impl<'a> RecordRegion<'a> {
         if !is_allowed {
             return Ok(RecordReply::Refused);
         }
-        let label = |version: &u64| SaveLabel {
-            epoch,
-            version: *version,
-        };
         rows.change(table, |rows, table| {
             rows.fence = rows.fence.max(Some(epoch));
             match op {
-                ShardOp::Open => return summary(table, rows),
+                ShardOp::Open(oldest) => {
+                    rows.oldest = rows.oldest.max(Some(label(oldest)));
+                    return summary(table, rows);
+                }
                 ShardOp::Save {
                     key,
                     version,

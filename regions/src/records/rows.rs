@@ -47,6 +47,8 @@ pub(crate) struct ShardRows {
     /// Stands for the id in keys. A shard that was never written has 0, and no rows.
     number: u32,
     pub(super) fence: Option<Epoch>,
+    /// The label below which the holder has given its saves up.
+    pub(super) oldest: Option<SaveLabel>,
     pub(super) totals: ShardTotals,
 }
 
@@ -56,6 +58,7 @@ impl ShardRows {
             id: id.clone(),
             number: 0,
             fence: None,
+            oldest: None,
             totals: ShardTotals::default(),
         }))
     }

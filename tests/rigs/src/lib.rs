@@ -5,6 +5,7 @@
 //! cut_regions     the same nodes, in networks that are cut
 //! live_page       the same nodes, seen in a browser
 //! fencing         three nodes for the examples with a database, of which one is paused
+//! records         clusters with few and with many keys, side by side
 //! dns             a DNS server with faults, also for the tests of discovery
 //! ```
 
@@ -12,4 +13,5 @@ pub mod cut_regions;
 pub mod dns;
 pub mod fencing;
 pub mod live_page;
+pub mod records;
 pub mod three_regions;

@@ -227,6 +227,18 @@ async fn a_node_that_only_calls_reads_lists_and_forgets_keys() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_cast_before_forget_does_not_revive_its_key() {
+    let (site, _shop) = start(&[("solo", 1)]).await;
+    let carts = site.node("solo", 0).keyed(CARTS);
+    for key in (0..20).map(|it| format!("cart-{it}")) {
+        let cart = carts.get(&key);
+        cart.put("tea".into(), None).cast().expect("it is held");
+        until("a delete", async || carts.forget(&key).await.ok()).await;
+        assert_eq!(until("a call", async || cart.text().await.ok()).await, "");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
     let (site, shop) = start(&[("solo", 1)]).await;
     let node = site.node("solo", 0);

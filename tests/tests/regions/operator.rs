@@ -2,6 +2,7 @@
 
 mod certificates;
 mod changes;
+mod records;
 mod reports;
 
 use std::ffi::OsString;

@@ -4,7 +4,12 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 3] = [
+const PAGES: [(char, &[&str], &str); 4] = [
+    (
+        'K',
+        &["regions/src", "tests/tests"],
+        "regions/src/docs/record_protocol.md",
+    ),
     (
         'R',
         &["framework/src", "tests/src", "tests/tests"],

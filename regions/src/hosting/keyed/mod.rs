@@ -111,6 +111,9 @@ impl<A: Actor> KeyedShard<A> {
             return Err(too_long(key));
         }
         let spec = caught(|| (self.spec)(key))?.restart(Restart::Transient);
+        if spec.has_store() && spec.lifetime().is_some() {
+            return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
+        }
         Ok(match spec.policy().stop_after_idle {
             Some(_) => spec,
             None => spec.stop_after_idle(IDLE_DEFAULT),

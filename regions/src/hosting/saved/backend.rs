@@ -15,11 +15,12 @@ use super::marker::Marker;
 
 /// The stores, the clock and the lease of one shard.
 pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
-    /// Completes when the regions write the format that has records.
-    fn ready(&self) -> Task<()>;
+    /// Returns the store for a shard without a marker, as soon as the regions write the format that
+    /// has records. All shards of a name get the same one.
+    fn first_store(&self) -> Task<StoreKind>;
 
-    /// Returns the store for a shard without a marker.
-    fn first_store(&self) -> StoreKind;
+    /// Returns the store that this node's file would choose.
+    fn named_store(&self) -> StoreKind;
 
     /// Returns the reason why this node may not run a shard with this marker.
     fn refusal(&self, marker: &Marker) -> Option<String>;

@@ -42,6 +42,15 @@ pub(crate) enum MoveStage {
 }
 
 impl Marker {
+    /// Returns the marker of a shard that has had none.
+    pub(super) fn first(store: StoreKind) -> Self {
+        Self {
+            store,
+            identity: StoreIdentity::default(),
+            stage: MoveStage::Settled,
+        }
+    }
+
     /// Returns the store from which records are still read.
     pub(crate) fn source(&self) -> Option<StoreKind> {
         match self.stage {

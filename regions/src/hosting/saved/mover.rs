@@ -86,22 +86,21 @@ impl Mover {
         let (marker, map) = Marker::decode(self.state.load().await?)?;
         let backend = Arc::clone(&self.records.backend);
         if marker.is_none() && map.is_empty() {
-            if backend.first_store() != StoreKind::Regions {
-                // The database may have records of a lost cluster, which the map would hide.
-                if tokio::time::timeout(PAUSE_MAX, backend.ready())
-                    .await
-                    .is_err()
-                {
-                    let why = "a database needs format 2; give all nodes the new release";
-                    return Err(SaveError::Failed(why.into()));
+            // A database may have records of a lost cluster, which the map would hide.
+            let may_use_map = backend.named_store() == StoreKind::Regions;
+            let wait = if may_use_map { READY_WAIT } else { PAUSE_MAX };
+            let Ok(store) = tokio::time::timeout(wait, backend.first_store()).await else {
+                if may_use_map {
+                    return self.access(marker, map);
                 }
-            } else if tokio::time::timeout(READY_WAIT, backend.ready())
-                .await
-                .is_err()
-            {
-                return self.access(marker, map);
+                let why = "a database needs format 2 in all regions, and the first shard of the name; give all nodes the new release";
+                return Err(SaveError::Failed(why.into()));
+            };
+            let marker = Marker::first(store);
+            if let Some(why) = backend.refusal(&marker) {
+                return Ok(StoreAccess::Refused(marker, why));
             }
-            let marker = self.first_marker().await?;
+            let marker = self.claim(marker, None).await?;
             return match self.state.save(Some(marker.encode(&map)?)).await {
                 Ok(()) => self.access(Some(marker), map),
                 Err(_) => self.reload().await,
@@ -113,14 +112,15 @@ impl Mover {
     /// Does the work of the present stage, and saves the marker of the next one.
     async fn advance(&mut self, layout: &StoreLayout) -> Result<(), SaveError> {
         let Some(marker) = layout.marker else {
-            self.records.backend.ready().await;
-            let marker = self.first_marker().await?;
+            let store = self.records.backend.first_store().await;
+            let marker = self.claim(Marker::first(store), None).await?;
             return self.switch(marker, layout.map.as_ref()).await;
         };
         if let Some(source) = &layout.source {
             let records = &self.records;
-            let copy =
-                |key: String| async move { records.load_or_copy(layout, &key).await.map(drop) };
+            let copy = |key: String| async move {
+                records.load_or_copy(layout, &key, false).await.map(drop)
+            };
             self.for_all_keys(source, copy).await?;
         } else if let MoveStage::Cleaning(source) = marker.stage {
             self.delete_blanks(&layout.store).await?;
@@ -137,15 +137,6 @@ impl Mover {
             return Ok(());
         }
         self.switch(marker.next(), None).await
-    }
-
-    async fn first_marker(&mut self) -> Result<Marker, SaveError> {
-        let marker = Marker {
-            store: self.records.backend.first_store(),
-            identity: StoreIdentity::default(),
-            stage: MoveStage::Settled,
-        };
-        self.claim(marker, None).await
     }
 
     async fn begin_move(&mut self, from: Marker, to: StoreKind) -> Result<(), SaveError> {

@@ -16,7 +16,7 @@ use crate::config::StoreKind;
 use crate::hosting::shapes::Shapes;
 use crate::lease::{Mutation, Mutations, STATE_BYTES_MAX};
 use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, ShardStore as _};
+use crate::storage::{KeyPage, LoadedRecord};
 
 use super::backend::ShardBackend;
 use super::key_locks::KeyLocks;
@@ -135,11 +135,9 @@ impl ShardRecords {
     /// Loads a record that cannot be lost any more.
     pub(crate) async fn load(&self, key: &str) -> Result<LoadedRecord, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let mut loaded = match (self.load_or_copy(&layout, key).await, &layout.map) {
-            // A frozen map has no saves in doubt, so its keys can be read without a copy.
-            (Err(SaveError::Full), Some(map)) => map.load(key).await?,
-            (loaded, _) => loaded?,
-        };
+        let mut loaded = self
+            .load_or_copy(&layout, key, layout.map.is_some())
+            .await?;
         loaded.record.take_if(|it| is_blank(it));
         self.if_valid(loaded)
     }
@@ -308,10 +306,12 @@ impl ShardRecords {
     ///
     /// A reader must copy too: the source may show a save in doubt after the mover has passed that
     /// key. An actor would then start from a state that is dropped with the source.
+    /// A frozen map has no saves in doubt, so its readers set `may_skip` for a store that is full.
     pub(super) async fn load_or_copy(
         &self,
         layout: &StoreLayout,
         key: &str,
+        may_skip: bool,
     ) -> Result<LoadedRecord, SaveError> {
         let _turn = self.locks.lock(key).await;
         let mut loaded = layout.store.load(key).await?;
@@ -321,7 +321,10 @@ impl ShardRecords {
             if layout.map.is_some() {
                 self.stamp(&mut record, self.backend.lifetime(key)).await;
             }
-            layout.store.save(key, Some(record.clone())).await?;
+            match layout.store.save(key, Some(record.clone())).await {
+                Err(SaveError::Full) if may_skip => {}
+                copied => copied?,
+            }
             loaded.record = Some(record);
         }
         Ok(loaded)

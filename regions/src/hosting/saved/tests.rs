@@ -143,11 +143,15 @@ impl ShardStore for Holder {
 }
 
 impl ShardBackend for Holder {
-    fn ready(&self) -> Task<()> {
-        Box::pin(sleep_until(self.ready_at))
+    fn first_store(&self) -> Task<StoreKind> {
+        let ready = sleep_until(self.ready_at);
+        Box::pin(async {
+            ready.await;
+            Regions
+        })
     }
 
-    fn first_store(&self) -> StoreKind {
+    fn named_store(&self) -> StoreKind {
         Regions
     }
 

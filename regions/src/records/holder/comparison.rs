@@ -95,7 +95,8 @@ impl ShardHolder {
             for region in &mut self.regions {
                 region.candidates = BucketSet::ALL;
             }
-            self.begin_round(now, RoundPurpose::Open, self.write_op(ShardOp::Open));
+            let open = self.write_op(ShardOp::Open(self.oldest_version()));
+            self.begin_round(now, RoundPurpose::Open, open);
         }
     }
 

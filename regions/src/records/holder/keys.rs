@@ -87,7 +87,8 @@ impl ShardHolder {
             self.complete(ticket, Err(RecordFailure::Full));
             return self.compare_soon(now);
         }
-        if self.admit(ticket) {
+        // A save that replaces another needs no further room. So a stuck key can be deleted.
+        if self.keys.get(key).is_some_and(KeyEntry::is_written) || self.admit(ticket) {
             self.begin_save(now, key, record);
             self.add_waiter(now, ticket, key, false);
             // A key that is saved all the time never rests, and needs no repair either.
@@ -130,7 +131,7 @@ impl ShardHolder {
             RecordReply::Loaded(row) => Some((region, row)),
             _ => None,
         });
-        let is_source = |region: usize| self.regions[region].sources.has(bucket_of(key));
+        let is_source = |region| self.is_source(&self.rounds[&round], region, key);
         if let Some((_, row)) = rows.clone().find(|(region, _)| is_source(*region)) {
             return Some((row.record.clone(), true));
         }

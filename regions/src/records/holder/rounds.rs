@@ -7,9 +7,9 @@
 use crate::id::ConfigVersion;
 use crate::lease::{Mutation, Time};
 use crate::records::message::{LogPosition, RecordOp, RecordReply, ShardOp, ShardRead};
-use crate::records::record::bucket_of;
+use crate::records::record::{BucketSet, bucket_of};
 
-use super::{KnownRegion, RecordFailure, RecordTicket, ShardCommand, ShardHolder};
+use super::{RecordFailure, RecordTicket, ShardCommand, ShardHolder};
 
 /// The most rounds of one shard. Further requests are refused.
 const ROUNDS_MAX: usize = 16_384;
@@ -31,6 +31,8 @@ pub(super) struct Round {
     op: RecordOp,
     since: Time,
     slots: Vec<RoundSlot>,
+    /// The sources of each region when the round began.
+    pub(super) sources: Vec<BucketSet>,
 }
 
 /// The work that a round serves.
@@ -103,6 +105,7 @@ impl ShardHolder {
             op,
             since: now,
             slots: vec![RoundSlot::Unsent; self.regions.len()],
+            sources: self.regions.iter().map(|it| it.sources).collect(),
         };
         self.rounds.insert(self.last_round, round);
         self.ask(self.last_round, false);
@@ -176,7 +179,8 @@ impl ShardHolder {
             let (round, region) = (&self.rounds[&number], &self.regions[index]);
             let is_due = match round.slots[index] {
                 RoundSlot::Unsent => true,
-                RoundSlot::Failed => is_repetition,
+                // A full region would refuse the same bytes again. The next round asks it.
+                RoundSlot::Failed => is_repetition && !(region.lacks_room && round.op.is_write()),
                 RoundSlot::Sent | RoundSlot::Answered(_) => false,
             };
             if is_due
@@ -206,16 +210,34 @@ impl ShardHolder {
         });
     }
 
+    /// Returns whether the answer of a region is enough for a load. A region that has become a
+    /// source only since may have answered before a late save reached it.
+    pub(super) fn is_source(&self, round: &Round, region: usize, key: &str) -> bool {
+        let was_source = round.sources[region].has(bucket_of(key));
+        self.regions[region].sources.has(bucket_of(key))
+            && (was_source || self.mutations.has(Mutation::TrustsLaterSources))
+    }
+
+    /// Returns the lowest version that a region may still be sent.
+    pub(super) fn oldest_version(&self) -> u64 {
+        let versions = self.rounds.values().filter_map(|round| match round.op {
+            RecordOp::Write(_, _, ShardOp::Save { version, .. }) => Some(version),
+            _ => None,
+        });
+        versions.min().unwrap_or(self.last_version + 1)
+    }
+
     fn needs(&self, round: &Round, index: usize, is_repetition: bool) -> bool {
         let region = &self.regions[index];
         let answers = round.replies().count();
         match &round.purpose {
             RoundPurpose::Load(key) => {
-                let is_near_source =
-                    |it: &KnownRegion| it.name == self.near && it.sources.has(bucket_of(key));
+                let is_near_source = |it: usize| {
+                    self.regions[it].name == self.near && self.is_source(round, it, key)
+                };
                 let is_near_enough = !is_repetition && answers == 0 && !round.has_failure();
                 region.name == self.near
-                    || !(is_near_enough && self.regions.iter().any(is_near_source))
+                    || !(is_near_enough && (0..self.regions.len()).any(is_near_source))
             }
             RoundPurpose::Save(_) => answers < self.quorum(),
             RoundPurpose::List(_) => true,

@@ -83,6 +83,11 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
         "document.querySelector('#state .good')",
     )?;
 
+    wait(
+        "the records of the carts, and the fullest region",
+        "/global.carts.*regions.*The fullest region/s.test(document.querySelector('#records').innerText)",
+    )?;
+
     // With the keyboard alone: to a node, and its actors.
     for _ in 0..40 {
         tried(browser.press(TAB))?;

@@ -1,8 +1,8 @@
 //! Schedules that break simpler protocols. Each runs with the real rules, and then with a fault.
 //!
 //! The numbers in the names count the 22 schedules. The 17th is about the map of format 1, and so
-//! stands in `regions/src/hosting/saved/tests.rs`. `K` is the key, and 10 its first state. The states
-//! 11 and 20 both come of 10, but not of each other.
+//! stands in `regions/src/hosting/saved/tests.rs`. `K` is the key, and 10 its first state. The
+//! states 11 and 20 both come of 10, but not of each other.
 
 use quorate_regions::lease::Mutation;
 use quorate_regions::records::{RecordOp, RecordRequest, ShardOp};
@@ -280,6 +280,7 @@ fn s14_a_late_answer_to_open_makes_no_source_of_a_bucket_that_was_written() {
         w.take_over(C);
         w.restart_from(&[A, B]);
         w.save_in(K, &[A, B]);
+        w.run(&[C]);
         w.restart_from(&[C]);
     });
 }
@@ -400,6 +401,40 @@ fn an_import_reads_no_replica_that_lags() {
         w.regions[A].lagging = None;
         w.recover(C);
         w.start_from(&[B, C]);
+    });
+}
+
+#[test]
+fn a_load_ignores_what_a_region_had_answered_before_it_became_a_source() {
+    play(3, &[Mutation::TrustsLaterSources], |w| {
+        w.begin(A, ALL);
+        w.save(K);
+        w.run(&[B, C]);
+        let late = w.network[0].clone();
+        w.fail_saves();
+        w.restart_from(&[A]);
+        let reads = w.take(|_| true);
+        w.deliver(A, &late.request);
+        w.pass(TICK);
+        w.run(ALL);
+        w.network.extend(reads);
+        w.run(ALL);
+    });
+}
+
+#[test]
+fn a_late_save_revives_no_swept_key_in_a_region_that_has_missed_the_delete() {
+    play(3, &[Mutation::TakesLateSaves], |w| {
+        w.take_over(C);
+        w.restart_from(ALL);
+        w.save(K);
+        w.run(&[A, B]);
+        let late = w.network[0].clone();
+        w.fail_saves();
+        w.sweep_in(K, &[A, B]);
+        w.run(ALL);
+        w.deliver(C, &late.request);
+        w.restart_from(&[C]);
     });
 }
 

@@ -1,4 +1,4 @@
-//! Random walks: messages are lost, late and repeated, holders change, and regions lose their memory.
+//! Random walks: messages are lost, late and repeated, holders change, and regions go back.
 
 use std::ops::Range;
 
@@ -106,7 +106,7 @@ impl Walk {
         };
         if self.away == Some(packet.region) || self.dice.percent(10) {
             self.world.answer(&packet, None);
-            if self.dice.percent(30) {
+            if self.dice.percent(50) {
                 // The request is still under way.
                 self.world.network.insert(0, packet);
             }

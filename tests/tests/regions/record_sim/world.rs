@@ -1,6 +1,6 @@
 //! The holders of one shard, their actors, and the network to the regions.
 //!
-//! Only the newest holder has a lease. The older ones go on working, but their results do not count.
+//! Only the newest holder has a lease. The older ones go on, but their results do not count.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

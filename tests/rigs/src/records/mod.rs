@@ -1,0 +1,16 @@
+//! Measures clusters with few and with many keys side by side, and checks that they lose no save.
+//!
+//! - `node`: one process, with carts of 500 bytes and the callers; `protocol` has its lines.
+//! - `testbed`: the five processes of one cluster, and the saves that were confirmed.
+//! - `run`: the measurements and the failures, in their order.
+
+mod node;
+mod protocol;
+mod run;
+mod testbed;
+
+pub use node::node;
+pub use run::run;
+
+/// The result of a step. An error ends the run.
+pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;

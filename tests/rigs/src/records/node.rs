@@ -1,0 +1,174 @@
+//! One node: runs carts, and calls them at the orders of the driver.
+
+use std::io::{BufWriter, Stdout, Write};
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock, Mutex};
+use std::time::{Instant, SystemTime};
+
+use quorate::prelude::*;
+use quorate_regions::{Cluster, Config, KeyedActors, Role};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::task::JoinSet;
+
+use super::Outcome;
+use super::protocol::{Calls, Order, Report};
+use crate::three_regions::process::die_with_the_parent;
+
+/// The size of a cart's archive.
+pub(super) const STATE_BYTES: usize = 500;
+/// The time after which a cart without calls ends.
+const IDLE: Duration = Duration::from_secs(30);
+const FLUSH_EVERY: Duration = Duration::from_millis(20);
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
+const READERS: u64 = 256;
+
+static CARTS: Name<Cart> = Name::new("carts");
+static STDOUT: LazyLock<Mutex<BufWriter<Stdout>>> =
+    LazyLock::new(|| Mutex::new(BufWriter::new(std::io::stdout())));
+
+/// The state of a cart: the number of its saves, and bytes that stand for items.
+#[message]
+struct Items {
+    count: u32,
+    filling: Vec<u8>,
+}
+
+#[actor]
+struct Cart(Items);
+
+#[actor]
+impl Cart {
+    #[init]
+    fn open(#[saved] items: Option<Items>) -> Self {
+        let filling = vec![7; STATE_BYTES - 12];
+        Self(items.unwrap_or(Items { count: 0, filling }))
+    }
+
+    /// Counts a call, and saves.
+    pub async fn add(
+        &mut self,
+        key: u64,
+        sleeps: bool,
+        remind_at: Option<u64>,
+        cx: &mut Context<Self>,
+    ) -> Result<u32, SaveError> {
+        self.0.count += 1;
+        let saving = cx.save(&self.0);
+        match remind_at.map(|it| SystemTime::UNIX_EPOCH + Duration::from_millis(it)) {
+            Some(at) => saving.remind_at("nudge", |me| me.nudge(key), at).await?,
+            None => saving.await?,
+        }
+        if sleeps {
+            cx.stop();
+        }
+        Ok(self.0.count)
+    }
+
+    #[allow(clippy::unused_self, reason = "a reminder is a method")]
+    pub fn nudge(&mut self, key: u64) {
+        report(Report::Reminded(key));
+    }
+}
+
+/// Runs a node until the driver ends.
+pub async fn node(file: &Path) -> Outcome {
+    die_with_the_parent()?;
+    tokio::spawn(async {
+        while STDOUT.lock().is_ok_and(|mut it| it.flush().is_ok()) {
+            tokio::time::sleep(FLUSH_EVERY).await;
+        }
+    });
+    let builder = Cluster::builder(Config::load(file)?);
+    let builder = builder.keyed(CARTS, |_| Cart::spec().stop_after_idle(IDLE));
+    let cluster = builder.join().await?;
+    let carts = cluster.keyed(CARTS);
+    report(Report::Done);
+    let (mut orders, stops) = (BufReader::new(tokio::io::stdin()).lines(), Arc::default());
+    let mut callers = JoinSet::new();
+    while let Some(order) = orders.next_line().await? {
+        match serde_json::from_str(&order)? {
+            Order::Call(calls) => {
+                for caller in 0..calls.callers {
+                    callers.spawn(call(carts.clone(), calls, caller, Arc::clone(&stops)));
+                }
+                while !calls.repeats && callers.join_next().await.is_some() {}
+            }
+            Order::Stop => {
+                stops.store(true, Ordering::Relaxed);
+                while callers.join_next().await.is_some() {}
+                stops.store(false, Ordering::Relaxed);
+            }
+            Order::Read(keys) => read(&carts, keys).await?,
+            Order::Vote => {
+                while !votes(&cluster).await {
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                }
+            }
+        }
+        report(Report::Done);
+    }
+    Ok(())
+}
+
+async fn call(carts: KeyedActors<Cart>, calls: Calls, caller: u64, stops: Arc<AtomicBool>) {
+    let own = (caller..calls.keys).step_by(calls.callers as usize);
+    let rounds = if calls.repeats { usize::MAX } else { 1 };
+    for index in std::iter::repeat_n(own, rounds).flatten() {
+        let (key, begun) = (calls.first + index * calls.step, Instant::now());
+        let cart = carts.get(&name(key));
+        let count = loop {
+            match cart.add(key, calls.sleeps, calls.remind_at).await {
+                Ok(Ok(count)) => break count,
+                _ => tokio::time::sleep(RETRY_PAUSE).await,
+            }
+        };
+        let micros = begun.elapsed().as_micros() as u64;
+        report(Report::Saved(key, count.into(), micros));
+        if stops.load(Ordering::Relaxed) {
+            return;
+        }
+    }
+}
+
+async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
+    let (mut cursor, mut listed) = (carts.keys_after(""), 0);
+    while cursor.next().await?.is_some() {
+        listed += 1;
+    }
+    report(Report::Listed(listed));
+    let mut readers = JoinSet::new();
+    for reader in 0..READERS {
+        let carts = carts.clone();
+        readers.spawn(async move {
+            for key in (reader..keys).step_by(READERS as usize) {
+                let items = carts.saved::<Items>(&name(key)).await?;
+                report(Report::Read(key, items.map_or(0, |it| it.count.into())));
+            }
+            Ok::<_, quorate_regions::ReadError>(())
+        });
+    }
+    Ok(readers
+        .join_all()
+        .await
+        .into_iter()
+        .collect::<Result<(), _>>()?)
+}
+
+async fn votes(cluster: &Cluster) -> bool {
+    let status = cluster.status().await;
+    let role = status.filter(|it| it.unapplied == 0).and_then(|it| it.role);
+    matches!(role, Some(Role::Leader | Role::Follower { .. }))
+}
+
+/// Returns the text of a key. Neighbouring numbers lie far apart on the disks.
+fn name(key: u64) -> String {
+    format!("{:016x}", key.wrapping_mul(0x9e37_79b9_7f4a_7c15))
+}
+
+fn report(report: Report) {
+    if let (Ok(mut stdout), Ok(line)) = (STDOUT.lock(), serde_json::to_string(&report)) {
+        // Without a driver, this process is about to be killed.
+        let _ = writeln!(stdout, "{line}");
+    }
+}

@@ -1,0 +1,46 @@
+//! The lines between the driver and a node, as JSON. Keys are numbers.
+
+use serde::{Deserialize, Serialize};
+
+/// An order to a node. The node answers [`Report::Done`] when it has carried it out.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Order {
+    /// Calls keys. Each key has one caller, so its reports are in the order of its saves.
+    Call(Calls),
+    /// Lets all callers end after their present call.
+    Stop,
+    /// Lists all keys, and reads the saved states of so many.
+    Read(u64),
+    /// Waits until this node votes, and has applied its log.
+    Vote,
+}
+
+/// The work of some callers.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Calls {
+    pub(super) callers: u64,
+    /// The keys are `first`, `first + step` and so on.
+    pub(super) first: u64,
+    pub(super) step: u64,
+    pub(super) keys: u64,
+    /// Whether the callers go through the keys until [`Order::Stop`], and not just once.
+    pub(super) repeats: bool,
+    /// Whether each actor ends after its save, so that each call starts one.
+    pub(super) sleeps: bool,
+    /// The time of a reminder that each save sets, in milliseconds since 1970.
+    pub(super) remind_at: Option<u64>,
+}
+
+/// A line of a node.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) enum Report {
+    Done,
+    /// A key, its count after a confirmed save, and the microseconds of the call with repetitions.
+    Saved(u64, u64, u64),
+    /// A key, and its saved count.
+    Read(u64, u64),
+    /// The number of keys in the list.
+    Listed(u64),
+    /// A key whose reminder has run.
+    Reminded(u64),
+}

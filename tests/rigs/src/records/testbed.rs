@@ -1,0 +1,284 @@
+//! The processes of one cluster, and the saves that their callers have seen confirmed.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::net::SocketAddr;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdout, Command};
+use tokio::sync::mpsc;
+
+use super::Outcome;
+use super::protocol::{Order, Report};
+use crate::three_regions::layout::Ports;
+
+/// The region of each node. One region has three voters, so that one of them can lose its disk.
+pub(super) const REGIONS: [&str; 5] = ["east", "east", "east", "south", "west"];
+/// The node with the callers.
+pub(super) const CALLER: usize = 3;
+/// Far longer than any order takes.
+const PATIENCE: Duration = Duration::from_mins(30);
+
+pub(super) struct Testbed {
+    pub(super) keys: u64,
+    dir: PathBuf,
+    addresses: Vec<SocketAddr>,
+    nodes: Vec<Option<Node>>,
+    /// The group of the region west that the files call lost.
+    pub(super) lost_group: Option<String>,
+    seen: Arc<Mutex<Seen>>,
+}
+
+struct Node {
+    child: Child,
+    done: mpsc::Receiver<()>,
+}
+
+/// The reports of all nodes.
+#[derive(Default)]
+pub(super) struct Seen {
+    /// The last confirmed count of each key.
+    counts: Vec<u64>,
+    /// The microseconds of each confirmed call since this list was last taken.
+    pub(super) calls: Vec<u64>,
+    pub(super) reminded: BTreeSet<u64>,
+    pub(super) listed: u64,
+    pub(super) read: u64,
+    broken: Option<String>,
+}
+
+impl Testbed {
+    pub(super) fn new(dir: &Path, keys: u64, ports: &mut Ports) -> Outcome<Self> {
+        let dir = dir.join(keys.to_string());
+        fs::create_dir(&dir)?;
+        let seen = Seen {
+            counts: vec![0; keys as usize],
+            ..Seen::default()
+        };
+        Ok(Self {
+            keys,
+            dir,
+            addresses: REGIONS
+                .iter()
+                .map(|_| ports.take())
+                .collect::<Result<_, _>>()?,
+            nodes: REGIONS.iter().map(|_| None).collect(),
+            lost_group: None,
+            seen: Arc::new(Mutex::new(seen)),
+        })
+    }
+
+    /// Starts these nodes, and waits until they have joined.
+    pub(super) async fn start(&mut self, nodes: &[usize]) -> Outcome {
+        nodes.iter().try_for_each(|node| self.spawn(*node))?;
+        for node in nodes {
+            self.done(*node).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn spawn(&mut self, node: usize) -> Outcome {
+        let file = self.data(node).with_extension("toml");
+        fs::write(&file, self.config(node))?;
+        let log = File::options()
+            .create(true)
+            .append(true)
+            .open(self.log(node))?;
+        let mut child = Command::new(std::env::current_exe()?)
+            .arg("node")
+            .arg(file)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(log)
+            .kill_on_drop(true)
+            .spawn()?;
+        let (sender, done) = mpsc::channel(1);
+        let stdout = child.stdout.take().ok_or("a node has no stdout")?;
+        tokio::spawn(listen(stdout, Arc::clone(&self.seen), sender));
+        self.nodes[node] = Some(Node { child, done });
+        Ok(())
+    }
+
+    /// Sends SIGKILL to all of these nodes, and waits for their ends.
+    pub(super) async fn kill(&mut self, nodes: &[usize]) -> Outcome {
+        let mut killed: Vec<_> = nodes
+            .iter()
+            .filter_map(|it| self.nodes[*it].take())
+            .collect();
+        killed.iter_mut().try_for_each(|it| it.child.start_kill())?;
+        for mut node in killed {
+            node.child.wait().await?;
+            while node.done.recv().await.is_some() {}
+        }
+        Ok(())
+    }
+
+    /// Lets a node carry out an order. Fails if any report so far has broken a promise.
+    pub(super) async fn order(&mut self, node: usize, order: Order) -> Outcome {
+        let stdin = self.nodes[node]
+            .as_mut()
+            .and_then(|it| it.child.stdin.as_mut());
+        let line = serde_json::to_string(&order)? + "\n";
+        stdin
+            .ok_or("the node is down")?
+            .write_all(line.as_bytes())
+            .await?;
+        self.done(node).await?;
+        self.seen()
+            .broken
+            .clone()
+            .map_or(Ok(()), |why| Err(why.into()))
+    }
+
+    async fn done(&mut self, node: usize) -> Outcome {
+        let log = self.log(node);
+        let running = self.nodes[node].as_mut().ok_or("the node is down")?;
+        match tokio::time::timeout(PATIENCE, running.done.recv()).await {
+            Ok(Some(())) => Ok(()),
+            _ => Err(format!("a node has ended, or is stuck: see {}", log.display()).into()),
+        }
+    }
+
+    pub(super) fn seen(&self) -> MutexGuard<'_, Seen> {
+        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn data(&self, node: usize) -> PathBuf {
+        self.dir.join(format!("n{node}"))
+    }
+
+    /// Waits until a line in the log of a node has this text, and returns the rest of that line.
+    pub(super) async fn logged(&self, node: usize, text: &str) -> Outcome<String> {
+        let search = async {
+            loop {
+                let log = fs::read_to_string(self.log(node))?;
+                if let Some((_, rest)) = log.lines().find_map(|it| it.split_once(text)) {
+                    return Ok(rest.to_owned());
+                }
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        };
+        tokio::time::timeout(PATIENCE, search).await?
+    }
+
+    pub(super) fn log(&self, node: usize) -> PathBuf {
+        self.data(node).with_extension("log")
+    }
+
+    /// Returns the most memory that any running node has ever had, in bytes.
+    pub(super) fn peak_memory(&self) -> u64 {
+        let peak = |node: &Node| {
+            let status = fs::read_to_string(format!("/proc/{}/status", node.child.id()?)).ok()?;
+            let line = status.lines().find_map(|it| it.strip_prefix("VmHWM:"))?;
+            line.split_whitespace().next()?.parse::<u64>().ok()
+        };
+        1024 * self
+            .nodes
+            .iter()
+            .flatten()
+            .filter_map(peak)
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Returns the most disk that this file takes at any node, in bytes.
+    pub(super) fn disk(&self, file: &str) -> u64 {
+        let files = (0..REGIONS.len()).map(|node| self.data(node).join(file).metadata());
+        files
+            .flatten()
+            .map(|it| it.blocks() * 512)
+            .max()
+            .unwrap_or(0)
+    }
+
+    fn config(&self, node: usize) -> String {
+        let mut text = format!(
+            "cluster.name = 'records'\n\
+             node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n\
+             formation.stable_margin = '200ms'\n",
+            REGIONS[node],
+            self.addresses[node],
+            self.data(node).display(),
+        );
+        for region in BTreeSet::from(REGIONS) {
+            let nodes = REGIONS
+                .iter()
+                .zip(&self.addresses)
+                .filter(|it| *it.0 == region);
+            let nodes: Vec<_> = nodes.map(|(_, address)| address.to_string()).collect();
+            let (voters, discovery) = (nodes.len(), format!("method = 'fixed', nodes = {nodes:?}"));
+            let _ = writeln!(
+                text,
+                "[regions.{region}]\nvoters = {voters}\ndiscovery = {{ {discovery} }}"
+            );
+            if let Some(group) = self.lost_group.as_ref().filter(|_| region == "west") {
+                let _ = writeln!(text, "lost_group = '{group}'");
+            }
+        }
+        text
+    }
+}
+
+async fn listen(stdout: ChildStdout, seen: Arc<Mutex<Seen>>, done: mpsc::Sender<()>) {
+    let mut lines = BufReader::new(stdout).lines();
+    while let Ok(Some(line)) = lines.next_line().await {
+        // The last line of a killed node may be cut off.
+        match serde_json::from_str(&line) {
+            Ok(Report::Done) => drop(done.send(()).await),
+            Ok(report) => seen
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .note(report),
+            Err(_) => {}
+        }
+    }
+}
+
+impl Seen {
+    fn note(&mut self, report: Report) {
+        let (key, found, least) = match report {
+            Report::Saved(key, count, micros) => {
+                self.calls.push(micros);
+                let before = std::mem::replace(&mut self.counts[key as usize], count);
+                (key, count, before + 1)
+            }
+            Report::Read(key, count) => {
+                self.read += 1;
+                (key, count, self.counts[key as usize])
+            }
+            Report::Listed(keys) => return self.listed = keys,
+            Report::Reminded(key) => return self.reminded.extend([key]),
+            Report::Done => return,
+        };
+        if found < least {
+            let why = format!("a confirmed save is lost: key {key} has {found}, not {least}");
+            self.broken.get_or_insert(why);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_count_that_comes_twice_or_goes_back_breaks_the_run() {
+        let is_broken = |last: Report| {
+            let mut seen = Seen {
+                counts: vec![0],
+                ..Seen::default()
+            };
+            seen.note(Report::Saved(0, 2, 0));
+            seen.note(last);
+            seen.broken.is_some()
+        };
+        assert!(!is_broken(Report::Saved(0, 3, 0)) && !is_broken(Report::Read(0, 2)));
+        assert!(is_broken(Report::Saved(0, 2, 0)) && is_broken(Report::Read(0, 1)));
+    }
+}
