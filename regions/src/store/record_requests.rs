@@ -28,7 +28,7 @@ const REQUEST_BYTES_MAX: usize = 2 * ENTRY_BYTES_MAX;
 const WAITING_BYTES_MAX: usize = 32 << 20;
 /// The most log entries with records that are under way.
 const IN_FLIGHT_MAX: usize = 2;
-/// The most reads that run at once. Each takes a thread.
+/// The most reads that run or wait for a thread.
 const READS_MAX: usize = 4;
 /// How often the queue looks whether the disks have caught up.
 const BEHIND_PAUSE: Duration = Duration::from_millis(5);

@@ -137,6 +137,7 @@ impl RegionStore {
             log,
             records,
             followers: Arc::clone(&network.followers),
+            snapshot_every: timing.snapshot_every,
             entries_kept: timing.entries_kept(),
             applied: state.watch(),
             overdue,

@@ -36,7 +36,7 @@ pub struct RaftTiming {
     /// How long a voter may be silent before another replica may take its seat. Default: 10 min.
     pub replace_after: Duration,
     /// The number of log entries between two snapshots. Default: [`SNAPSHOT_EVERY`]. A log of
-    /// 64 MiB is shortened earlier.
+    /// 64 MiB is shortened earlier. With records, ten times as many entries lie between them.
     pub snapshot_every: u64,
 }
 
@@ -105,7 +105,8 @@ impl RaftTiming {
             election_timeout_max: millis(self.election_max),
             install_snapshot_timeout: SNAPSHOT_TIMEOUT_MS,
             max_payload_entries: ENTRIES_PER_RPC_MAX,
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every),
+            // The compaction asks for snapshots.
+            snapshot_policy: SnapshotPolicy::Never,
             replication_lag_threshold: self.snapshot_every.saturating_add(LOG_KEPT),
             // The engine purges nothing by itself; `compaction` does.
             max_in_snapshot_log_to_keep: u64::MAX,

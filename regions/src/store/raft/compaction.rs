@@ -1,7 +1,5 @@
-//! Shortens the log: after each snapshot, and when it has too many bytes.
-//!
-//! The engine takes a snapshot after a number of entries, whatever their size. With large saved
-//! states, these entries would fill the disk.
+//! Asks for snapshots, and shortens the log: after a number of entries, and when it has too many
+//! bytes.
 //!
 //! With records, a snapshot is expensive to send. So the log then keeps more entries, and all that
 //! a replica needs which is catching up. Otherwise that replica would need snapshot after snapshot.
@@ -29,6 +27,9 @@ const LOG_BYTES_KEPT: u64 = 16 << 20;
 const RECORDS_BYTES_KEPT: u64 = 32 << 20;
 /// The most entries that stay for this reason. Each start reads them.
 const RECORDS_ENTRIES_KEPT: u64 = 20_000;
+/// How many times as many entries lie between two snapshots once there are records. A snapshot
+/// writes a page for each changed key, so keys that are saved often should share one.
+const RECORDS_SNAPSHOT_FACTOR: u64 = 10;
 /// How much larger than the records the log may grow for a replica that catches up.
 const CATCH_UP_BYTES_MAX: u64 = 1 << 30;
 
@@ -38,6 +39,8 @@ pub(in super::super) struct Compaction {
     pub(in super::super) log: Log,
     pub(in super::super) records: Arc<RecordsFile>,
     pub(in super::super) followers: Arc<Followers>,
+    /// The number of entries between two snapshots, without records.
+    pub(in super::super) snapshot_every: u64,
     /// The number of entries that stay before a snapshot.
     pub(in super::super) entries_kept: u64,
     /// The index of the last applied entry.
@@ -51,9 +54,16 @@ impl Compaction {
     pub(in super::super) async fn run(mut self) {
         // The entries of a postponed purge need no second snapshot.
         let (mut requested, mut seen) = (None, None);
+        let mut triggered = None;
         loop {
             let snapshot = self.raft.metrics().borrow_watched().snapshot;
             let snapshot = snapshot.map(|last| last.index);
+            let applied = *self.applied.borrow();
+            if applied.saturating_sub(snapshot.max(triggered).unwrap_or(0)) >= self.interval() {
+                triggered = Some(applied);
+                // The request fails only if this replica has stopped.
+                drop(self.raft.trigger().snapshot().await);
+            }
             let is_new = std::mem::replace(&mut seen, snapshot) != snapshot;
             let last = self.last_to_purge(snapshot.filter(|_| is_new), requested);
             if let Some(last) = last.filter(|_| last > requested) {
@@ -71,6 +81,14 @@ impl Compaction {
             if self.applied.changed().await.is_err() {
                 return;
             }
+        }
+    }
+
+    /// Returns the number of entries between two snapshots.
+    fn interval(&self) -> u64 {
+        match self.records.bytes() {
+            0 => self.snapshot_every,
+            _ => self.snapshot_every.saturating_mul(RECORDS_SNAPSHOT_FACTOR),
         }
     }
 

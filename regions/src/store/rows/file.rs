@@ -31,8 +31,9 @@ use super::view::{ChangedRow, RowView};
 pub(super) const FILE: &str = "records.redb";
 /// The start of the name of a file that is not complete.
 const NEW_FILE: &str = "records.redb.new-";
-/// The size of redb's page cache. The operating system caches the rest.
-const CACHE_BYTES: usize = 16 << 20;
+/// The size of redb's page cache. It holds the inner pages of a million records, and the operating
+/// system caches the rest.
+const CACHE_BYTES: usize = 24 << 20;
 /// The most rows that are written between two syncs. A sync of the log may wait for that many.
 const UNSYNCED_ROWS_MAX: usize = 2_048;
 /// How long a measure of the disk's room is used.

@@ -23,7 +23,7 @@ use super::super::{SnapshotMeta, Types};
 use super::StateMachine;
 
 /// The weight of changed rows at which a checkpoint begins.
-const CHECKPOINT_WEIGHT: usize = 16 << 20;
+const CHECKPOINT_WEIGHT: usize = 20 << 20;
 /// The same on a disk that is nearly full. A checkpoint needs room for each page that it changes.
 const CHECKPOINT_WEIGHT_TIGHT: usize = 2 << 20;
 /// The weight at which no entry is applied until a checkpoint has ended. That would delay leases,
@@ -109,7 +109,7 @@ impl StateMachine {
             self.writer.formats().written(),
             Arc::clone(self.writer.records()),
         );
-        let written = spawn_blocking(move || {
+        let written = self.checkpoint_thread.run(move || {
             let acceptor = format::encode(version, &acceptor).map_err(io::Error::other)?;
             let rows = (!view.is_unused()).then(|| file.write(&view, &meta, &acceptor));
             let (acceptor, rows) = (acceptor.into(), rows.transpose()?);
@@ -130,7 +130,7 @@ impl StateMachine {
             applied.checkpoint = Some(checkpoint);
         }
         // Frees the written changes outside of the lock, and off the thread that renews leases.
-        Ok(spawn_blocking(move || drop(view)).await?)
+        Ok(self.checkpoint_thread.run(move || drop(view)).await?)
     }
 
     /// Replaces the whole state with the leader's.

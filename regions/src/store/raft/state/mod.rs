@@ -8,6 +8,7 @@
 
 mod checkpoints;
 mod records;
+mod row_threads;
 
 pub(super) use checkpoints::{SnapshotRows, SnapshotState};
 
@@ -24,12 +25,16 @@ use tokio::sync::watch;
 use crate::id::{ProcessId, ResourceId};
 use crate::lease::{Op, OpKind, Outcome, Time};
 
+use self::row_threads::RowThreads;
 use super::super::disk::Writer;
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::super::region_store::RegionClock;
 use super::super::rows::{Checkpoint, RowChanges, RowView};
 use super::{Batch, LogId, Outcomes, SnapshotMeta, StoredMembership, Types};
+
+/// The most threads that read rows, for requests and for snapshots.
+const READ_THREADS: usize = 3;
 
 /// The applied state of one replica. Clones share the same state.
 #[derive(Clone)]
@@ -43,6 +48,9 @@ pub(in super::super) struct StateMachine {
     saving: Arc<tokio::sync::Mutex<()>>,
     /// The first failure of a checkpoint or of a read. No entry is applied after it.
     failure: Arc<OnceLock<String>>,
+    apply_thread: Arc<RowThreads>,
+    checkpoint_thread: Arc<RowThreads>,
+    read_threads: Arc<RowThreads>,
     writer: Writer,
     doubts: Arc<Doubts>,
 }
@@ -95,6 +103,9 @@ impl StateMachine {
             clock,
             saving: Arc::default(),
             failure: Arc::default(),
+            apply_thread: Arc::new(RowThreads::new("quorate-apply", 1)?),
+            checkpoint_thread: Arc::new(RowThreads::new("quorate-write", 1)?),
+            read_threads: Arc::new(RowThreads::new("quorate-read", READ_THREADS)?),
             writer,
             doubts,
         })

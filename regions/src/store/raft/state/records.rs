@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use tokio::task::spawn_blocking;
+use tokio::task::JoinHandle;
 
 use crate::records::{RecordAnswer, RecordRegion, RecordRequest};
 use crate::store::rows::RowChanges;
@@ -19,15 +19,15 @@ impl StateMachine {
     ) -> io::Result<(Vec<RecordAnswer>, RowChanges)> {
         self.bound_changes().await;
         let state = self.clone();
-        self.read_rows(move || {
+        let prepared = self.apply_thread.run(move || {
             let applied = state.applied();
             let region = |it| RecordRegion::new(&applied.region_state.acceptor, index, it);
             let regions: Vec<_> = requests.iter().map(region).collect();
             let rows = applied.rows.clone();
             drop(applied);
             rows.edit(|table| regions.iter().map(|it| it.apply(table)).collect())
-        })
-        .await
+        });
+        self.checked(prepared).await
     }
 
     /// Answers a request from the state that is applied now. Keeps `permit` until the read ends.
@@ -49,12 +49,17 @@ impl StateMachine {
         .await
     }
 
-    /// Runs `read` on another thread. A failure of the file stops the replica at its next entry.
+    /// Runs `read` on another thread.
     pub(in super::super) async fn read_rows<T: Send + 'static>(
         &self,
         read: impl FnOnce() -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        let result = match spawn_blocking(read).await {
+        self.checked(self.read_threads.run(read)).await
+    }
+
+    /// Awaits a read. A failure of the file stops the replica at its next entry.
+    async fn checked<T>(&self, read: JoinHandle<io::Result<T>>) -> io::Result<T> {
+        let result = match read.await {
             // redb panics at some kinds of damage.
             Err(error) if error.is_panic() => Err(error.into()),
             result => result?,
