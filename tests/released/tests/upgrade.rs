@@ -79,7 +79,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     assert!(refusal.contains("format version 2"), "{refusal}");
     let restarted = files.iter().zip(items);
     let restarted = restarted.map(|(file, items)| Node::start(NEW, file, false, items));
-    for mut node in restarted.collect::<Vec<_>>() {
+    for node in &mut restarted.collect::<Vec<_>>() {
         node.goes_on().await;
     }
 }

@@ -65,7 +65,8 @@ impl Cart {
         }
     }
 
-    pub fn nudge(&mut self) {
+    pub fn nudge(&mut self, cx: &mut Context<Self>) {
+        assert_eq!(cx.key(), Some(&*self.key));
         self.shop
             .nudged
             .lock()
@@ -224,6 +225,39 @@ async fn a_node_that_only_calls_reads_lists_and_forgets_keys() {
         west.keyed(counted).saved("bob").await,
         Err(ReadError::UnknownType)
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_region_that_was_cut_off_gets_the_saves_and_deletes_that_it_has_missed() {
+    let (site, _shop) = start(&ONE_NODE_EACH).await;
+    let east = site.node("east", 0).keyed(CARTS);
+    let keys: Vec<_> = (0..40).map(|it| format!("cart-{it:02}")).collect();
+    put_all(&east, &keys[..30], None).await;
+    site.cut("west");
+    put_all(&east, &keys[30..], None).await;
+    for key in &keys[..10] {
+        until("a delete", async || east.forget(key).await.ok()).await;
+    }
+    // Requests that still wait for west would reach it without a repair.
+    for node in site.nodes() {
+        node.kill().await;
+    }
+    site.heal();
+    let [east, south, west] = ["east", "south", "west"].map(|it| site.restart(it));
+    tokio::try_join!(east, south, west).expect("they join");
+
+    let west = site.node("west", 0).keyed(CARTS);
+    for (number, key) in keys.iter().enumerate() {
+        let expected = (number >= 10).then(|| key.clone());
+        until("the repair of a key", async || {
+            let nearby = west.saved_nearby::<String>(key).await.ok()?;
+            (nearby.map(|it| it.state) == expected).then_some(())
+        })
+        .await;
+    }
+    site.kill("east").await;
+    site.settle().await.expect("it settles");
+    assert_eq!(all(west.keys_after("")).await, keys[10..]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,7 +1,7 @@
 //! Measures clusters with few and with many keys side by side, and checks that they lose no save.
 //!
 //! - `node`: one process, with carts of 500 bytes and the callers; `protocol` has its lines.
-//! - `testbed`: the five processes of one cluster, and the saves that were confirmed.
+//! - `testbed`: the processes of one cluster, and the saves that were confirmed.
 //! - `run`: the measurements and the failures, in their order.
 
 mod node;

@@ -12,8 +12,9 @@ use super::testbed::{CALLER, Testbed};
 use crate::three_regions::layout::Ports;
 
 const ALL: &[usize] = &[0, 1, 2, 3, 4];
-const EAST: &[usize] = &[0, 1, 2];
-const WEST: usize = 4;
+const FIRST: &[usize] = &[0, 1, 2];
+const EAST: &[usize] = &[0, 3, 4];
+const WEST: usize = 2;
 const CALLERS: u64 = 64;
 /// The callers that save each key for the first time.
 const FILLERS: u64 = 512;
@@ -49,12 +50,12 @@ pub async fn run(dir: &Path, sizes: &[u64], measured: Duration) -> Outcome {
     })
     .await?;
     row("a holder is killed", all, take_over).await?;
-    row("a voter has lost its disk", all, lose_voter).await?;
+    row("all nodes are killed", all, kill_all).await?;
+    row("one of three voters has lost its disk", all, lose_voter).await?;
     row("most memory of a node since", all, async |it| {
         Ok(megabytes(it.peak_memory()))
     })
     .await?;
-    row("all nodes are killed", all, kill_all).await?;
     row("a region has lost its disks", all, lose_region).await?;
     row("all keys are read without east", all, read_all).await
 }
@@ -97,7 +98,7 @@ fn sample(testbed: &Testbed, keys_max: u64) -> Calls {
 }
 
 async fn fill(testbed: &mut Testbed) -> Outcome<String> {
-    testbed.start(ALL).await?;
+    testbed.start(FIRST).await?;
     testbed
         .order(CALLER, Order::Call(sample(testbed, 256)))
         .await?;
@@ -215,7 +216,14 @@ async fn take_over(testbed: &mut Testbed) -> Outcome<String> {
     Ok(format!("longest call {}", millis(&times, 1.0)))
 }
 
+/// Gives the region east three voters, and then takes the disk of one.
 async fn lose_voter(testbed: &mut Testbed) -> Outcome<String> {
+    testbed.kill(FIRST).await?;
+    testbed.listed = ALL.len();
+    testbed.start(ALL).await?;
+    for node in EAST {
+        testbed.order(*node, Order::Vote).await?;
+    }
     testbed.kill(&EAST[..1]).await?;
     std::fs::remove_dir_all(testbed.data(EAST[0]))?;
     // The take-over of its shards is not part of the figure.
@@ -238,9 +246,9 @@ async fn kill_all(testbed: &mut Testbed) -> Outcome<String> {
         .order(CALLER, Order::Call(everywhere(testbed)))
         .await?;
     tokio::time::sleep(Duration::from_secs(2)).await;
-    testbed.kill(ALL).await?;
+    testbed.kill(FIRST).await?;
     let begun = Instant::now();
-    testbed.start(ALL).await?;
+    testbed.start(FIRST).await?;
     testbed
         .order(CALLER, Order::Call(sample(testbed, 1_000)))
         .await?;

@@ -18,10 +18,10 @@ use super::Outcome;
 use super::protocol::{Order, Report};
 use crate::three_regions::layout::Ports;
 
-/// The region of each node. One region has three voters, so that one of them can lose its disk.
-pub(super) const REGIONS: [&str; 5] = ["east", "east", "east", "south", "west"];
+/// The region of each node. The last two join later, so that a voter can lose its disk.
+const REGIONS: [&str; 5] = ["east", "south", "west", "east", "east"];
 /// The node with the callers.
-pub(super) const CALLER: usize = 3;
+pub(super) const CALLER: usize = 1;
 /// Far longer than any order takes.
 const PATIENCE: Duration = Duration::from_mins(30);
 
@@ -30,6 +30,8 @@ pub(super) struct Testbed {
     dir: PathBuf,
     addresses: Vec<SocketAddr>,
     nodes: Vec<Option<Node>>,
+    /// The number of nodes that the files list.
+    pub(super) listed: usize,
     /// The group of the region west that the files call lost.
     pub(super) lost_group: Option<String>,
     seen: Arc<Mutex<Seen>>,
@@ -69,6 +71,7 @@ impl Testbed {
                 .map(|_| ports.take())
                 .collect::<Result<_, _>>()?,
             nodes: REGIONS.iter().map(|_| None).collect(),
+            listed: 3,
             lost_group: None,
             seen: Arc::new(Mutex::new(seen)),
         })
@@ -209,7 +212,7 @@ impl Testbed {
         for region in BTreeSet::from(REGIONS) {
             let nodes = REGIONS
                 .iter()
-                .zip(&self.addresses)
+                .zip(&self.addresses[..self.listed])
                 .filter(|it| *it.0 == region);
             let nodes: Vec<_> = nodes.map(|(_, address)| address.to_string()).collect();
             let (voters, discovery) = (nodes.len(), format!("method = 'fixed', nodes = {nodes:?}"));
