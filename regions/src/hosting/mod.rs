@@ -12,6 +12,7 @@
 
 mod actors;
 mod children;
+#[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod client;
 mod host;
 mod hosted_shard;
@@ -26,8 +27,10 @@ mod shard;
 mod store;
 
 pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
+#[cfg(feature = "admin")]
+pub(crate) use client::NameUsage;
 pub use client::{ForgetError, KeyCursor, ReadError};
-pub(crate) use client::{NameUsage, NamedRecords, ask};
+pub(crate) use client::{NamedRecords, ask};
 pub(crate) use host::{HostedSingleton, START_MAX, SingletonHost};
 pub(crate) use hosted_shard::HostedShard;
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
