@@ -210,13 +210,15 @@ impl ShardBackend for NodeBackend {
                 None => std::future::pending().await,
             }
             // The holder of the first shard decides, so that nodes with different files agree.
-            while shard != name.shards[0] {
+            if shard == name.shards[0] {
+                return named;
+            }
+            loop {
                 if let Some(first) = name.marker(&name.shards[0]) {
                     return first.store;
                 }
                 tokio::time::sleep(FIRST_MARKER_PAUSE).await;
             }
-            named
         })
     }
 

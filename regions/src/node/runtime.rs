@@ -383,7 +383,7 @@ async fn adopt_configs(mut replica: Replica, store: RegionsStore) {
     loop {
         let adopted = async |replica| {
             store.adopt(&config_of(replica, ConfigVersion::FIRST).await);
-            std::future::pending().await
+            std::future::pending::<()>().await;
         };
         tokio::select! {
             () = adopted(replica.clone()) => {}

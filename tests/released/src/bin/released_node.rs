@@ -53,7 +53,7 @@ async fn store(cluster: &Cluster) -> Outcome {
     }
     for customer in 0..CUSTOMERS {
         let cart = cluster.keyed(CARTS).get(&format!("customer-{customer}"));
-        cart.add(&format!("item-{customer}"))
+        cart.add(format!("item-{customer}").as_str())
             .timeout(PATIENCE)
             .await??;
     }

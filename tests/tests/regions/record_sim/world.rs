@@ -144,7 +144,7 @@ impl World {
         };
         let call = Call::Save(key.to_owned(), state);
         self.call(call, |it, now, ticket| {
-            it.save(now, ticket, key, Some(record))
+            it.save(now, ticket, key, Some(record));
         });
     }
 
@@ -408,7 +408,7 @@ impl World {
                 }
             }
             (Call::Save(key, state), Ok(RecordOutcome::Saved)) => {
-                self.history(&key).confirmed(state)?
+                self.history(&key).confirmed(state)?;
             }
             (Call::List(known), Ok(RecordOutcome::Keys(listed, next))) => {
                 for (key, known) in known.iter().filter(|it| next.iter().all(|end| it.0 < end)) {
