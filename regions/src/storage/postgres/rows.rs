@@ -77,12 +77,11 @@ impl DatabaseRows {
                 return Ok(known);
             }
             let (name, (first, end)) = (&self.name, self.ids());
-            if !self
-                .pool
-                .query(sql::ANY_RECORD, &[&first, &end])
-                .await?
-                .is_empty()
-            {
+            let own = self.pool.query(sql::ANY_RECORD, &[&first, &end]).await?;
+            // A move that took only the empty shards would lock the records' heir out of them.
+            let shards = format!("{name}:");
+            let released = self.pool.query(sql::ANY_RELEASED, &[&shards]).await?;
+            if !own.is_empty() || !released.is_empty() {
                 return Err(DatabaseError::Unusable(format!(
                     "PostgreSQL already has records of {name} from another cluster, and a move \
                      would replace them; correct postgres.url_file, or delete them. To use them, \

@@ -54,6 +54,11 @@ pub(super) const OWNER: &str = "SELECT owner, epoch FROM quorate_shards WHERE sh
 pub(super) const ANY_RECORD: &str =
     "SELECT 1 FROM quorate_records WHERE id >= $1 AND id < $2 LIMIT 1";
 
+/// Finds a released shard with records, among those that begin with `$1`.
+pub(super) const ANY_RELEASED: &str = "
+    SELECT 1 FROM quorate_shards
+    WHERE left(shard, length($1)) = $1 AND owner IS NULL AND records > 0 LIMIT 1";
+
 /// Adds a shard. Replaces a claim that was never opened, whose holder may have saved no marker.
 pub(super) const CLAIM: &str = "
     INSERT INTO quorate_shards AS s (shard, owner, epoch) VALUES ($1, $2, $3)

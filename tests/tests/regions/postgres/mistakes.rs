@@ -107,10 +107,36 @@ async fn a_cluster_gets_the_records_of_another_only_from_an_operator() {
         exit == Exit::Problem && text.contains("already has"),
         "{text}"
     );
+    let taken = "SELECT shard FROM quorate_shards WHERE shard LIKE 'test/%' AND owner IS NOT NULL";
+    assert_eq!(server.sql(taken).await, [""; 0]);
     in_regions.kill("east").await;
 
     anew.restart("east").await.expect("it starts");
     assert_eq!(items(anew.node("east", 0), "ann").await, ["tea"]);
     add(anew.node("east", 0), "ann", "tea").await;
     assert_eq!(views(&server, "ann").await, both);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: run .ci/postgres"]
+async fn new_nodes_whose_files_name_different_stores_agree_on_one() {
+    let server = Server::new().await;
+    let cluster = start(&server, &[("east", 2)], identity, identity).await;
+    let [first, second] = [0, 1].map(|it| cluster.node("east", it));
+    let file = fs::read_to_string(second.config_file()).expect("a file");
+    let file = format!("singletons.carts.store = 'postgres'\n{file}");
+    fs::write(second.config_file(), file).expect("a file");
+    tokio::try_join!(first.restart_with(program), second.restart_with(program)).expect("they join");
+    for key in 0..100 {
+        add(first, &key.to_string(), "tea").await;
+    }
+    // A node that has never needed the database has made no tables.
+    if !server
+        .sql("SELECT 1 FROM pg_tables WHERE tablename = 'quorate_records'")
+        .await
+        .is_empty()
+    {
+        let records = server.sql("SELECT count(*) FROM quorate_records").await;
+        assert!(records == ["0"] || records == ["100"], "{records:?}");
+    }
 }
