@@ -89,8 +89,7 @@ impl AgendaDriver {
                 }
             };
             let acts = keys.into_iter().map(|key| async move {
-                let _permit = name.limits.agendas.acquire().await;
-                if act(key.clone(), now).await {
+                if name.limits.in_turn(act(key.clone(), now)).await {
                     self.schedule().handle_success(&key);
                 } else {
                     let failed_at = clock.now().await.max(now);
