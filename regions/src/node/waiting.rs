@@ -51,6 +51,10 @@ impl Group {
             );
         };
         match replica.status().role {
+            // The names of the voters come with the end of the snapshot.
+            Role::Learner { leader: None } if replica.is_led() => format!(
+                "it receives a copy of the records of the region {region}; that takes longer with more records, and needs no action"
+            ),
             Role::Follower { leader: None } | Role::Learner { leader: None } => format!(
                 "the region {region} has no leader, because fewer than half of its voters reach each other; start the others. {}",
                 self.formation.contact_states()

@@ -22,6 +22,8 @@ const IDLE: Duration = Duration::from_secs(30);
 const FLUSH_EVERY: Duration = Duration::from_millis(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 const READERS: u64 = 256;
+/// The most log entries by which a voter lags. While calls go on, some are always on their way.
+const UNAPPLIED_MAX: u64 = 100;
 
 static CARTS: Name<Cart> = Name::new("carts");
 static STDOUT: LazyLock<Mutex<BufWriter<Stdout>>> =
@@ -157,7 +159,9 @@ async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
 
 async fn votes(cluster: &Cluster) -> bool {
     let status = cluster.status().await;
-    let role = status.filter(|it| it.unapplied == 0).and_then(|it| it.role);
+    let role = status
+        .filter(|it| it.unapplied <= UNAPPLIED_MAX)
+        .and_then(|it| it.role);
     matches!(role, Some(Role::Leader | Role::Follower { .. }))
 }
 
