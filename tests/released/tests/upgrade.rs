@@ -79,8 +79,13 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     assert!(refusal.contains("format version 2"), "{refusal}");
     let restarted = files.iter().zip(items);
     let restarted = restarted.map(|(file, items)| Node::start(NEW, file, false, items));
-    for node in &mut restarted.collect::<Vec<_>>() {
+    let mut nodes: Vec<_> = restarted.collect();
+    for node in &mut nodes {
         node.goes_on().await;
+    }
+    // The next cluster has the same addresses, so these processes must have ended.
+    for node in &mut nodes {
+        node.kill().await;
     }
 }
 

@@ -273,6 +273,25 @@ async fn a_cast_before_forget_does_not_revive_its_key() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_save_that_is_under_way_does_not_revive_a_forgotten_key() {
+    let (site, _shop) = start(&[("solo", 1)]).await;
+    let carts = site.node("solo", 0).keyed(CARTS);
+    for key in (0..20).map(|it| format!("cart-{it}")) {
+        put(&carts, &key, "tea", None).await;
+        for _ in 0..5 {
+            let cart = carts.get(&key);
+            cart.put("milk".into(), Some(1)).cast().expect("it runs");
+        }
+        until("a delete", async || carts.forget(&key).await.ok()).await;
+    }
+    site.restart("solo").await.expect("it joins");
+    assert_eq!(
+        all(site.node("solo", 0).keyed(CARTS).keys_after("")).await,
+        [""; 0]
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
     let (site, shop) = start(&[("solo", 1)]).await;
     let node = site.node("solo", 0);
@@ -302,6 +321,17 @@ async fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
         shop.nudged.lock().ok()?.take("guest-reminded")
     })
     .await;
+    // The removal of the reminder was a save, from which the lifetime counts again.
+    until("the reminded cart is deleted", async || {
+        site.pass(HOUR).await;
+        carts
+            .saved("guest-reminded")
+            .await
+            .ok()?
+            .is_none()
+            .then_some(())
+    })
+    .await;
 
     let refused = node
         .supervisor(JOBS)
@@ -319,7 +349,6 @@ async fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
         .expect("it joins");
     until_problem(node, "carts cannot deliver a reminder", true).await;
     assert_eq!(node.keyed(silent).forget("bob").await, Ok(()));
-    assert_eq!(node.keyed(silent).forget("guest-reminded").await, Ok(()));
     until_problem(node, "carts cannot deliver a reminder", false).await;
 }
 

@@ -12,6 +12,7 @@ pub mod config;
 pub mod discovery;
 pub mod dual_stack;
 pub mod formation;
+pub mod full_disk;
 pub mod guard;
 pub mod identity;
 pub mod invoices;

@@ -1,0 +1,89 @@
+//! Records on a real volume that is too small for them.
+
+use std::process::Command;
+
+use quorate::prelude::*;
+use quorate_regions::testing::TestCluster;
+use tests::PATIENCE;
+use tests::test_process::TestProcess;
+use tests::three_regions::until;
+
+static FILES: Name<File> = Name::new("files");
+/// Set in the process that has the small volume.
+const INSIDE: &str = "TEST_SMALL_VOLUME";
+const FILE_BYTES: usize = 100_000;
+/// Runs its arguments with a small volume at `TMPDIR`.
+const ON_SMALL_VOLUME: [&str; 7] = [
+    "unshare",
+    "--map-root-user",
+    "--mount",
+    "sh",
+    "-c",
+    r#"mount -t tmpfs -o size=192m tmpfs "$TMPDIR" && exec "$@""#,
+    "sh",
+];
+
+#[actor]
+struct File;
+
+#[actor]
+impl File {
+    #[init]
+    fn open(#[saved] _text: Option<String>) -> Self {
+        Self
+    }
+
+    pub async fn write(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.save(&"x".repeat(FILE_BYTES)).await
+    }
+}
+
+async fn run_on_small_volume(test: impl Fn()) {
+    let dir = tempfile::tempdir().expect("a directory");
+    let variables = [("TMPDIR", dir.path().to_str().expect("text")), (INSIDE, "")];
+    let mut probe = Command::new(ON_SMALL_VOLUME[0]);
+    let probe = probe
+        .args(&ON_SMALL_VOLUME[1..])
+        .arg("true")
+        .envs(variables);
+    if !probe.status().is_ok_and(|status| status.success()) {
+        return eprintln!("volumes cannot be mounted here: this test was NOT run");
+    }
+    let (status, errors) = TestProcess::start_by(&ON_SMALL_VOLUME, test, &variables)
+        .ended()
+        .await;
+    assert!(status.success(), "{errors}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_room() {
+    if std::env::var_os(INSIDE).is_none() {
+        let test = a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_room;
+        return run_on_small_volume(test).await;
+    }
+    let site = TestCluster::start(&[("solo", 1)], |node| node.keyed(FILES, |_| File::spec()));
+    let site = site.await.expect("it starts");
+    let node = site.node("solo", 0);
+    let (mut keys, mut was_warned) = (Vec::new(), false);
+    loop {
+        let key = keys.len().to_string();
+        match node.keyed(FILES).get(&key).write().timeout(PATIENCE).await {
+            Ok(Ok(())) => keys.push(key),
+            Ok(Err(SaveError::Full)) => break,
+            _ => {}
+        }
+        let status = node.cluster().status().await.expect("the node runs");
+        was_warned |= status.problems().join("\n").contains("will soon be full");
+    }
+    assert!(was_warned && keys.len() > 100, "{} keys", keys.len());
+
+    node.restart().await.expect("it starts on the full disk");
+    let files = node.keyed(FILES);
+    for key in &keys {
+        let text = until("a read", async || files.saved(key).await.ok()).await;
+        assert_eq!(text.map(|it: String| it.len()), Some(FILE_BYTES), "{key}");
+        until("a delete", async || files.forget(key).await.ok()).await;
+    }
+    let file = files.get("new");
+    until("a save", async || file.write().await.ok()?.ok()).await;
+}
