@@ -28,18 +28,11 @@ pub(crate) struct JsonRecords {
     pub(crate) disks: Vec<JsonDisk>,
 }
 
-/// See [`NameUsage`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JsonName {
     pub(crate) name: String,
-    pub(crate) stores: Vec<String>,
-    pub(crate) records: u64,
-    pub(crate) bytes: u64,
-    pub(crate) reminded: u64,
-    pub(crate) due: u64,
-    pub(crate) late: u64,
-    pub(crate) undeliverable: u64,
-    pub(crate) silent_shards: u64,
+    #[serde(flatten)]
+    pub(crate) usage: NameUsage,
 }
 
 /// See [`DiskRoom`].
@@ -81,7 +74,10 @@ impl AdminNode {
             return Ok(text.clone());
         }
         let names = self.parts()?.names.iter();
-        let names = names.map(async |it| json_name(it, &it.usage(USAGE_TIMEOUT).await));
+        let names = names.map(async |it| JsonName {
+            name: full_name(it),
+            usage: it.usage(USAGE_TIMEOUT).await,
+        });
         let (names, disks) = tokio::join!(join_all(names), self.fullest_disks());
         let disks = disks?;
         let text = json(&JsonRecords { names, disks })?;
@@ -174,20 +170,6 @@ impl AdminNode {
 /// Returns the name with its scope.
 pub(super) fn full_name(records: &NamedRecords) -> String {
     name_of(&records.shards()[0])
-}
-
-fn json_name(records: &NamedRecords, usage: &NameUsage) -> JsonName {
-    JsonName {
-        name: full_name(records),
-        stores: usage.stores.iter().map(ToString::to_string).collect(),
-        records: usage.records,
-        bytes: usage.bytes,
-        reminded: usage.reminded,
-        due: usage.due,
-        late: usage.late,
-        undeliverable: usage.undeliverable,
-        silent_shards: usage.silent_shards,
-    }
 }
 
 fn unread(error: &ReadError) -> (u16, String) {

@@ -16,8 +16,9 @@ pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
     if records.names.is_empty() {
         return;
     }
-    let rows = records.names.iter().map(|it| {
-        let mut notes = Vec::new();
+    let rows = records.names.iter().map(|named| {
+        let (it, mut notes) = (&named.usage, Vec::new());
+        let stores: Vec<_> = it.stores.iter().map(ToString::to_string).collect();
         if it.undeliverable > 0 {
             notes.push(format!(
                 "{} reminders cannot be delivered",
@@ -28,8 +29,8 @@ pub(super) fn amounts(printer: &mut Printer<'_>, records: &JsonRecords) {
             notes.push(format!("without {} silent shards", it.silent_shards));
         }
         [
-            it.name.clone(),
-            it.stores.join(" and "),
+            named.name.clone(),
+            stores.join(" and "),
             it.records.to_string(),
             size(it.bytes),
             it.reminded.to_string(),

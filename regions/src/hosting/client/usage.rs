@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
 use crate::hosting::saved::ShardStorage;
@@ -15,7 +16,7 @@ use super::records::NamedRecords;
 const LATE_AFTER: Duration = Duration::from_mins(1);
 
 /// The records of one name.
-#[derive(Default)]
+#[derive(Default, Serialize, Deserialize)]
 pub(crate) struct NameUsage {
     /// The stores that take saves. During a move there are two.
     pub(crate) stores: BTreeSet<StoreKind>,
