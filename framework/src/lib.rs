@@ -54,7 +54,8 @@
 //!
 //! - **Delivery:** each message arrives at most once, and in order for each pair of sender and
 //!   receiver. A call ends in a reply or an error by its deadline, unless an inline handler
-//!   blocks. Each [`CallError`] says whether the message may have been handled.
+//!   blocks. Each [`CallError`] says whether the message may have been handled. A call with
+//!   [`once`](Request::once) may be repeated.
 //! - **Refs:** an [`ActorRef`] names an actor, and not one incarnation, so it stays valid across
 //!   restarts. A caller that learns of an end and sends again reaches the next incarnation.
 //! - **Restarts:** two incarnations of an actor never overlap. The next one starts after the state
@@ -225,6 +226,7 @@ pub use quorate_macros::{actor, message, supervisor};
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
 pub use crate::actor::names::Name;
+pub use crate::actor::once::OnceCall;
 pub use crate::actor::raw_ref::RawRef;
 pub use crate::actor::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;

@@ -51,6 +51,8 @@ const ERRORS: &[&str] = &[
     "too_long",
     "reply_too_long",
     "unencodable",
+    "request_key",
+    "not_saved",
 ];
 /// The labels of the [`ExitReason`](crate::ExitReason)s that are failures.
 const FAILURES: &[&str] = &[

@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use crate::actor::Actor;
+use crate::actor::context::Context;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
 /// The largest future that is made in the stack frame that all methods share, in bytes.
@@ -27,6 +29,19 @@ impl<'a> Handler<'a> {
     #[inline(never)]
     fn large<F: Future<Output = ()> + Send + 'a>(make: impl FnOnce() -> F) -> Self {
         Self(PooledFuture::new(make()))
+    }
+}
+
+/// Runs the method of an envelope, for a message that does not take the fast way of the loop.
+pub(crate) async fn run_method<A: Actor>(
+    actor: &mut A,
+    envelope: A::Envelope,
+    cx: &mut Context<A>,
+) {
+    if A::is_async(&envelope) {
+        actor.handle(envelope, cx).0.as_mut().await;
+    } else {
+        actor.handle_now(envelope, cx);
     }
 }
 

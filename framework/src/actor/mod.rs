@@ -9,6 +9,7 @@
 //! actor_ref, raw_ref           typed addresses; how a request finds its actor
 //! redirect, names              refs that follow a singleton; names that are unique in a system
 //! request/                     the sender's side: calls, casts, reply ports
+//! once/                        calls that may be repeated, on both sides
 //! cell/                        the receiver's side: state, message loop, incarnations
 //! context, handler             the rights of a handler; the future of one async method
 //! spec, start_fn, start_error  how an actor is started
@@ -23,6 +24,7 @@ pub(crate) mod child;
 pub(crate) mod context;
 pub(crate) mod handler;
 pub(crate) mod names;
+pub(crate) mod once;
 pub(crate) mod raw_ref;
 pub(crate) mod redirect;
 pub(crate) mod request;

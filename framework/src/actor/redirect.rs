@@ -37,6 +37,8 @@ pub(crate) struct RedirectTarget<A: Actor> {
     moves_with: OnceLock<Arc<dyn LastEpoch>>,
     /// See [`Redirector::hold_casts`].
     pub(crate) held_casts: OnceLock<Arc<HeldCasts<A>>>,
+    /// See [`Redirector::choose_among_many`].
+    has_many_actors: OnceLock<()>,
 }
 
 /// The target of a redirected ref, without its actor's type.
@@ -103,6 +105,7 @@ impl<A: Actor> RedirectTarget<A> {
             sent_as: None,
             moves_with: OnceLock::new(),
             held_casts: OnceLock::new(),
+            has_many_actors: OnceLock::new(),
         })
     }
 
@@ -117,6 +120,7 @@ impl<A: Actor> RedirectTarget<A> {
             sent_as,
             moves_with: self.moves_with.clone(),
             held_casts: self.held_casts.clone(),
+            has_many_actors: self.has_many_actors.clone(),
         })
     }
 
@@ -152,6 +156,10 @@ impl<A: Actor> RedirectTarget<A> {
     pub(crate) fn present_location(&self) -> Option<RawRef<A>> {
         let (at, rank) = self.newest()?;
         (rank.epoch >= self.least_epoch()).then_some(at)
+    }
+
+    pub(crate) fn has_many_actors(&self) -> bool {
+        self.has_many_actors.get().is_some()
     }
 
     fn least_epoch(&self) -> u64 {
@@ -266,6 +274,13 @@ impl<A: Actor> Redirector<A> {
         if let To::Redirected(target) = &ActorRef::raw(other).to {
             self.0.moves_with.get_or_init(|| Arc::clone(target) as _);
         }
+    }
+
+    /// Notes that the locations are different actors, and not instances of one. A call with a key
+    /// then stays with the first actor that may have handled it.
+    #[doc(hidden)]
+    pub fn choose_among_many(&self) {
+        self.0.has_many_actors.get_or_init(|| ());
     }
 
     /// Lets casts [look for the actor](ActorRef::located_by) as calls do, and wait meanwhile.

@@ -179,6 +179,13 @@ impl<A: Actor> ChildSpec<A> {
         self
     }
 
+    /// Calls `hook` after each `#[init]` that has made the actor.
+    #[doc(hidden)]
+    pub fn after_init(mut self, hook: impl Fn(&Context<A>) + Send + Sync + 'static) -> Self {
+        self.start = self.start.followed_by(hook);
+        self
+    }
+
     /// Returns whether the spec was given a store.
     #[doc(hidden)]
     pub fn has_store(&self) -> bool {
@@ -186,7 +193,8 @@ impl<A: Actor> ChildSpec<A> {
     }
 
     /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
-    /// Nothing is deleted while the actor runs or a reminder waits.
+    /// Nothing is deleted while the actor runs or a reminder waits. An actor that keeps the key of a
+    /// [request](crate::Request::once) has a lifetime of at least 24 h.
     ///
     /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
     /// no effect.

@@ -44,6 +44,30 @@ impl<A: Actor> StartFn<A> {
         Self::Saved(start, Some(store))
     }
 
+    /// Returns the start that calls `hook` once the actor is made.
+    pub(crate) fn followed_by(self, hook: impl Fn(&Context<A>) + Send + Sync + 'static) -> Self {
+        let finish = Arc::new(move |started, cx: &Context<A>| {
+            if matches!(started, Ok(Start::Ready(_))) {
+                hook(cx);
+            }
+            started
+        });
+        match self {
+            Self::Sync(start) => Self::Sync(Arc::new(move |cx| finish(start(cx), cx))),
+            Self::Async(start) => Self::Async(Arc::new(move |cx| {
+                let (start, finish) = (Arc::clone(&start), Arc::clone(&finish));
+                Box::pin(async move { finish(start(cx).await, cx) })
+            })),
+            Self::Saved(start, store) => {
+                let start: Arc<SavedFn<A>> = Arc::new(move |cx, saved| {
+                    let (start, finish) = (Arc::clone(&start), Arc::clone(&finish));
+                    Box::pin(async move { finish(start(cx, saved).await, cx) })
+                });
+                Self::Saved(start, store)
+            }
+        }
+    }
+
     /// Runs the function, for one start.
     pub(crate) async fn run(&self, cx: &mut Context<A>) -> Result<Start<A>, ExitReason> {
         match self {

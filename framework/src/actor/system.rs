@@ -5,8 +5,8 @@
 
 use std::any::Any;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 
 use tokio::sync::oneshot;
 use tokio::task::coop;
@@ -50,6 +50,8 @@ struct Inner {
     /// The `NodeTable`, a type that only `remote` knows.
     node_table: Box<dyn Any + Send + Sync>,
     has_peers: AtomicBool,
+    /// Weak, because the owner keeps this system alive.
+    owner: OnceLock<Weak<dyn Any + Send + Sync>>,
 }
 
 impl System {
@@ -72,6 +74,7 @@ impl System {
             root,
             node_table,
             has_peers: AtomicBool::new(false),
+            owner: OnceLock::new(),
         }))
     }
 
@@ -132,6 +135,18 @@ impl System {
     /// Returns the node's identity.
     pub fn node(&self) -> &NodeId {
         &self.0.node
+    }
+
+    /// Lets the actors of this system find the cluster that runs it. Only the first call counts.
+    #[doc(hidden)]
+    pub fn set_owning_cluster<T: Any + Send + Sync>(&self, owner: &Arc<T>) {
+        self.0.owner.get_or_init(|| Arc::downgrade(owner) as _);
+    }
+
+    /// Returns the value of [`set_owning_cluster`](Self::set_owning_cluster), while that exists.
+    #[doc(hidden)]
+    pub fn owning_cluster<T: Any + Send + Sync>(&self) -> Option<Arc<T>> {
+        self.0.owner.get()?.upgrade()?.downcast().ok()
     }
 
     /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are

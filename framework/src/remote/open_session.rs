@@ -292,8 +292,8 @@ impl From<AppendError<EncodeError>> for SendError {
 }
 
 impl Answer for OpenSession {
-    fn node(&self) -> &NodeId {
-        &self.peer
+    fn node(&self) -> Option<&NodeId> {
+        Some(&self.peer)
     }
 
     fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>) {

@@ -28,6 +28,7 @@ pub mod mailbox;
 pub mod metrics;
 pub mod monitors;
 pub mod named_refs;
+pub mod once;
 pub mod partition_supervisor;
 pub mod pool;
 pub mod pool_dead_workers;

@@ -6,9 +6,11 @@
 //! keep it there. Data that few messages have is in a [`MessageExt`]; the deadline of a call is
 //! with its reply port.
 
+use std::sync::Arc;
 use std::time::Instant;
 
 use crate::actor::Actor;
+use crate::actor::once::OnceDelivery;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
 use crate::lease::fencing::FencingToken;
@@ -48,6 +50,8 @@ pub(crate) struct MessageExt<A: Actor> {
     /// Takes the envelope back when it is certain that nobody has handled it: a caller through a
     /// ref that follows a singleton then sends it elsewhere.
     pub(crate) bounce: Option<oneshot::Sender<A::Envelope>>,
+    /// Set for a call with a key.
+    pub(crate) once: Option<Arc<OnceDelivery>>,
 }
 
 impl<A: Actor> MessageExt<A> {
@@ -67,6 +71,7 @@ impl<A: Actor> MessageExt<A> {
                 stamp,
                 incarnation,
                 bounce,
+                once: None,
             })
         })
     }

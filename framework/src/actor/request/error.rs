@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::actor::saved::SaveError;
 use crate::header::deadlock::WaitStep;
 use crate::header::exit::ExitReason;
 #[cfg(doc)]
@@ -11,7 +12,8 @@ use crate::message::{EncodeError, TooLong};
 
 /// The error of a call: why there is no reply, and whether the message may have been handled.
 ///
-/// Only after "not handled" is it safe to repeat a call whose effect must happen once.
+/// A call whose effect must happen once is safe to repeat only with [`once`](crate::Request::once),
+/// or if [`may_have_been_handled`](Self::may_have_been_handled) is false.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CallError {
@@ -48,7 +50,8 @@ pub enum CallError {
     Overloaded,
     /// The connection to the actor's node was lost. The message may have been handled.
     NodeDown,
-    /// The actor on the other node has no such message, as it runs another version. Not handled.
+    /// The actor on the other node has no such message, as it runs another version. Or that node
+    /// has a release without [`once`](crate::Request::once). Not handled.
     UnknownMessage {
         /// The actor's name between nodes.
         actor: &'static str,
@@ -94,9 +97,56 @@ pub enum CallError {
     /// A hand-written rkyv implementation failed with this text: for the arguments (not sent) or
     /// for the reply (handled, and the reply is lost).
     Unencodable(Arc<str>),
+    /// A call with this [key](crate::Request::once) was handled before, and its reply was not
+    /// saved. The method has not run again.
+    AlreadyHandled,
+    /// A call with this key had another method or other arguments. Not handled.
+    KeyReused,
+    /// The key has more than 256 bytes. Not sent.
+    KeyTooLong,
+    /// The [first attempt](crate::OnceCall::first_attempt) is older than the keys that the actor keeps.
+    /// The method has not run now, but may have run then.
+    TooOld,
+    /// The actor has handled 1,000 keys within 24 h. Not handled.
+    TooManyKeys,
+    /// The actor has no store for the key. Not handled.
+    NoStore,
+    /// The method of a call with a key has run, and a save has failed. The actor starts again from
+    /// its last saved state. A repetition with the same key is safe.
+    NotSaved(SaveError),
 }
 
 impl CallError {
+    /// Returns false only if it is certain that the method has not run, and never will. Then the
+    /// call may be repeated, whatever its effect.
+    pub fn may_have_been_handled(&self) -> bool {
+        match self {
+            Self::Gone
+            | Self::Full
+            | Self::UnknownMessage { .. }
+            | Self::SchemaMismatch { .. }
+            | Self::SelfCall
+            | Self::TooLong { .. }
+            | Self::KeyReused
+            | Self::KeyTooLong
+            | Self::TooManyKeys
+            | Self::NoStore => false,
+            Self::Timeout
+            | Self::Deadlock { .. }
+            | Self::Exited(_)
+            | Self::Overloaded
+            | Self::NodeDown
+            | Self::Malformed
+            | Self::NoReply
+            | Self::LeaseExpired
+            | Self::ReplyTooLong { .. }
+            | Self::Unencodable(_)
+            | Self::AlreadyHandled
+            | Self::TooOld
+            | Self::NotSaved(_) => true,
+        }
+    }
+
     /// The arguments were not archived.
     pub(crate) fn not_encoded(error: &EncodeError) -> Self {
         match error.too_long() {
@@ -124,6 +174,14 @@ impl CallError {
             Self::TooLong { .. } => "too_long",
             Self::ReplyTooLong { .. } => "reply_too_long",
             Self::Unencodable(_) => "unencodable",
+            // One label, as each costs a series for each method.
+            Self::AlreadyHandled
+            | Self::KeyReused
+            | Self::KeyTooLong
+            | Self::TooOld
+            | Self::TooManyKeys
+            | Self::NoStore => "request_key",
+            Self::NotSaved(_) => "not_saved",
         }
     }
 
@@ -180,6 +238,27 @@ impl fmt::Display for CallError {
             Self::Unencodable(why) => {
                 write!(f, "the arguments or the reply cannot be archived: {why}")
             }
+            Self::AlreadyHandled => f.write_str(
+                "the request was handled before, and its reply was not saved; `save_with_reply` \
+                 saves it",
+            ),
+            Self::KeyReused => {
+                f.write_str("the key of the request was used for another request; use a new key")
+            }
+            Self::KeyTooLong => f.write_str("the key of the request has more than 256 bytes"),
+            Self::TooOld => f.write_str(
+                "the request is older than the keys that the actor keeps, so nobody knows whether \
+                 it was handled; look at the actor's state",
+            ),
+            Self::TooManyKeys => f.write_str(
+                "the actor keeps the keys of 1,000 requests of the last 24 h, and takes no further \
+                 one; spread the requests over more actors",
+            ),
+            Self::NoStore => f.write_str(
+                "the actor has no store for the key of the request; give its spec a `store` or a \
+                 `reminder_store`",
+            ),
+            Self::NotSaved(error) => write!(f, "{error}; repeat the request with the same key"),
         }
     }
 }

@@ -41,7 +41,7 @@ use crate::actor::raw_ref::RawRef;
 pub const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The longest timeout. A longer one is cut to this, as instants have an end.
-const LONGEST: Duration = Duration::from_hours(24 * 365);
+pub(crate) const LONGEST: Duration = Duration::from_hours(24 * 365);
 
 /// A message for an actor, not sent yet: `counter.add(2)`.
 ///
@@ -130,8 +130,8 @@ impl<'a, M: Method> Request<'a, M> {
         delayed::cast_after(self.to.clone(), self.method, delay)
     }
 
-    pub(crate) fn into_method(self) -> M {
-        self.method
+    pub(crate) fn into_parts(self) -> (&'a RawRef<M::Actor>, M, Duration) {
+        (self.to, self.method, self.timeout)
     }
 }
 

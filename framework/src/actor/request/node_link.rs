@@ -98,8 +98,8 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
 /// The answering half of a session. All reply ports of a session share one object, so a port costs
 /// no allocation.
 pub(crate) trait Answer: Send + Sync + 'static {
-    /// Returns the node at the other end.
-    fn node(&self) -> &NodeId;
+    /// Returns the node at the other end; `None` if the caller is in this process.
+    fn node(&self) -> Option<&NodeId>;
 
     /// Sends the reply to a call, with the fencing token of the answering actor.
     fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>);

@@ -137,7 +137,7 @@ impl<T> ReplyPort<T> {
     pub fn peer(&self) -> Option<&NodeId> {
         match &self.0 {
             PortTarget::Ext(ext) => match &ext.caller {
-                Caller::Remote { port, .. } => port.0.as_ref().map(|(session, _)| session.node()),
+                Caller::Remote { port, .. } => port.node(),
                 Caller::Local(_) => None,
             },
             PortTarget::None | PortTarget::Unattached(_) | PortTarget::Local(_) => None,
@@ -343,11 +343,16 @@ impl RemotePort {
         self.0 = None;
     }
 
-    fn is_call(&self) -> bool {
+    /// Returns the node of the caller. `None` for a cast, and for a caller in this process.
+    pub(crate) fn node(&self) -> Option<&NodeId> {
+        self.0.as_ref()?.0.node()
+    }
+
+    pub(crate) fn is_call(&self) -> bool {
         self.0.is_some()
     }
 
-    fn reply(
+    pub(crate) fn reply(
         &mut self,
         token: FencingToken,
         encode: &mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>,
@@ -357,7 +362,7 @@ impl RemotePort {
         }
     }
 
-    fn fail(&mut self, failure: Failure) {
+    pub(crate) fn fail(&mut self, failure: Failure) {
         if let Some((session, id)) = self.0.take() {
             session.fail(id, failure);
         }

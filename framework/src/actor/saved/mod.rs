@@ -4,13 +4,15 @@
 //! store, clock     the stores, and their time
 //! saving, storage  one write; the contents that an incarnation knows to be saved
 //! reminders        messages that an actor saves for itself, and their delivery
-//! packed           the bytes of a state with reminders
+//! requests         the keys and replies of calls that may be repeated
+//! packed           the bytes of a state with reminders and requests
 //! view             a state as JSON text
 //! ```
 
 mod clock;
 mod packed;
 pub(crate) mod reminders;
+mod requests;
 mod saving;
 mod storage;
 mod store;
@@ -19,6 +21,7 @@ mod view;
 use std::fmt;
 
 pub use self::clock::{ClockFuture, WallClock};
+pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 use self::storage::Change;
 pub use self::storage::REMINDERS_MAX;
@@ -114,6 +117,14 @@ pub enum SaveError {
     Failed(String),
 }
 
+impl SaveError {
+    /// Returns false only if it is certain that no later instance starts from this state.
+    pub fn may_have_been_saved(&self) -> bool {
+        // A store with several copies may be full in only some of them.
+        !matches!(self, Self::TooLarge(_))
+    }
+}
+
 impl fmt::Display for SaveError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -160,7 +171,27 @@ impl<A: Actor> Context<A> {
         Saving::new(self, vec![Change::State(StoredState::of(state))])
     }
 
-    /// Deletes the saved state and all reminders. Otherwise like [`save`](Self::save).
+    /// Saves the state in the same write as the reply, so that a repeated call gets that reply.
+    ///
+    /// In a call with a [key](crate::Request::once), this returns at once. The write begins when
+    /// the method has returned, and the reply leaves after it. So the method must not tell others
+    /// that the state is saved. For any other message, this is [`save`](Self::save).
+    ///
+    /// # Errors
+    /// As for [`save`](Self::save). If the later write fails, the caller gets
+    /// [`CallError::NotSaved`](crate::CallError::NotSaved) in place of the reply.
+    ///
+    /// # Cancel safety
+    /// As for [`save`](Self::save).
+    pub fn save_with_reply<S: Message>(&mut self, state: &S) -> Saving<'_, A>
+    where
+        A: Stateful<S>,
+    {
+        self.save(state).with_reply()
+    }
+
+    /// Deletes the saved state and all reminders. Otherwise like [`save`](Self::save). The keys of
+    /// [requests](crate::Request::once) stay for their 24 h.
     ///
     /// # Errors
     /// As for [`save`](Self::save).

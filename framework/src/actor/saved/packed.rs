@@ -1,25 +1,28 @@
-//! The packed form: a state and its reminders as one [`StoredState`], so that one write has both.
+//! The packed form: a state, its reminders and its requests as one [`StoredState`], for one write.
 //!
-//! A state without reminders is not packed. These bytes are stored for ever; never change them.
+//! A state without the others is not packed. These bytes are stored for ever; never change them.
 //!
 //! ```text
 //! packed     0 extras  |  1 shape:u64 state:bytes extras
 //! extras     version:u8 (tag:u8 content:bytes)*
 //! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
 //!            method:bytes shape:u64 arguments:bytes                     one reminder
+//! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
 //! A change that this release must not ignore needs another version: the actor then does not start.
 
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use super::StoredState;
 use super::clock::time_of;
+use super::requests::{REQUEST_LIFETIME, SavedRequest, SavedRequests};
 use crate::message::shape;
 
 const VERSION: u8 = 1;
 const REMINDER_TAG: u8 = 1;
+const REQUEST_TAG: u8 = 2;
 
 /// All that an actor has saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,6 +35,7 @@ pub(super) struct Contents {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Extras {
     pub(super) reminders: Vec<Reminder>,
+    pub(super) requests: SavedRequests,
     /// The entries of later releases, with their tags.
     unknown: Vec<(u8, Vec<u8>)>,
 }
@@ -51,7 +55,7 @@ pub(super) struct Reminder {
 
 /// The message of a reminder. It does not name the actor's type, which may be renamed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct SavedMessage {
+pub(crate) struct SavedMessage {
     pub(super) method: String,
     pub(super) arguments: StoredState,
 }
@@ -83,8 +87,12 @@ impl Extras {
 
     fn encode(&self) -> Vec<u8> {
         let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
+        let requests = self.requests.0.iter().map(|it| (REQUEST_TAG, it.encode()));
         let mut out = vec![VERSION];
-        for (tag, content) in reminders.chain(self.unknown.iter().cloned()) {
+        for (tag, content) in reminders
+            .chain(requests)
+            .chain(self.unknown.iter().cloned())
+        {
             out.push(tag);
             put_bytes(&mut out, &content);
         }
@@ -96,6 +104,7 @@ impl Extras {
         while let Some([tag]) = input.array() {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
+                (REQUEST_TAG, content) => extras.requests.0.push(SavedRequest::decode(content)?),
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
         }
@@ -133,6 +142,31 @@ impl Reminder {
     }
 }
 
+impl SavedRequest {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = [self.expires, self.digest].map(u64::to_le_bytes).concat();
+        put_bytes(&mut out, self.key.as_bytes());
+        if let Some(reply) = &self.reply {
+            put_state(&mut out, reply);
+        }
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = Input(bytes);
+        let mut request = Self {
+            expires: u64::from_le_bytes(input.array()?),
+            digest: u64::from_le_bytes(input.array()?),
+            key: input.text()?,
+            reply: None,
+        };
+        if !input.0.is_empty() {
+            request.reply = Some(owned(input.state()?));
+        }
+        input.0.is_empty().then_some(request)
+    }
+}
+
 #[doc(hidden)]
 impl StoredState {
     /// The shape of a state that is packed with reminders.
@@ -141,6 +175,18 @@ impl StoredState {
     /// Returns the time at which the actor must run for its next reminder.
     pub fn next_reminder(&self) -> Option<SystemTime> {
         Some(time_of(self.extras()?.next()?.due))
+    }
+
+    /// Returns how long to keep this after its save, for a spec with the lifetime `wanted`. The
+    /// keys of requests must not go early, and alone they must not stay for ever.
+    pub fn lifetime(&self, wanted: Option<Duration>) -> Option<Duration> {
+        match self.extras().filter(|it| !it.requests.0.is_empty()) {
+            None => wanted,
+            Some(it) if it.reminders.is_empty() && self.state_shape().is_none() => {
+                Some(REQUEST_LIFETIME)
+            }
+            Some(_) => wanted.map(|wanted| wanted.max(REQUEST_LIFETIME)),
+        }
     }
 
     /// Returns the name, the method, the time and the number of failures of each reminder.

@@ -15,6 +15,7 @@ use super::{SaveError, Saving, StoredState};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
+use crate::actor::handler::run_method;
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Method, Request};
 use crate::header::exit::log_failure;
@@ -176,11 +177,7 @@ async fn handle<A: Actor>(actor: &mut A, cx: &mut Context<A>, message: &SavedMes
     };
     cx.set_caller(FencingToken::NONE);
     cx.header().set_handling(A::method_index(&envelope));
-    if A::is_async(&envelope) {
-        actor.handle(envelope, cx).0.as_mut().await;
-    } else {
-        actor.handle_now(envelope, cx);
-    }
+    run_method(actor, envelope, cx).await;
     true
 }
 

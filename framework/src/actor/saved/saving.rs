@@ -28,6 +28,8 @@ const NAME_BYTES_MAX: usize = 256;
 pub struct Saving<'c, A: Actor> {
     cx: &'c mut Context<A>,
     progress: Progress,
+    /// Whether the changes wait for the reply of a call with a key.
+    waits_for_reply: bool,
 }
 
 enum Progress {
@@ -38,9 +40,17 @@ enum Progress {
 }
 
 impl<'c, A: Actor> Saving<'c, A> {
-    pub(super) fn new(cx: &'c mut Context<A>, changes: Vec<Change>) -> Self {
-        let progress = Progress::Collecting(Ok(changes));
-        Self { cx, progress }
+    pub(crate) fn new(cx: &'c mut Context<A>, changes: Vec<Change>) -> Self {
+        Self {
+            cx,
+            progress: Progress::Collecting(Ok(changes)),
+            waits_for_reply: false,
+        }
+    }
+
+    pub(super) fn with_reply(mut self) -> Self {
+        self.waits_for_reply = true;
+        self
     }
 
     /// Sets a reminder in this write, as [`Context::remind`] does.
@@ -84,7 +94,7 @@ impl<'c, A: Actor> Saving<'c, A> {
             let why = format!("the name of a reminder has at most {NAME_BYTES_MAX} bytes");
             return self.with(Err(SaveError::Failed(why)));
         }
-        let message = SavedMessage::of(&message(&self.cx.me()).into_method());
+        let message = SavedMessage::of(&message(&self.cx.me()).into_parts().1);
         self.with(message.map(|message| Change::Remind(name.to_owned(), message, due)))
     }
 
@@ -103,7 +113,14 @@ impl<'c, A: Actor> Saving<'c, A> {
     fn poll_write(&mut self, task: &mut task::Context<'_>) -> Poll<Result<(), SaveError>> {
         let storage = self.cx.storage().ok_or_else(no_store)?;
         if let Progress::Collecting(changes) = &mut self.progress {
-            let changes = std::mem::replace(changes, Ok(Vec::new()))?;
+            let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
+            if let Some(request) = &mut storage.request {
+                if self.waits_for_reply {
+                    request.stage(changes);
+                    return Poll::Ready(Ok(()));
+                }
+                changes = request.with_key(changes);
+            }
             self.progress = Progress::Writing(storage.write(changes));
         }
         let Progress::Writing(writing) = &mut self.progress else {
@@ -125,6 +142,9 @@ impl<A: Actor> Future for Saving<'_, A> {
     fn poll(mut self: Pin<&mut Self>, task: &mut task::Context<'_>) -> Poll<Self::Output> {
         let saved = task::ready!(self.poll_write(task));
         self.progress = Progress::Ended;
+        if let Some(request) = self.cx.storage().and_then(|it| it.request.as_mut()) {
+            request.note_write(&saved);
+        }
         if let Err(error) = &saved {
             log_not_saved(self.cx.header(), error);
             self.cx.start_anew();
@@ -134,7 +154,7 @@ impl<A: Actor> Future for Saving<'_, A> {
 }
 
 fn no_store() -> SaveError {
-    let why = "the actor has no store, or could not be made anew; a spec gets one by `store` or \
+    let why = "the actor has no store, or its state is in doubt; a spec gets a store by `store` or \
                `reminder_store`";
     SaveError::Failed(why.to_owned())
 }

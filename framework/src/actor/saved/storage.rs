@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::clock::{ClockFuture, millis, millis_of, time_of};
 use super::packed::{Contents, Reminder, SavedMessage};
+use super::requests::{OpenRequest, SavedRequest};
 use super::{SaveError, StateStore, StoredState, Storing};
+use crate::actor::once::AttemptAnswer;
 use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
@@ -27,10 +29,12 @@ pub(crate) struct Storage {
     /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
     /// run in a busy loop without a back-off in memory.
     pub(super) unsaved_attempts: u32,
+    /// The call with a key whose method runs, or has not come to a confirmed write.
+    pub(crate) request: Option<OpenRequest>,
 }
 
 /// A part of one write.
-pub(super) enum Change {
+pub(crate) enum Change {
     State(StoredState),
     Forget,
     Remind(String, SavedMessage, DueTime),
@@ -41,10 +45,11 @@ pub(super) enum Change {
     Postpone {
         is_stuck: bool,
     },
+    Request(SavedRequest),
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum DueTime {
+pub(crate) enum DueTime {
     At(u64),
     After(Duration),
 }
@@ -64,6 +69,7 @@ impl Storage {
             serving: None,
             has_handler_failed: false,
             unsaved_attempts: 0,
+            request: None,
         }
     }
 
@@ -76,7 +82,22 @@ impl Storage {
                  state was not changed",
             )
         })?;
+        self.request = None;
         Ok(self.saved.state.clone())
+    }
+
+    /// Notes that the method of a call with a key begins. Returns the answer if it must not run.
+    pub(crate) async fn begin_request(
+        &mut self,
+        key: &str,
+        digest: u64,
+        shape: u64,
+        age: Duration,
+    ) -> Result<(), AttemptAnswer> {
+        let now = millis_of(self.store.clock().now().await);
+        let requests = &self.saved.extras.requests;
+        self.request = Some(requests.open(now, (key, digest), shape, age)?);
+        Ok(())
     }
 
     /// Writes these changes at once. The future returns the new contents.
@@ -89,8 +110,9 @@ impl Storage {
         let (store, serving) = (Arc::clone(&self.store), self.serving);
         Box::pin(async move {
             let mut now = 0;
-            if changes.iter().any(Change::needs_time) {
+            if changes.iter().any(Change::needs_time) || !next.extras.requests.0.is_empty() {
                 now = millis_of(store.clock().now().await);
+                next.extras.requests.drop_expired(now);
             }
             for change in changes {
                 change.apply(&mut next, now, serving);
@@ -145,7 +167,13 @@ impl Change {
         let after = |delay| now.saturating_add(millis(delay));
         match self {
             Self::State(state) => to.state = Some(state),
-            Self::Forget => *to = Contents::default(),
+            Self::Forget => {
+                // Without its key, a late attempt would run again.
+                let requests = std::mem::take(&mut to.extras.requests);
+                *to = Contents::default();
+                to.extras.requests = requests;
+            }
+            Self::Request(request) => to.extras.requests.insert(request),
             Self::Remind(name, message, due) => {
                 // The served reminder may be removed already. Its number must not be used again.
                 let highest = reminders.iter().map(|it| it.number).chain(serving).max();

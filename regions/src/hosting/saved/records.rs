@@ -20,6 +20,7 @@ use crate::storage::{KeyPage, LoadedRecord};
 
 use super::backend::ShardBackend;
 use super::key_locks::KeyLocks;
+use super::key_store::stored;
 use super::layout::{StoreLayout, blank, is_blank};
 use super::map::MapStore;
 use super::marker::Marker;
@@ -359,7 +360,13 @@ impl ShardRecords {
         }
     }
 
-    async fn stamp(&self, record: &mut Record, lifetime: Option<Duration>) {
+    async fn stamp(&self, record: &mut Record, mut lifetime: Option<Duration>) {
+        // The keys of requests have a lifetime of their own. A child stays until it is stopped.
+        if let (Some(state), None) = (&record.state, &record.arguments)
+            && state.shape == StoredState::PACKED_SHAPE
+        {
+            lifetime = stored(state.clone()).lifetime(lifetime);
+        }
         record.saved_at = self.backend.now().await;
         record.expires_at = lifetime.map(|it| record.saved_at.after(it));
     }

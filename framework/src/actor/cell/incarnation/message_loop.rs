@@ -36,6 +36,7 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::cell::state::Turn;
 use crate::actor::cell::{self, Inbox};
 use crate::actor::context::AfterSave;
+use crate::actor::once;
 use crate::actor::saved::reminders;
 use crate::header::exit::ExitReason;
 use crate::header::panics;
@@ -199,6 +200,9 @@ impl MessageLoop {
                     continue;
                 }
             }
+            if ext.as_ref().is_some_and(|ext| ext.once.is_some()) {
+                return Some(Next::Item(item));
+            }
             let span = ext.take().and(notes.message_span.as_deref());
             let in_message = span.map(Span::enter);
             // Copied as a whole from the node to the handler: to take it apart and put it together
@@ -275,9 +279,18 @@ fn begin_hook<A: Actor>(
                     state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
                 }
             }
+            // Only a call with a key comes here. Other messages are handled above.
+            Item::Message { envelope, ext } => {
+                if let Some(call) = ext.and_then(|ext| ext.into_inner().once) {
+                    let sample = state.get().cx.sampler.begin::<A>();
+                    notes.sample = runner.cell.suspend_sample(sample);
+                    state.begin_handler(|actor, cx| {
+                        PooledFuture::new(once::deliver(actor, cx, envelope, call))
+                    });
+                }
+            }
             // An end mark is that of an earlier incarnation, or of an end that did not come.
-            // Messages are handled above.
-            Item::Down(_) | Item::End(_) | Item::Message { .. } => {}
+            Item::Down(_) | Item::End(_) => {}
         },
     }
     Ok(())

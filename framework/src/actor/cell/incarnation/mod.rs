@@ -250,6 +250,10 @@ async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
     };
     let ActorState { mut actor, mut cx } = state;
     let runner = Runner::new(&cell);
+    // The state may have the effect of a request whose key is not saved, and would get it twice.
+    if A::STOPPED && cx.storage().is_some_and(|it| it.request.is_some()) {
+        cx.end_saves();
+    }
     if A::STOPPED && runner.interruption(Signal::LeaseExpired).is_none() {
         let stopped = runner
             .run(actor.stopped(exit.reason(), &mut cx), Signal::LeaseExpired)
@@ -284,10 +288,11 @@ fn log_exit(header: &Header, exit: &Exit) {
             metrics::failed(actor, reason.label());
             log_failure!(header, ERROR, "an actor ended", %reason);
         }
-        Exit::NotStarted(reason) => {
+        // A planned stop may come during the start.
+        Exit::NotStarted(reason) if *reason != ExitReason::Shutdown => {
             metrics::failed(actor, reason.label());
             log_failure!(header, ERROR, "an actor was not started", %reason);
         }
-        Exit::Ended(_) | Exit::Idle | Exit::Ignored => {}
+        Exit::Ended(_) | Exit::NotStarted(_) | Exit::Idle | Exit::Ignored => {}
     }
 }

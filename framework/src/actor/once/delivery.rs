@@ -1,0 +1,180 @@
+//! Runs the method of an attempt unless its key is saved, and answers once the key is saved.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use super::call::archived;
+use super::{Attempt, AttemptAnswer};
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::handler::run_method;
+use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError, Saving, StoredState};
+use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
+use crate::message::form::Form;
+use crate::message::{Body, Message, decode_reply, encode};
+use crate::runtime::sync::{Mutex, lock};
+
+/// An attempt at its actor. It stands between the method's reply port and the caller.
+pub(crate) struct OnceDelivery {
+    key: String,
+    digest: u64,
+    /// The shape under which the reply is saved.
+    shape: u64,
+    /// The age of the request at its arrival, and that instant.
+    age: (Duration, Instant),
+    node: Option<NodeId>,
+    route: Mutex<ReplyRoute>,
+}
+
+struct ReplyRoute {
+    caller: RemotePort,
+    /// Whether a reply must wait, because the key is not saved yet.
+    holds: bool,
+    held: Option<Vec<u8>>,
+}
+
+impl OnceDelivery {
+    /// Reads an attempt. Returns it with the head and the arguments of its message.
+    ///
+    /// # Errors
+    /// The attempt is not valid. The port was dropped without an answer.
+    pub(crate) fn receive(
+        head: &MessageHead,
+        body: &Body,
+        mut caller: RemotePort,
+    ) -> Result<(Arc<Self>, MessageHead, Body), Refusal> {
+        let attempt = decode_reply::<Attempt>(body).ok();
+        let is_valid = |it: &Attempt| it.key.len() <= REQUEST_KEY_BYTES_MAX && caller.is_call();
+        let Some(attempt) = attempt.filter(|it| head.shape == Attempt::SHAPE && is_valid(it))
+        else {
+            caller.defuse();
+            return Err(Refusal::Malformed);
+        };
+        let (holds, held) = (true, None);
+        let call = Self {
+            key: attempt.key,
+            digest: attempt.digest,
+            shape: StoredState::shape_for(attempt.shape),
+            age: (attempt.age, Instant::now()),
+            node: caller.node().cloned(),
+            route: Mutex::new(ReplyRoute {
+                caller,
+                holds,
+                held,
+            }),
+        };
+        let (id, shape) = (attempt.id, attempt.shape);
+        let arguments = Body::new(attempt.arguments.into());
+        Ok((
+            Arc::new(call),
+            MessageHead { id, shape, ..*head },
+            arguments,
+        ))
+    }
+
+    /// Returns the port for the method.
+    pub(crate) fn port(self: &Arc<Self>) -> RemotePort {
+        RemotePort::new(Arc::clone(self) as _, RequestId(0))
+    }
+
+    /// Drops the caller's port without an answer, as its creator answers.
+    pub(crate) fn defuse(&self) {
+        lock(&self.route).caller.defuse();
+    }
+
+    /// Sends this answer, or else the method's reply, which may still come.
+    fn release<A: Actor>(&self, cx: &Context<A>, answer: Option<AttemptAnswer>) {
+        let mut route = lock(&self.route);
+        route.holds = false;
+        let held = route.held.take().map(AttemptAnswer::Reply);
+        match answer.or(held) {
+            Some(_) if !cx.may_act() => route.caller.fail(Failure::Lost(CallError::LeaseExpired)),
+            Some(answer) => route.send(cx.header().token(), &answer),
+            None => {}
+        }
+    }
+}
+
+impl ReplyRoute {
+    fn send(&mut self, token: FencingToken, answer: &AttemptAnswer) {
+        self.caller.reply(token, &mut |buf| encode(answer, buf));
+    }
+}
+
+impl Answer for OnceDelivery {
+    fn node(&self) -> Option<&NodeId> {
+        self.node.as_ref()
+    }
+
+    fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>) {
+        let reply = match Form::Saved.scope(|| archived(encode)) {
+            Ok(reply) => reply.to_vec(),
+            Err(error) => {
+                return self.fail(id, Failure::Lost(CallError::reply_not_encoded(&error)));
+            }
+        };
+        let mut route = lock(&self.route);
+        if route.holds {
+            route.held = Some(reply);
+        } else {
+            route.send(token, &AttemptAnswer::Reply(reply));
+        }
+    }
+
+    fn fail(&self, _: RequestId, failure: Failure) {
+        lock(&self.route).caller.fail(failure);
+    }
+}
+
+/// Handles an attempt. Its envelope has the [port](OnceDelivery::port) of `call`.
+pub(crate) async fn deliver<A: Actor>(
+    actor: &mut A,
+    cx: &mut Context<A>,
+    envelope: A::Envelope,
+    call: Arc<OnceDelivery>,
+) {
+    let age = call.age.0.saturating_add(call.age.1.elapsed());
+    let begun = match cx.storage() {
+        Some(it) => {
+            it.begin_request(&call.key, call.digest, call.shape, age)
+                .await
+        }
+        None => Err(AttemptAnswer::NoStore),
+    };
+    if let Err(answer) = begun {
+        // Before the envelope is dropped, whose port would answer `NoReply`.
+        return call.release(cx, Some(answer));
+    }
+    run_method(actor, envelope, cx).await;
+    let reply = lock(&call.route).held.clone();
+    let shape = call.shape;
+    let saved = save_request(cx, reply.map(|bytes| StoredState { shape, bytes })).await;
+    call.release(cx, saved.err().map(AttemptAnswer::NotSaved));
+}
+
+/// Writes the key of the request whose method has returned, unless the method has done so. After a
+/// failure the request stays open, until the state is loaded again.
+async fn save_request<A: Actor>(
+    cx: &mut Context<A>,
+    reply: Option<StoredState>,
+) -> Result<(), SaveError> {
+    let has_failed = cx.starts_anew();
+    let request = cx.storage().and_then(|it| it.request.as_mut());
+    let request = request.ok_or(SaveError::InDoubt)?;
+    if has_failed {
+        return Err(request.error());
+    }
+    if request.finish(reply) {
+        Saving::new(cx, Vec::new()).await?;
+    }
+    if let Some(storage) = cx.storage() {
+        storage.request = None;
+    }
+    Ok(())
+}

@@ -1,0 +1,64 @@
+//! Calls that may be repeated, because the actor saves their keys with its state (rule W44).
+//!
+//! ```text
+//! call       the caller's side: sends attempts until one has an answer
+//! delivery   the actor's side: holds the reply back until the key is saved
+//! ```
+//! An attempt is a message of its own kind, with the real message inside. So a node of an older
+//! release refuses it, and does not run the method without its key. Attempts within one process
+//! are archived too: that costs far less than their save.
+
+mod call;
+mod delivery;
+
+use std::time::Duration;
+
+pub use self::call::OnceCall;
+pub(crate) use self::delivery::{OnceDelivery, deliver};
+use crate::actor::request::CallError;
+use crate::actor::saved::SaveError;
+use crate::message::shape;
+
+/// The id of an attempt. No method can have this name.
+pub(crate) const ID: u64 = shape::message_id("quorate", "once-only call");
+
+/// One attempt of a call.
+#[quorate::message]
+struct Attempt {
+    key: String,
+    /// The time since the first attempt. An instant would depend on the caller's clock.
+    age: Duration,
+    /// The hash of the method's name and of the arguments.
+    digest: u64,
+    id: u64,
+    shape: u64,
+    arguments: Vec<u8>,
+}
+
+/// The answer to an attempt. The variants without a reply are those of [`CallError`].
+#[quorate::message]
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum AttemptAnswer {
+    /// The archive of the reply, with its refs as a saved state has them.
+    Reply(Vec<u8>),
+    AlreadyHandled,
+    KeyReused,
+    TooOld,
+    TooManyKeys,
+    NoStore,
+    NotSaved(SaveError),
+}
+
+impl AttemptAnswer {
+    fn into_reply(self) -> Result<Vec<u8>, CallError> {
+        Err(match self {
+            Self::Reply(reply) => return Ok(reply),
+            Self::AlreadyHandled => CallError::AlreadyHandled,
+            Self::KeyReused => CallError::KeyReused,
+            Self::TooOld => CallError::TooOld,
+            Self::TooManyKeys => CallError::TooManyKeys,
+            Self::NoStore => CallError::NoStore,
+            Self::NotSaved(error) => CallError::NotSaved(error),
+        })
+    }
+}

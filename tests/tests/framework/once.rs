@@ -1,0 +1,329 @@
+//! Calls with a key: each has its effect once, and a repetition gets the first reply.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
+use std::time::SystemTime;
+
+use quorate::prelude::*;
+use quorate::remote::{ConnectOptions, ListenOptions, Listener};
+use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
+use tokio::time::advance;
+
+const ACCOUNT: Name<Account> = Name::new("account");
+const HOUR: Duration = Duration::from_hours(1);
+
+#[actor]
+struct Account(u64);
+
+#[actor(name = "once::Account")]
+impl Account {
+    #[init]
+    fn open(#[saved] cents: Option<u64>) -> Self {
+        Self(cents.unwrap_or(0))
+    }
+
+    pub async fn pay(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.0 += cents;
+        cx.save_with_reply(&self.0).await?;
+        assert_ne!(cents, 13, "an unlucky payment");
+        Ok(self.0)
+    }
+
+    pub async fn pay_plainly(
+        &mut self,
+        cents: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<u64, SaveError> {
+        self.0 += cents;
+        cx.save(&self.0).await?;
+        Ok(self.0)
+    }
+
+    pub async fn pay_later(&mut self, cents: u64, reply: ReplyPort<u64>, cx: &mut Context<Self>) {
+        self.0 += cents;
+        cx.save_with_reply(&self.0).await.unwrap();
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            reply.send(cents);
+        });
+    }
+
+    pub async fn close(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.0 = 0;
+        cx.forget().await
+    }
+
+    /// Writes twice, and ends.
+    pub async fn pay_last(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.0 += cents;
+        cx.stop();
+        cx.save_with_reply(&self.0).await?;
+        cx.cancel_reminder("none").await?;
+        Ok(self.0)
+    }
+
+    #[stopped]
+    async fn stopped(&mut self, cx: &mut Context<Self>) {
+        drop(cx.save(&self.0).await);
+    }
+
+    pub fn balance(&mut self) -> u64 {
+        self.0
+    }
+
+    pub fn statement(&mut self, bytes: u64) -> Vec<u8> {
+        vec![0; bytes as usize]
+    }
+}
+
+#[actor]
+#[derive(Default)]
+struct Bare;
+
+#[actor]
+impl Bare {
+    pub fn ping(&mut self) {}
+}
+
+/// A store whose next saves fail, each after it has taken the state or not.
+#[derive(Clone, Default)]
+struct Flaky {
+    store: MemoryStore,
+    failures: Arc<Mutex<VecDeque<(SaveError, bool)>>>,
+}
+
+impl StateStore for Flaky {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.store.load()
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        let (saving, failure) = (
+            self.store.save(state),
+            self.failures.lock().unwrap().pop_front(),
+        );
+        Box::pin(async move {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+            match failure {
+                Some((error, true)) => saving.await.and(Err(error)),
+                Some((error, false)) => Err(error),
+                None => saving.await,
+            }
+        })
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        self.store.clock()
+    }
+}
+
+async fn open(store: &Flaky) -> ActorRef<Account> {
+    let spec = Account::spec().store(store.clone());
+    System::new("bank").spawn(spec).await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_repetition_gets_the_first_reply_also_from_a_later_instance() {
+    let store = Flaky::default();
+    let account = open(&store).await;
+    let twice = tokio::join!(account.pay(5).once("a"), account.pay(5).once("a"));
+    assert_eq!(twice, (Ok(Ok(5)), Ok(Ok(5))));
+    assert_eq!(account.balance().once("look").await, Ok(5));
+    assert_eq!(account.pay(2).await, Ok(Ok(7)));
+
+    let account = open(&store).await;
+    assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
+    assert_eq!(account.balance().once("look").await, Ok(5));
+    assert_eq!(account.balance().await, Ok(7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_serves_one_method_with_one_set_of_arguments() {
+    let account = open(&Flaky::default()).await;
+    account.pay(5).once("a").await.unwrap().unwrap();
+    assert_eq!(account.pay(6).once("a").await, Err(CallError::KeyReused));
+    assert_eq!(
+        account.pay_plainly(5).once("a").await,
+        Err(CallError::KeyReused)
+    );
+    assert_eq!(
+        account.pay(1).once("k".repeat(257)).await,
+        Err(CallError::KeyTooLong)
+    );
+    assert_eq!(account.pay(1).once("k".repeat(256)).await, Ok(Ok(6)));
+    assert!(!CallError::KeyReused.may_have_been_handled());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reply_that_was_not_saved_is_given_once() {
+    let account = open(&Flaky::default()).await;
+    let handled = CallError::AlreadyHandled;
+    assert_eq!(account.pay_plainly(5).once("plain").await, Ok(Ok(5)));
+    assert_eq!(
+        account.pay_plainly(5).once("plain").await,
+        Err(handled.clone())
+    );
+    assert_eq!(account.pay_later(2).once("later").await, Ok(2));
+    assert_eq!(
+        account.pay_later(2).once("later").await,
+        Err(handled.clone())
+    );
+    for (key, is_kept) in [("first", true), ("second", false)] {
+        let statement = || account.statement(200_000).once(key);
+        assert_eq!(statement().await.unwrap().len(), 200_000);
+        assert_eq!(statement().await.err(), (!is_kept).then(|| handled.clone()));
+    }
+    assert_eq!(account.balance().await, Ok(7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_save_in_doubt_is_repeated_and_counts_once_whether_it_was_written_or_not() {
+    for was_written in [false, true] {
+        let store = Flaky::default();
+        let account = open(&store).await;
+        let doubts = [
+            (SaveError::InDoubt, false),
+            (SaveError::InDoubt, was_written),
+        ];
+        store.failures.lock().unwrap().extend(doubts.clone());
+        assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
+        store.failures.lock().unwrap().extend(doubts);
+        let plain = account.pay_plainly(2).once("b").await;
+        assert_eq!(
+            plain.err(),
+            was_written.then_some(CallError::AlreadyHandled)
+        );
+        assert_eq!(open(&store).await.balance().await, Ok(7));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_reply_leaves_before_its_write_and_a_panic_writes_nothing() {
+    let store = Flaky::default();
+    let account = open(&store).await;
+    store
+        .failures
+        .lock()
+        .unwrap()
+        .push_back((SaveError::Full, false));
+    assert_eq!(
+        account.pay(5).once("a").await,
+        Err(CallError::NotSaved(SaveError::Full))
+    );
+    let panicked = account.pay(13).once("b").await;
+    assert!(
+        matches!(panicked, Err(CallError::Exited(ExitReason::Panic { .. }))),
+        "{panicked:?}"
+    );
+    assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
+    assert_eq!(account.pay(1).once("b").await, Ok(Ok(6)));
+
+    let doubts = vec![(SaveError::InDoubt, false); 100];
+    store.failures.lock().unwrap().extend(doubts);
+    let error = account.pay(1).once("c").await.unwrap_err();
+    assert!(error.may_have_been_handled(), "{error}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hook_does_not_save_the_effect_of_a_request_without_its_key() {
+    let store = Flaky::default();
+    let account = open(&store).await;
+    store
+        .failures
+        .lock()
+        .unwrap()
+        .push_back((SaveError::InDoubt, false));
+    assert_eq!(account.pay_last(5).once("a").await, Ok(Ok(5)));
+    assert_eq!(account.pay_last(5).once("a").await, Ok(Ok(5)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_holds_for_a_day_and_an_older_request_never_runs() {
+    let account = open(&Flaky::default()).await;
+    let pay = |age| {
+        account
+            .pay(5)
+            .once("a")
+            .first_attempt(SystemTime::now() - age)
+    };
+    assert_eq!(pay(Duration::ZERO).await, Ok(Ok(5)));
+    account.close().await.unwrap().unwrap();
+    advance(Duration::from_secs(24 * 3_600 - 1)).await;
+    assert_eq!(pay(24 * HOUR).await, Ok(Ok(5)));
+    advance(HOUR).await;
+    assert_eq!(pay(25 * HOUR).await, Err(CallError::TooOld));
+    assert_eq!(account.balance().await, Ok(0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_actor_refuses_new_keys_rather_than_drop_old_ones() {
+    let account = open(&Flaky::default()).await;
+    for key in 1..=1_000 {
+        assert_eq!(account.pay(1).once(key.to_string()).await, Ok(Ok(key)));
+    }
+    assert_eq!(
+        account.pay(1).once("more").await,
+        Err(CallError::TooManyKeys)
+    );
+    assert_eq!(account.pay(1).once("1").await, Ok(Ok(1)));
+    advance(25 * HOUR).await;
+    assert_eq!(account.pay(1).once("more").await, Ok(Ok(1_001)));
+}
+
+#[tokio::test]
+async fn an_actor_without_a_store_or_that_is_gone_handles_no_key() {
+    let system = System::new("bare");
+    let bare = system.spawn(Bare::spec()).await.unwrap();
+    assert_eq!(bare.ping().once("a").await, Err(CallError::NoStore));
+    system.terminate(&bare).await;
+    assert_eq!(bare.ping().once("a").await, Err(CallError::Gone));
+}
+
+#[tokio::test]
+async fn a_call_whose_node_is_lost_goes_on_at_the_next_location() {
+    let (near, far, store) = (System::new("near"), System::new("far"), Flaky::default());
+    let spec = Account::spec().store(store.clone()).name(ACCOUNT);
+    far.spawn(spec).await.unwrap();
+    let listener = Listener::bind_with(([127, 0, 0, 1], 0).into(), ListenOptions::cluster("c"));
+    let listener = listener.await.unwrap();
+    listener.serve("far", &far).unwrap();
+    let peer = near.connect(listener.local_addr(), ConnectOptions::new("c", "far"));
+    let peer = peer.await.unwrap();
+    let (redirector, account) = ActorRef::redirected();
+    redirector.set(&peer.lookup(ACCOUNT).await.unwrap(), 1);
+    assert_eq!(
+        account.pay(5).once("a").timeout(tests::PATIENCE).await,
+        Ok(Ok(5))
+    );
+
+    let losing = async {
+        while open(&store).await.balance().await != Ok(7) {
+            tokio::task::yield_now().await;
+        }
+        peer.close();
+        redirector.set(&open(&store).await, 2);
+    };
+    // The reply waits for a second, and so is lost.
+    let paying = account.pay_later(2).once("b").timeout(tests::PATIENCE);
+    let (paid, ()) = tokio::join!(paying, losing);
+    assert!(
+        matches!(paid, Err(CallError::AlreadyHandled) | Ok(2)),
+        "{paid:?}"
+    );
+    assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
+    assert_eq!(account.balance().await, Ok(7));
+}
+
+/// These bytes are stored for ever.
+#[tokio::test]
+async fn a_key_keeps_its_stored_form() {
+    let store = Flaky::default();
+    open(&store).await.pay(5).once("a").await.unwrap().unwrap();
+    let mut stored = store.load().await.unwrap().unwrap().bytes;
+    // The end of the key's day.
+    stored[27..35].fill(0xff);
+    let expected = "012a896d2e9734fcc5080000000500000000000000010239000000ffffffffffffffff\
+        a7945793987a12ce01000000614808b3393927b6e618000000\
+        000000000000000005000000000000000000000000000000";
+    assert_eq!(tests::frames::hex(&stored), expected);
+}
