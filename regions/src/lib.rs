@@ -53,7 +53,8 @@
 //! - **A majority is enough**: of the regions for a global singleton, of one region's voters for a
 //!   regional one. There is no leader among the regions.
 //! - **A message that may have been delivered is never sent again**. A call waits for the next
-//!   holder, within its deadline, only while it is certain that no instance has handled it.
+//!   holder, within its deadline, only while it is certain that no instance has handled it. Only a
+//!   call with [`once`](quorate::Request::once) repeats itself.
 //!
 //! In this version, a cluster cannot change the set of regions, restore a region, or return a
 //! singleton to its home region by itself. The only storage engine is openraft on redb.
@@ -61,11 +62,14 @@
 //! # Where to read on
 //!
 //! - [`docs::program`]: how to write and configure a program.
+//! - [`docs::service`]: calls between actors, requests that may be repeated, and an HTTP server.
 //! - `testing`, with the feature `test-util`: a whole cluster inside of one test.
 //! - [`docs::fencing`]: how a database refuses the writes of an old instance.
 //! - [`docs::choosing`]: which kind of actor to use, also for those who know another system.
+//! - [`docs::beside`]: when to take Temporal, Restate, Akka, Orleans or a database instead.
 //! - [`docs::saved_state`], [`docs::keyed_actors`], [`docs::cluster_supervisors`]: actors that
 //!   outlive their node.
+//! - [`docs::groups`]: all actors of a name on all nodes.
 //! - [`docs::reminders`]: messages for a later time, which outlive all nodes.
 //! - [`docs::postgres`]: records in your own database, with the feature `postgres`.
 //! - [`docs::nodes`]: which nodes come and go, and how to empty one.
@@ -99,6 +103,7 @@
 //! storage      the stores of records, in the regions or in PostgreSQL; the time
 //! hosting      runs singletons, keyed actors and supervised children under a lease
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
+//! groups       the members of groups on all nodes
 //! admin        answers operators over HTTP
 //! node         starts and stops all parts of a node; the types that a user holds
 //! cli          the command `quorate`
@@ -166,6 +171,7 @@ pub mod docs;
 pub mod format;
 #[doc(hidden)]
 pub mod formation;
+mod groups;
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 mod hosting;
 #[doc(hidden)]
@@ -176,6 +182,7 @@ mod node;
 mod os;
 #[doc(hidden)]
 pub mod placement;
+pub mod prelude;
 #[cfg(not(feature = "mutations"))]
 #[allow(unreachable_pub, unused, reason = "public only for the simulation")]
 mod records;
@@ -199,6 +206,7 @@ pub mod testing;
 pub use config::Config;
 #[doc(inline)]
 pub use format::FormatVersion;
+pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
 pub use hosting::{ForgetError, KeyCursor, ReadError};
 #[doc(inline)]
 pub use id::{ConfigVersion, Epoch, GroupId, MemberName, RaftNode, ResourceId, Scope};
@@ -206,12 +214,13 @@ pub use id::{ConfigVersion, Epoch, GroupId, MemberName, RaftNode, ResourceId, Sc
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
     CertificatesError, Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents,
-    ClusterSupervisor, FindError, JoinError, KeyedActors, MainError, Nearby, StartChildError,
-    StopChildError, generate_secret, guard,
+    ClusterSupervisor, FindError, InCluster, InGroup, JoinError, KeyedActors, MainError, Nearby,
+    ServeError, StartChildError, StopChildError, Stopping, generate_secret, guard,
 };
 pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
     Move, MoveCause, RegionStatus, SingletonStatus, Status,
 };
+pub use singleton::Readiness;
 #[doc(inline)]
 pub use store::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};

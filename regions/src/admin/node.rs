@@ -12,7 +12,7 @@ use crate::hosting::NamedRecords;
 use crate::id::{MemberName, ResourceId, name_of};
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
 use crate::rpc::{Replica, Sessions};
-use crate::singleton::Event;
+use crate::singleton::{Event, Readiness};
 
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonStatus};
@@ -53,8 +53,7 @@ struct LastStatus {
 pub(crate) struct NodeParts {
     pub(crate) name: MemberName,
     pub(crate) manager: mpsc::Sender<Event>,
-    /// Whether the node is a member at present.
-    pub(crate) is_member: watch::Receiver<bool>,
+    pub(crate) readiness: Readiness,
     /// The reason why certificates keep the node from its cluster.
     pub(crate) rejection: watch::Receiver<Option<String>>,
     /// The system of the application.
@@ -87,8 +86,11 @@ impl AdminNode {
 
     pub(super) fn ready(&self) -> AdminReply {
         let node = self.parts.get();
-        if node.is_some_and(|node| !node.manager.is_closed() && *node.is_member.borrow()) {
+        if node.is_some_and(|node| node.readiness.is_ready()) {
             return Ok("ready\n".to_owned());
+        }
+        if node.is_some_and(|node| node.readiness.is_stopping()) {
+            return Err((NOT_READY, "not ready: this node is stopping".to_owned()));
         }
         let rejection = node.and_then(|node| node.rejection.borrow().clone());
         let usual = "this node is no member of its region, or the regions are no cluster yet";

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::hosting::{NameUsage, NamedRecords, ReadError, stored};
+use crate::hosting::{KeyCursor, NameUsage, NamedRecords, ReadError, stored};
 use crate::id::name_of;
 use crate::records::WallTime;
 use crate::store::DiskRoom;
@@ -124,7 +124,7 @@ impl AdminNode {
 
     /// Returns the next keys of a name. The list is empty after the last key.
     pub(super) async fn keys(&self, name: &str, prefix: &str, after: Option<&str>) -> AdminReply {
-        let mut cursor = self.records_of(name)?.keys(prefix, after);
+        let mut cursor = KeyCursor::new(Ok(self.records_of(name)?.clone()), prefix, after);
         let mut keys = Vec::new();
         while keys.len() < PAGE_KEYS
             && let Some(key) = cursor.next().await.map_err(|it| unread(&it))?

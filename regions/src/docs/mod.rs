@@ -7,8 +7,14 @@
 #[doc = include_str!("program.md")]
 pub mod program {}
 
+#[doc = include_str!("service.md")]
+pub mod service {}
+
 #[doc = include_str!("choosing.md")]
 pub mod choosing {}
+
+#[doc = include_str!("beside.md")]
+pub mod beside {}
 
 #[doc = include_str!("saved_state.md")]
 pub mod saved_state {}
@@ -21,6 +27,9 @@ pub mod reminders {}
 
 #[doc = include_str!("cluster_supervisors.md")]
 pub mod cluster_supervisors {}
+
+#[doc = include_str!("groups.md")]
+pub mod groups {}
 
 #[doc = concat!(
     include_str!("postgres.md"),

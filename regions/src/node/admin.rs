@@ -45,7 +45,7 @@ impl Admin {
         let parts = NodeParts {
             name: node.own_node.name.clone(),
             manager: joined.manager.clone(),
-            is_member: joined.is_member.clone(),
+            readiness: joined.readiness.clone(),
             rejection: node.rejection.subscribe(),
             app: node.app.clone(),
             sessions: Arc::clone(&node.app_sessions),

@@ -9,6 +9,7 @@ use quorate::__private::SharedLog;
 use quorate::{Actor, ChildSpec, Message, Name, System};
 
 use crate::config::{Config, SingletonScope};
+use crate::groups::{GroupExchange, NodeGroups};
 use crate::hosting::{
     ChildrenFactory, HostedName, HostedShard, HostedSingleton, KeyedFactory, MakeSpec,
     NamedRecords, NodeStores, ShardFactory, SingletonHost,
@@ -20,6 +21,7 @@ use super::admin::Admin;
 use super::arguments::OlderArguments;
 use super::cluster::{Cluster, ExpireOnDrop};
 use super::error::JoinError;
+use super::in_cluster::NodeNames;
 use super::keyed::KeyedActors;
 use super::lookup::finder;
 use super::options::JoinOptions;
@@ -333,30 +335,38 @@ impl ClusterBuilder {
                 .map(|(_, _, host)| Arc::clone(host))
                 .collect(),
         );
+        let groups = Arc::new(NodeGroups::new(node.own_node.name.clone()));
+        let names = Arc::new(NodeNames { typed, groups });
+        // Before the manager runs, which may start an actor at once.
+        node.app.set_owning_cluster(&names);
         let joining = async {
             let mut joined = node.join(&config, singletons).await?;
             admin.set(&config, &node, &joined).await;
-            let is_member = joined.is_member.wait_for(|joined| *joined).await;
-            is_member.map_err(|_| JoinError::Stopped)?;
-            Ok(joined)
+            let has_joined = joined.readiness.joined().await;
+            has_joined.then_some(joined).ok_or(JoinError::Stopped)
         };
         let joined = with_warnings(joining, &node).await?;
         let asked = joined.manager.clone();
-        let finder = finder(&node.app_sessions, move || {
+        let members = move || {
             let asked = asked.clone();
             async move {
                 let status = Event::ask(&asked, Event::Status).await;
                 status.map_or_else(Vec::new, |status| status.members)
             }
-        });
-        node.app.find_nodes_by(finder);
+        };
+        node.app
+            .find_nodes_by(finder(&node.app_sessions, members.clone()));
+        let (sessions, view) = (Arc::clone(&node.app_sessions), joined.view.clone());
+        let exchange = GroupExchange::start(&names.groups, &node.app, sessions, view, members);
+        let exchange = exchange.await.map_err(JoinError::Control)?;
         Ok(Cluster {
             _stores: registrar.stores,
             joined,
             sessions: Arc::clone(&node.app_sessions),
             node,
             admin,
-            typed,
+            names,
+            exchange,
             resources,
             signals: None,
             hosts,

@@ -1,26 +1,27 @@
 //! The handle of a node that has joined its cluster.
 
-use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use quorate::remote::LookupError;
-use quorate::{Actor, ActorRef, Message, Name, NodeId, System};
+use quorate::{Actor, ActorRef, Addressable, Message, Name, NodeId, System};
 
 use crate::config::Config;
-use crate::hosting::{HostedSingleton, NodeStores, SingletonHost};
+use crate::groups::{Group, GroupExchange, GroupName};
+use crate::hosting::{NodeStores, SingletonHost};
 use crate::id::ResourceId;
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MemberStatus, Status};
 use crate::rpc::Sessions;
-use crate::singleton::Event;
+use crate::singleton::{Event, Readiness};
 
 use super::admin::Admin;
 use super::builder::ClusterBuilder;
 use super::error::FindError;
 use super::events::ClusterEvents;
 use super::guard::remove_will;
+use super::in_cluster::NodeNames;
 use super::keyed::KeyedActors;
 use super::lookup::lookup;
 use super::run::Signals;
@@ -48,7 +49,8 @@ pub struct Cluster {
     pub(super) node: NodeRuntime,
     /// Answers over HTTP until the cluster is dropped.
     pub(super) admin: Admin,
-    pub(super) typed: BTreeMap<&'static str, Box<dyn Any + Send + Sync>>,
+    pub(super) names: Arc<NodeNames>,
+    pub(super) exchange: GroupExchange,
     pub(super) resources: BTreeMap<&'static str, ResourceId>,
     pub(super) joined: Joined,
     /// Sessions to the systems of other nodes in which the users' actors run.
@@ -77,18 +79,9 @@ impl Cluster {
     ///
     /// When no singleton with this name and type was registered in the builder.
     pub fn singleton<A: Actor>(&self, name: Name<A>) -> ActorRef<A> {
-        let hosted = self
-            .typed
-            .get(name.as_str())
-            .and_then(|typed| typed.downcast_ref::<Arc<HostedSingleton<A>>>());
-        hosted
-            .unwrap_or_else(|| {
-                panic!(
-                    "no singleton {:?} of this type is registered; add it with `ClusterBuilder::singleton` or `follow`",
-                    name.as_str()
-                )
-            })
-            .actor()
+        self.names
+            .singleton(name)
+            .unwrap_or_else(|why| panic!("{why}"))
     }
 
     /// Returns the actors that are registered under this name, one for each key.
@@ -97,14 +90,7 @@ impl Cluster {
     ///
     /// When no keyed actors with this name and type were registered in the builder.
     pub fn keyed<A: Actor>(&self, name: Name<A>) -> KeyedActors<A> {
-        let keyed = self.typed.get(name.as_str());
-        let keyed = keyed.and_then(|typed| typed.downcast_ref::<KeyedActors<A>>());
-        keyed.cloned().unwrap_or_else(|| {
-            panic!(
-                "no keyed actors {:?} of this type are registered; add them with `ClusterBuilder::keyed` or `follow_keyed`",
-                name.as_str()
-            )
-        })
+        self.names.keyed(name).unwrap_or_else(|why| panic!("{why}"))
     }
 
     /// Returns the cluster supervisor that is registered under this name.
@@ -116,14 +102,15 @@ impl Cluster {
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {
-        let supervisor = self.typed.get(name.as_str());
-        let supervisor = supervisor.and_then(|it| it.downcast_ref::<ClusterSupervisor<A, T>>());
-        supervisor.cloned().unwrap_or_else(|| {
-            panic!(
-                "no cluster supervisor {:?} of this type is registered; add it with `ClusterBuilder::supervisor` or `follow_supervisor`",
-                name.as_str()
-            )
-        })
+        self.names
+            .supervisor(name)
+            .unwrap_or_else(|why| panic!("{why}"))
+    }
+
+    /// Returns the actors on all nodes whose specs have this [group](crate::InGroup::group). A
+    /// group needs no registration.
+    pub fn group<A: Addressable>(&self, name: GroupName<A>) -> Group<A> {
+        Group::new(name, Ok(Arc::clone(&self.names.groups)), self.system())
     }
 
     /// Returns the system in which the user's actors run. Other nodes can look up its named actors.
@@ -151,9 +138,14 @@ impl Cluster {
     ///
     /// It is true when [`join`](super::ClusterBuilder::join) returns, and false while the node has
     /// lost its region. It is also false while certificates keep the node from a majority of the
-    /// regions.
+    /// regions, and from the moment when the node begins to stop.
     pub fn is_ready(&self) -> bool {
-        !self.joined.manager.is_closed() && *self.joined.is_member.borrow()
+        self.joined.readiness.is_ready()
+    }
+
+    /// Returns a handle that answers [`is_ready`](Self::is_ready), for a route of your own server.
+    pub fn readiness(&self) -> Readiness {
+        self.joined.readiness.clone()
     }
 
     /// Returns the live nodes of the cluster, this one included; none when this node has stopped.
@@ -300,6 +292,8 @@ impl Cluster {
     /// [`quorate::Error`] when the shutdown of the user's system fails. The other steps are done by
     /// then.
     pub async fn leave(mut self) -> Result<(), quorate::Error> {
+        self.joined.readiness.stop();
+        self.exchange.stop();
         self.hand_over(true).await;
         remove_will();
         drop(self.hosts);

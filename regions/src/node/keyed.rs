@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use quorate::__private::CastLimits;
-use quorate::remote::RefName;
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -23,13 +22,14 @@ const OPEN_RETRY: Duration = Duration::from_millis(50);
 
 /// The actors of one type, one for each key. [`Cluster::keyed`](super::Cluster::keyed) returns it.
 /// A clone costs one reference count.
-pub struct KeyedActors<A: Actor>(Arc<Inner<A>>);
+pub struct KeyedActors<A: Actor>(Result<Arc<KeyedName<A>>, Arc<str>>);
 
-struct Inner<A: Actor> {
+/// A name of keyed actors or of children that this node has registered.
+pub(super) struct KeyedName<A: Actor> {
     name: &'static str,
-    names: RefNames,
-    records: NamedRecords,
-    system: System,
+    pub(super) names: RefNames,
+    pub(super) records: NamedRecords,
+    pub(super) system: System,
     runtime: Handle,
     /// One table for each shard, so that callers seldom wait for each other.
     known: Vec<Mutex<KnownKeys<A>>>,
@@ -49,7 +49,7 @@ impl<A: Actor> KeyedActors<A> {
     ) -> Self {
         let table = |_| Mutex::new(KnownKeys::new(Instant::now()));
         let known = records.shards().iter().map(table).collect();
-        let inner = Arc::new(Inner {
+        let inner = Arc::new(KeyedName {
             name,
             names,
             records,
@@ -58,15 +58,27 @@ impl<A: Actor> KeyedActors<A> {
             known,
             cast_limits: OnceLock::new(),
         });
-        let get = |inner, key: &str| Some(Self(inner).get(key));
+        let get = |inner, key: &str| Some(Self(Ok(inner)).get(key));
         inner.names.follow(&inner.system, &inner, get);
-        Self(inner)
+        Self(Ok(inner))
+    }
+
+    /// Creates a handle all of whose requests fail for this reason.
+    pub(super) fn unregistered(why: &str) -> Self {
+        Self(Err(why.into()))
+    }
+
+    /// Returns the name, or the reason why it is not registered.
+    pub(super) fn registered(&self) -> Result<&KeyedName<A>, String> {
+        self.0.as_deref().map_err(ToString::to_string)
     }
 
     /// Lets a cast start its actor.
     pub(super) fn started_by_casts(self) -> Self {
-        let limits = || Arc::new(CastLimits::new(self.0.system.clone()));
-        self.0.cast_limits.get_or_init(limits);
+        if let Ok(name) = &self.0 {
+            let limits = || Arc::new(CastLimits::new(name.system.clone()));
+            name.cast_limits.get_or_init(limits);
+        }
         self
     }
 
@@ -90,18 +102,26 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// [`ActorRef::send`] is for actors of this process, and starts none. Use the methods instead.
     pub fn get(&self, key: &str) -> ActorRef<A> {
-        self.find(key).actor()
+        match &self.0 {
+            Ok(name) => name.find(key).actor(),
+            Err(why) => failing(why).actor(),
+        }
     }
+}
 
+/// Returns the redirector of a ref whose calls end in [`CallError::Exited`] with this reason.
+pub(super) fn failing<A: Actor>(why: &str) -> Redirector<A> {
+    let why = ExitReason::error(why);
+    ActorRef::located_by(move |redirector: Redirector<A>| redirector.fail(why.clone())).0
+}
+
+impl<A: Actor> KeyedName<A> {
     /// Returns the redirector of the ref to a key's actor.
     pub(super) fn find(&self, key: &str) -> Redirector<A> {
-        let is_too_long = key.len() > KEY_BYTES_MAX;
-        if is_too_long {
-            let why = ExitReason::error(too_long(key));
-            let fail = move |redirector: Redirector<A>| redirector.fail(why.clone());
-            return ActorRef::located_by(fail).0;
+        if key.len() > KEY_BYTES_MAX {
+            return failing(&too_long(key));
         }
-        let known = self.0.known[shard_of(key)].lock();
+        let known = self.known[shard_of(key)].lock();
         let mut known = known.unwrap_or_else(PoisonError::into_inner);
         known.get(key, Instant::now(), || self.redirector(key))
     }
@@ -109,21 +129,21 @@ impl<A: Actor> KeyedActors<A> {
     /// Creates the redirector of a ref that looks for a key's actor.
     fn redirector(&self, key: &str) -> Redirector<A> {
         let lookup = Arc::new(KeyLookup {
-            name: self.0.name,
+            name: self.name,
             key: key.to_owned(),
             shard: self.shard(key).clone(),
-            system: self.0.system.clone(),
+            system: self.system.clone(),
             is_running: AtomicBool::new(false),
         });
-        let runtime = self.0.runtime.clone();
+        let runtime = self.runtime.clone();
         let (redirector, actor) = ActorRef::located_by(move |redirector: Redirector<A>| {
             if !lookup.is_running.swap(true, Ordering::SeqCst) {
                 runtime.spawn(Arc::clone(&lookup).run(redirector));
             }
         });
-        self.0.names.of(key).give_to(&actor);
+        self.names.of(key).give_to(&actor);
         redirector.move_with(self.shard(key));
-        if let Some(limits) = self.0.cast_limits.get() {
+        if let Some(limits) = self.cast_limits.get() {
             redirector.hold_casts(limits);
         }
         redirector
@@ -132,7 +152,7 @@ impl<A: Actor> KeyedActors<A> {
     /// Returns the ref to the actor of a key that runs at `location`.
     pub(super) fn found(&self, key: &str, location: KeyAddress) -> ActorRef<A> {
         let redirector = self.find(key);
-        if let Some(at) = location.actor.into_ref(&self.0.system) {
+        if let Some(at) = location.actor.into_ref(&self.system) {
             redirector.set(&at, location.epoch);
         }
         redirector.actor()
@@ -140,36 +160,20 @@ impl<A: Actor> KeyedActors<A> {
 
     /// Returns the shard of a key.
     pub(super) fn shard(&self, key: &str) -> &ActorRef<Shard> {
-        &self.shards()[shard_of(key)]
-    }
-
-    /// Returns all shards.
-    pub(super) fn shards(&self) -> &[ActorRef<Shard>] {
-        self.0.records.holders()
-    }
-
-    pub(super) fn records(&self) -> &NamedRecords {
-        &self.0.records
-    }
-
-    pub(super) fn system(&self) -> &System {
-        &self.0.system
-    }
-
-    pub(super) fn ref_name(&self, key: &str) -> RefName {
-        self.0.names.of(key)
+        &self.records.holders()[shard_of(key)]
     }
 }
 
 impl<A: Actor> Clone for KeyedActors<A> {
     fn clone(&self) -> Self {
-        Self(Arc::clone(&self.0))
+        Self(self.0.clone())
     }
 }
 
 impl<A: Actor> fmt::Debug for KeyedActors<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "KeyedActors({:?})", self.0.name)
+        let name = self.registered().map_or("", |it| it.name);
+        write!(f, "KeyedActors({name:?})")
     }
 }
 

@@ -7,7 +7,7 @@ use quorate::{Actor, Message, Stateful};
 use crate::hosting::{ForgetError, KeyCursor, ReadError, stored};
 use crate::records::Record;
 
-use super::keyed::KeyedActors;
+use super::keyed::{KeyedActors, KeyedName};
 
 /// A state from the nearest copy. [`KeyedActors::saved_nearby`] returns it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,7 +37,8 @@ impl<A: Actor> KeyedActors<A> {
     where
         A: Stateful<S>,
     {
-        self.decode(self.records().record(key).await?.unwrap_or_default())
+        let name = self.registered().map_err(ReadError::Store)?;
+        name.decode(name.records.record(key).await?.unwrap_or_default())
     }
 
     /// Returns the state of a key as this node's region has it, also while the region is cut off.
@@ -57,13 +58,14 @@ impl<A: Actor> KeyedActors<A> {
     where
         A: Stateful<S>,
     {
-        let record = self.records().record_nearby(key).await?.unwrap_or_default();
+        let name = self.registered().map_err(ReadError::Store)?;
+        let record = name.records.record_nearby(key).await?.unwrap_or_default();
         let saved_at = record.saved_at.into();
-        Ok(self.decode(record)?.map(|state| Nearby { state, saved_at }))
+        Ok(name.decode(record)?.map(|state| Nearby { state, saved_at }))
     }
 
-    /// Stops the actor of a key by its shutdown policy, and deletes its state and its reminders in
-    /// one write. It is no error if the key has neither.
+    /// Stops the actor of a key by its shutdown policy, and deletes its state, its reminders and
+    /// the keys of its [requests](quorate::Request::once) in one write. It may have none of them.
     ///
     /// After `Ok`, the old state never comes back, and the next message starts an empty actor.
     /// While the key's shard moves, this tries again for up to 30 s. A state in a
@@ -77,24 +79,32 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// When this future is dropped, the key may be deleted nevertheless.
     pub async fn forget(&self, key: &str) -> Result<(), ForgetError> {
-        if self.ref_name(key).is_current() {
+        let name = self.registered().map_err(ForgetError::Store)?;
+        if name.names.of(key).is_current() {
             return Err(ForgetError::OwnKey);
         }
         // An earlier cast must not start the actor after the delete.
-        self.find(key).flush_casts().await;
-        self.records().forget(key).await
+        name.find(key).flush_casts().await;
+        name.records.forget(key).await
     }
 
     /// Returns a cursor over the saved keys that come after `key` in byte order.
     pub fn keys_after(&self, key: &str) -> KeyCursor {
-        self.records().keys("", Some(key))
+        self.keys("", Some(key))
     }
 
     /// Returns a cursor over the saved keys that begin with `prefix`. `""` lists all keys.
     pub fn keys_with_prefix(&self, prefix: &str) -> KeyCursor {
-        self.records().keys(prefix, None)
+        self.keys(prefix, None)
     }
 
+    fn keys(&self, prefix: &str, after: Option<&str>) -> KeyCursor {
+        let records = self.registered().map(|name| name.records.clone());
+        KeyCursor::new(records.map_err(ReadError::Store), prefix, after)
+    }
+}
+
+impl<A: Actor> KeyedName<A> {
     fn decode<S: Message>(&self, record: Record) -> Result<Option<S>, ReadError>
     where
         A: Stateful<S>,
@@ -103,7 +113,7 @@ impl<A: Actor> KeyedActors<A> {
             return Ok(None);
         };
         match self
-            .system()
+            .system
             .read_saved(|| state.read().or_else(|| A::read_older(&state)))
         {
             Some(Ok(state)) => Ok(Some(state)),

@@ -6,6 +6,7 @@
 //! - `keyed`: refs to actors that are found by a key; `supervisor` starts and stops actors anywhere
 //!   in the cluster, and `arguments` reads their saved arguments.
 //! - `known_keys`: remembers where the actors of keys run; `keyed_records` reads their states.
+//! - `in_cluster`: gives actors the refs that the cluster has.
 //! - `ref_names`: the names with which refs are sent and saved.
 //! - `admin`: starts the answers over HTTP.
 //! - `client`: a program outside of the cluster; `lookup` finds actors for both.
@@ -17,7 +18,8 @@
 //! - `group`, `group_calls`, `recovery`: the task that forms the region's Raft group and the
 //!   cluster, and recovers the region when disks went back in time.
 //! - `guard`: the parent process that releases a dead node's leases.
-//! - `run`: runs a node until a signal arrives; `main_error` prints the errors of `main`.
+//! - `run`: runs a node until a signal arrives, and `serve` beside a server.
+//! - `main_error`: prints the errors of `main`.
 //! - `waiting`: says what a node still waits for.
 //!
 //! A node runs three systems. So lease requests have sessions of their own, and neither a slow disk
@@ -43,6 +45,7 @@ mod group;
 mod group_calls;
 mod guard;
 mod identity;
+mod in_cluster;
 mod keyed;
 mod keyed_records;
 mod known_keys;
@@ -53,6 +56,7 @@ mod recovery;
 mod ref_names;
 mod run;
 mod runtime;
+mod serve;
 mod settings;
 mod supervisor;
 mod waiting;
@@ -66,9 +70,11 @@ pub use events::ClusterEvents;
 pub(crate) use explorer::Explorer;
 pub use guard::guard;
 pub use identity::{CertificatesError, generate_secret};
+pub use in_cluster::{InCluster, InGroup};
 pub use keyed::KeyedActors;
 pub use keyed_records::Nearby;
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use options::JoinOptions;
+pub use serve::{ServeError, Stopping};
 pub use supervisor::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};

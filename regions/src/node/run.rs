@@ -12,7 +12,8 @@ use super::error::JoinError;
 
 impl Cluster {
     /// Runs until the process receives SIGTERM or SIGINT (Ctrl-C), and then
-    /// [leaves](Self::leave). A second signal ends the process without waiting for that.
+    /// [leaves](Self::leave). A second signal ends the process without waiting for that. A program
+    /// with a server uses [`serve`](Self::serve).
     ///
     /// # Errors
     ///
@@ -53,9 +54,16 @@ impl Cluster {
             name = signals.next() => tracing::info!("received {name}: this node leaves its cluster"),
             _ = end => tracing::info!("the program has ended: this node leaves its cluster"),
         }
+        self.leave_unless_signalled(signals).await
+    }
+
+    pub(super) async fn leave_unless_signalled(
+        self,
+        mut signals: Signals,
+    ) -> Result<(), quorate::Error> {
         tokio::select! {
             left = self.leave() => left,
-            name = signals.next_after(TOGETHER) => {
+            name = signals.again() => {
                 tracing::warn!("received {name} before this node had left its cluster: its leases expire");
                 Ok(())
             }
@@ -96,7 +104,7 @@ pub(super) struct Signals {
 }
 
 impl Signals {
-    fn new() -> Self {
+    pub(super) fn new() -> Self {
         let listen = |kind| {
             let listening = signal(kind);
             listening
@@ -109,9 +117,9 @@ impl Signals {
         }
     }
 
-    /// Waits for a signal that arrives after this time, and returns its name.
-    async fn next_after(&mut self, time: Duration) -> &'static str {
-        let end = Instant::now() + time;
+    /// Waits for a signal that is a request of its own, and returns its name.
+    pub(super) async fn again(&mut self) -> &'static str {
+        let end = Instant::now() + TOGETHER;
         loop {
             let name = self.next().await;
             if Instant::now() > end {
@@ -121,7 +129,7 @@ impl Signals {
     }
 
     /// Waits for a signal, and returns its name.
-    async fn next(&mut self) -> &'static str {
+    pub(super) async fn next(&mut self) -> &'static str {
         tokio::select! {
             () = recv(&mut self.terminate) => "SIGTERM",
             () = recv(&mut self.interrupt) => "SIGINT",

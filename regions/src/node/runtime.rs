@@ -25,7 +25,7 @@ use crate::rpc::{
 };
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
-    ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches,
+    ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
     SingletonManager,
 };
 use crate::storage::{RegionsClock, RegionsStore, Stores};
@@ -79,8 +79,7 @@ pub(crate) struct NodeRuntime {
 /// The channels between a node's singleton manager and its [`Cluster`](super::Cluster).
 pub(crate) struct Joined {
     pub(crate) manager: mpsc::Sender<Event>,
-    /// Whether the node is a member at present.
-    pub(crate) is_member: watch::Receiver<bool>,
+    pub(crate) readiness: Readiness,
     pub(crate) view: watch::Receiver<ClusterView>,
 }
 
@@ -325,8 +324,8 @@ impl NodeRuntime {
         );
         self.lease_thread.handle().spawn(driver.run(clock, events));
         Ok(Joined {
+            readiness: Readiness::new(joined),
             manager: sender,
-            is_member: joined,
             view,
         })
     }

@@ -4,11 +4,11 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use futures_util::future::join_all;
-use quorate::{Actor, ActorRef, CallError, Message, SaveError, StoredState};
+use quorate::{Actor, ActorRef, CallError, ExitReason, Message, SaveError, StoredState};
 
 use crate::hosting::{ChildEntry, Refused, ShapedBytes, Shard, ask};
 
-use super::keyed::KeyedActors;
+use super::keyed::{KeyedActors, KeyedName};
 
 /// A supervisor whose children run somewhere in the cluster, each until it is stopped.
 /// [`Cluster::supervisor`](super::Cluster::supervisor) returns it. `T` is the type of a child's
@@ -85,14 +85,18 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     /// When this future is dropped, the child may start nevertheless.
     pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
         let arguments = ShapedBytes::from(StoredState::of(&arguments));
-        let shard = self.children.shard(id);
+        let name = self
+            .children
+            .registered()
+            .map_err(StartChildError::Failed)?;
+        let shard = name.shard(id);
         let start = |timeout| {
             let start = shard.start_child(id.to_owned(), arguments.clone());
             start.timeout(timeout)
         };
         let (started, _) = ask(start).await;
         match started.map_err(StartChildError::InDoubt)? {
-            Ok(location) => Ok(self.children.found(id, location)),
+            Ok(location) => Ok(name.found(id, location)),
             Err(Refused::AlreadyStarted) => Err(StartChildError::AlreadyStarted(self.get(id))),
             Err(Refused::NotSaved(error)) => Err(StartChildError::NotSaved(error)),
             Err(Refused::NotStarted(why)) => Err(StartChildError::Failed(why)),
@@ -117,8 +121,8 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may be stopped nevertheless.
     pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
-        let shard = self.children.shard(id);
-        let (shard, shape) = (&shard, StoredState::shape_for(T::SHAPE));
+        let name = self.registered().map_err(StopChildError::InDoubt)?;
+        let (shard, shape) = (name.shard(id), StoredState::shape_for(T::SHAPE));
         let stop = |timeout| async move {
             let stop = shard.stop_child_with_shape(id.to_owned(), shape);
             match stop.timeout(timeout).await {
@@ -159,7 +163,13 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     ///
     /// May be dropped at any time.
     pub async fn children(&self) -> Result<Vec<ClusterChild>, CallError> {
-        let parts = self.children.shards().iter().cloned().map(list);
+        let parts = self
+            .registered()?
+            .records
+            .holders()
+            .iter()
+            .cloned()
+            .map(list);
         let mut children = Vec::new();
         for part in join_all(parts).await {
             let part = part?.into_iter();
@@ -171,6 +181,11 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
         }
         children.sort_by(|a, b| a.id.cmp(&b.id));
         Ok(children)
+    }
+
+    fn registered(&self) -> Result<&KeyedName<A>, CallError> {
+        let name = self.children.registered();
+        name.map_err(|why| CallError::Exited(ExitReason::error(why)))
     }
 }
 

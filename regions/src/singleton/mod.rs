@@ -45,6 +45,7 @@ mod trying;
 
 #[cfg(feature = "cli")]
 pub(crate) use driver::MOVE_TIMEOUT;
+pub use driver::Readiness;
 pub(crate) use driver::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, ListedMember,
     MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches,

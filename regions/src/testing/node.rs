@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::{Actor, ActorRef, Message, Name};
+use quorate::{Actor, ActorRef, Addressable, Message, Name};
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::watch;
 
 use crate::config::{Config, Overrun};
+use crate::groups::{Group, GroupName};
 use crate::node::{Cluster, ClusterBuilder, ClusterSupervisor, JoinOptions, KeyedActors};
 
 use super::WAIT_MAX;
@@ -93,6 +94,11 @@ impl TestNode {
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {
         self.cluster().supervisor(name)
+    }
+
+    /// Calls [`Cluster::group`] on this node.
+    pub fn group<A: Addressable>(&self, name: GroupName<A>) -> Group<A> {
+        self.cluster().group(name)
     }
 
     /// Ends the node as a crash does. Its connections close, its actors are dropped, its leases

@@ -3,7 +3,7 @@
 use crate::sources::{Rule, allows, keeps, read};
 
 /// The folders of the regions, lowest first: each may use those before it, and never one after it.
-const REGION_LAYERS: [&str; 19] = [
+const REGION_LAYERS: [&str; 20] = [
     "id",
     "format",
     "lease",
@@ -19,6 +19,7 @@ const REGION_LAYERS: [&str; 19] = [
     "storage",
     "hosting",
     "singleton",
+    "groups",
     "admin",
     "node",
     "cli",

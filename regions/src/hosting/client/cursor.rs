@@ -6,6 +6,7 @@ use std::fmt;
 use futures_util::future::try_join_all;
 
 use crate::hosting::shard::KEY_BYTES_MAX;
+use crate::id::SHARDS;
 
 use super::error::ReadError;
 use super::records::NamedRecords;
@@ -14,7 +15,7 @@ use super::records::NamedRecords;
 const PAGE_KEYS_MIN: u16 = 16;
 const PAGE_KEYS_MAX: u16 = 256;
 
-/// The keys that have a saved state or a reminder, in the order of their bytes.
+/// The keys that have a saved state, a reminder or a recent request, in the order of their bytes.
 /// [`KeyedActors::keys_after`](crate::KeyedActors::keys_after) and
 /// [`keys_with_prefix`](crate::KeyedActors::keys_with_prefix) return it.
 ///
@@ -22,7 +23,7 @@ const PAGE_KEYS_MAX: u16 = 256;
 /// first saved or deleted meanwhile may come or not.
 #[must_use = "a cursor reads nothing until `next` is awaited"]
 pub struct KeyCursor {
-    records: NamedRecords,
+    records: Result<NamedRecords, ReadError>,
     prefix: String,
     after: Option<String>,
     shards: Vec<ShardKeys>,
@@ -37,7 +38,11 @@ struct ShardKeys {
 }
 
 impl KeyCursor {
-    pub(super) fn new(records: NamedRecords, prefix: &str, after: Option<&str>) -> Self {
+    pub(crate) fn new(
+        records: Result<NamedRecords, ReadError>,
+        prefix: &str,
+        after: Option<&str>,
+    ) -> Self {
         let from = prefix.max(after.unwrap_or_default());
         let shard = ShardKeys {
             keys: VecDeque::new(),
@@ -45,7 +50,7 @@ impl KeyCursor {
             limit: PAGE_KEYS_MIN,
         };
         Self {
-            shards: vec![shard; records.shards().len()],
+            shards: vec![shard; SHARDS as usize],
             records,
             prefix: prefix.to_owned(),
             after: after.map(str::to_owned),
@@ -78,7 +83,8 @@ impl KeyCursor {
 
     /// Reads on in all shards that will soon be empty, so that they share one round trip.
     async fn fill(&mut self) -> Result<(), ReadError> {
-        let (records, prefix, after) = (&self.records, &self.prefix, self.after.as_ref());
+        let records = self.records.as_ref().map_err(Clone::clone)?;
+        let (prefix, after) = (&self.prefix, self.after.as_ref());
         let mut reads = Vec::new();
         for (number, shard) in self.shards.iter_mut().enumerate() {
             reads.push(async move {
@@ -103,6 +109,7 @@ impl KeyCursor {
 
 impl fmt::Debug for KeyCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "KeyCursor({:?})", self.records.name())
+        let name = self.records.as_ref().map_or("", NamedRecords::name);
+        write!(f, "KeyCursor({name:?})")
     }
 }

@@ -16,7 +16,6 @@ use crate::id::{ResourceId, shard_of};
 use crate::records::Record;
 use crate::storage::KeyPage;
 
-use super::cursor::KeyCursor;
 use super::error::{ForgetError, ReadError};
 use super::retry::ask;
 
@@ -89,10 +88,6 @@ impl NamedRecords {
             (Err(CallError::UnknownMessage { .. }), false) => Err(ForgetError::OldRelease),
             (Err(error), _) => Err(ForgetError::InDoubt(error)),
         }
-    }
-
-    pub(crate) fn keys(&self, prefix: &str, after: Option<&str>) -> KeyCursor {
-        KeyCursor::new(self.clone(), prefix, after)
     }
 
     pub(super) async fn page(

@@ -6,6 +6,7 @@
 //! - `run`: the loop; `event` lists its inputs.
 //! - `actors`: commands about actors and refs; `calls`: commands that reach regions and nodes.
 //! - `inspection`: the facts that only the driver sees, and those that it tells the program.
+//! - `readiness`: the answer to a readiness probe.
 //! - `endpoint`, `directory`: the actors that other nodes call, and programs outside the cluster.
 
 mod actors;
@@ -14,6 +15,7 @@ mod directory;
 mod endpoint;
 mod event;
 mod inspection;
+mod readiness;
 mod run;
 
 pub(crate) use actors::HostedActors;
@@ -24,4 +26,5 @@ pub(crate) use directory::{DIRECTORY, Directory, ListedMember};
 pub(crate) use endpoint::{MANAGER_ENDPOINT, ManagerEndpoint};
 pub(crate) use event::{EVENTS_MAX, Event};
 pub(crate) use inspection::{Inspection, NodeWatches};
+pub use readiness::Readiness;
 pub(crate) use run::ManagerDriver;

@@ -1,0 +1,186 @@
+//! Sends the members on this node to each other node, and receives theirs.
+//!
+//! A stream begins with all members, and goes on with their changes. After any failure the sender
+//! begins a new one. The receiver monitors the sender, and so drops the members of a lost node.
+//! A node without members sends nothing, and a node of an older release is asked in vain.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use quorate::StartError;
+use quorate::prelude::*;
+use tokio::sync::watch;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio::time::{Instant, timeout};
+
+use crate::config::HostPort;
+use crate::report::{ClusterView, MemberStatus};
+use crate::rpc::Sessions;
+
+use super::node_groups::NodeGroups;
+use super::table::MemberChange;
+
+static RECEIVER: Name<GroupReceiver> = Name::new("quorate.groups");
+/// The longest pause between two updates of a stream, and before a failed stream begins again.
+const REPEAT_AFTER: Duration = Duration::from_secs(1);
+/// Time limit for each step of a stream. A busy node should not lose all its members.
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
+/// The most changes in one update.
+const UPDATE_CHANGES_MAX: usize = 1_024;
+
+/// The running exchange of a node. Dropping it withdraws the node's members from the others.
+pub(crate) struct GroupExchange {
+    groups: Arc<NodeGroups>,
+    receiver: ActorRef<GroupReceiver>,
+    sender: AbortHandle,
+}
+
+impl GroupExchange {
+    /// Starts the exchange. `members` returns the nodes of the cluster, and `view` says when.
+    pub(crate) async fn start<F: Future<Output = Vec<MemberStatus>> + Send + 'static>(
+        groups: &Arc<NodeGroups>,
+        system: &System,
+        sessions: Arc<Sessions>,
+        view: watch::Receiver<ClusterView>,
+        members: impl Fn() -> F + Send + 'static,
+    ) -> Result<Self, StartError> {
+        let spec = GroupReceiver::spec(Arc::clone(groups)).name(RECEIVER);
+        let receiver = system.spawn(spec).await?;
+        let sender = GroupSender {
+            groups: Arc::clone(groups),
+            own: receiver.clone(),
+            sessions,
+        };
+        Ok(Self {
+            groups: Arc::clone(groups),
+            receiver,
+            sender: tokio::spawn(sender.run(view, members)).abort_handle(),
+        })
+    }
+
+    /// Withdraws this node's members from the others, which then send them no more messages.
+    pub(crate) fn stop(&self) {
+        self.sender.abort();
+        self.groups.end();
+        ActorRef::stop(&self.receiver);
+    }
+}
+
+impl Drop for GroupExchange {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+#[derive(Clone)]
+struct GroupSender {
+    groups: Arc<NodeGroups>,
+    /// The actor that the other nodes monitor.
+    own: ActorRef<GroupReceiver>,
+    sessions: Arc<Sessions>,
+}
+
+impl GroupSender {
+    async fn run<F: Future<Output = Vec<MemberStatus>>>(
+        self,
+        mut view: watch::Receiver<ClusterView>,
+        members: impl Fn() -> F,
+    ) {
+        let mut is_used = self.groups.is_used.subscribe();
+        drop(is_used.wait_for(|it| *it).await);
+        let (own, mut tasks) = (&self.groups.own, JoinSet::new());
+        let mut streams = BTreeMap::<HostPort, AbortHandle>::new();
+        let mut others: Vec<MemberStatus> = Vec::new();
+        let mut is_known = false;
+        loop {
+            while tasks.try_join_next().is_some() {}
+            streams.retain(|_, stream| !stream.is_finished());
+            let has_stream =
+                |it: &MemberStatus| it.address.iter().any(|to| streams.contains_key(to));
+            // The answer costs time on the thread that renews leases.
+            if !is_known || !others.iter().all(has_stream) {
+                others = members().await;
+                others.retain(|it| it.region != own.region || it.node != own.node);
+            }
+            for address in others.iter().filter_map(|it| it.address.clone()) {
+                let start = |to: &HostPort| tasks.spawn(self.clone().stream(to.clone()));
+                streams.entry(address).or_insert_with_key(start);
+            }
+            is_known = match timeout(REPEAT_AFTER, view.changed()).await {
+                Ok(Err(_)) => return,
+                changed => changed.is_err(),
+            };
+        }
+    }
+
+    /// Sends one stream, until its first failure.
+    async fn stream(self, to: HostPort) -> Option<()> {
+        let session = self.sessions.get(&to, STEP_TIMEOUT).await.ok()?;
+        let receiver = session.lookup(RECEIVER).await.ok()?;
+        let (own, mut sent_at) = (&self.groups.own, Instant::now());
+        let opening = receiver.open(self.own, own.region.to_string(), own.node.to_string());
+        let source = opening.timeout(STEP_TIMEOUT).await.ok()?;
+        let listener = self.groups.listen(None);
+        loop {
+            let round_trip = sent_at.elapsed();
+            // An empty update finds out whether the receiver has dropped the stream.
+            let taken = timeout(REPEAT_AFTER, listener.take(UPDATE_CHANGES_MAX)).await;
+            let changes = taken.unwrap_or(Some(Vec::new()))?;
+            let changes = changes.into_iter().map(|(_, change)| change).collect();
+            sent_at = Instant::now();
+            let update = receiver.update(source, round_trip, changes);
+            update.timeout(STEP_TIMEOUT).await.ok()?.then_some(())?;
+        }
+    }
+}
+
+/// Takes the streams of the other nodes.
+#[actor(restart = transient, mailbox = 1024)]
+pub(crate) struct GroupReceiver {
+    groups: Arc<NodeGroups>,
+    /// The stream of each node, by its region and name: the monitor of the sender, and the source.
+    streams: HashMap<(String, String), (MonitorId, u64)>,
+}
+
+#[actor(name = "quorate-regions::GroupReceiver")]
+impl GroupReceiver {
+    #[init]
+    fn new(groups: Arc<NodeGroups>) -> Self {
+        let streams = HashMap::new();
+        Self { groups, streams }
+    }
+
+    /// Begins a stream in place of the node's earlier one, and returns its source.
+    pub(crate) fn open(
+        &mut self,
+        sender: ActorRef<Self>,
+        region: String,
+        node: String,
+        cx: &mut Context<Self>,
+    ) -> u64 {
+        let source = self.groups.open(region.clone());
+        let stream = (cx.monitor(&sender), source);
+        if let Some((monitor, earlier)) = self.streams.insert((region, node), stream) {
+            cx.demonitor(monitor);
+            self.groups.close(earlier);
+        }
+        source
+    }
+
+    /// Applies changes. Returns false if the stream has ended.
+    pub(crate) fn update(
+        &mut self,
+        source: u64,
+        round_trip: Duration,
+        changes: Vec<MemberChange>,
+    ) -> bool {
+        self.groups.update(source, round_trip, &changes)
+    }
+
+    #[down]
+    fn lost(&mut self, down: Down) {
+        for (_, (_, source)) in self.streams.extract_if(|_, it| it.0 == down.monitor) {
+            self.groups.close(source);
+        }
+    }
+}

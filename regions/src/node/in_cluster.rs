@@ -1,0 +1,157 @@
+//! Lets any actor of a node reach the names that its program has registered, and join groups.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Message, Name, System};
+
+use crate::groups::{Group, GroupName, NodeGroups};
+use crate::hosting::HostedSingleton;
+
+use super::keyed::{KeyedActors, failing};
+use super::supervisor::ClusterSupervisor;
+
+/// The names of a node. Its system keeps them weakly.
+pub(super) struct NodeNames {
+    /// The `Arc<HostedSingleton<A>>`, `KeyedActors<A>` or `ClusterSupervisor<A, T>` of each name.
+    pub(super) typed: BTreeMap<&'static str, Box<dyn Any + Send + Sync>>,
+    pub(super) groups: Arc<NodeGroups>,
+}
+
+/// The error of each method is the text for the programmer.
+impl NodeNames {
+    fn of(system: &System) -> Result<Arc<Self>, String> {
+        system.owning_cluster().ok_or_else(|| {
+            let name = system.name();
+            format!("the system {name:?} belongs to no running cluster; spawn the actor by `cluster.system().spawn(..)`")
+        })
+    }
+
+    pub(super) fn singleton<A: Actor>(&self, name: Name<A>) -> Result<ActorRef<A>, String> {
+        let hosted = self.get::<Arc<HostedSingleton<A>>>(name.as_str());
+        hosted.map(|it| it.actor()).ok_or_else(|| {
+            format!("no singleton \"{name}\" of this type is registered; add it with `ClusterBuilder::singleton` or `follow`")
+        })
+    }
+
+    pub(super) fn keyed<A: Actor>(&self, name: Name<A>) -> Result<KeyedActors<A>, String> {
+        self.get(name.as_str()).ok_or_else(|| {
+            format!("no keyed actors \"{name}\" of this type are registered; add them with `ClusterBuilder::keyed` or `follow_keyed`")
+        })
+    }
+
+    pub(super) fn supervisor<A: Actor, T: Message>(
+        &self,
+        name: Name<ClusterSupervisor<A, T>>,
+    ) -> Result<ClusterSupervisor<A, T>, String> {
+        self.get(name.as_str()).ok_or_else(|| {
+            format!("no cluster supervisor \"{name}\" of this type is registered; add it with `ClusterBuilder::supervisor` or `follow_supervisor`")
+        })
+    }
+
+    fn get<T: Any + Clone>(&self, name: &str) -> Option<T> {
+        self.typed.get(name)?.downcast_ref().cloned()
+    }
+}
+
+/// Gives a [`Context`] or a [`System`] the methods by which a [`Cluster`](crate::Cluster) finds its
+/// actors.
+///
+/// They work from `#[init]` on. Take the refs there, and call them later: a call in `#[init]` waits
+/// for the start of the other actor, which may be waiting for this one.
+///
+/// None of them panics. Without a cluster, or for a name that is not registered, each request fails
+/// with a text that says what to add.
+///
+/// ```
+/// use quorate_regions::prelude::*;
+///
+/// static STOCK: Name<Stock> = Name::new("stock");
+/// # #[actor] pub struct Stock;
+/// # #[actor] impl Stock { pub fn reserve(&mut self) -> bool { true } }
+///
+/// #[actor]
+/// #[derive(Default)]
+/// pub struct Cart;
+///
+/// #[actor]
+/// impl Cart {
+///     pub async fn add(&mut self, item: String, cx: &mut Context<Self>) -> bool {
+///         cx.keyed(STOCK).get(&item).reserve().await == Ok(true)
+///     }
+/// }
+/// ```
+pub trait InCluster: sealed::HasSystem {
+    /// Returns a ref to a singleton, as [`Cluster::singleton`](crate::Cluster::singleton) does.
+    fn singleton<A: Actor>(&self, name: Name<A>) -> ActorRef<A> {
+        let found = NodeNames::of(self.own_system()).and_then(|it| it.singleton(name));
+        found.unwrap_or_else(|why| failing(&why).actor())
+    }
+
+    /// Returns the keyed actors of a name, as [`Cluster::keyed`](crate::Cluster::keyed) does.
+    fn keyed<A: Actor>(&self, name: Name<A>) -> KeyedActors<A> {
+        let found = NodeNames::of(self.own_system()).and_then(|it| it.keyed(name));
+        found.unwrap_or_else(|why| KeyedActors::unregistered(&why))
+    }
+
+    /// Returns a supervisor, as [`Cluster::supervisor`](crate::Cluster::supervisor) does.
+    fn supervisor<A: Actor, T: Message>(
+        &self,
+        name: Name<ClusterSupervisor<A, T>>,
+    ) -> ClusterSupervisor<A, T> {
+        let found = NodeNames::of(self.own_system()).and_then(|it| it.supervisor(name));
+        found.unwrap_or_else(|why| ClusterSupervisor::new(KeyedActors::unregistered(&why)))
+    }
+
+    /// Returns a group, as [`Cluster::group`](crate::Cluster::group) does.
+    fn group<A: Addressable>(&self, name: GroupName<A>) -> Group<A> {
+        let groups = NodeNames::of(self.own_system()).map(|it| Arc::clone(&it.groups));
+        Group::new(name, groups, self.own_system())
+    }
+}
+
+impl InCluster for System {}
+impl<A: Actor> InCluster for Context<A> {}
+
+/// Gives a [`ChildSpec`] the method `group`.
+pub trait InGroup<A>: sealed::IsSpec {
+    /// Makes the actor a member of a [`Group`], from its first start until it is gone. It stays one
+    /// through restarts. An actor may be in several groups. Outside of a cluster this has no effect.
+    #[must_use = "a spec does nothing until it is spawned or given to a supervisor"]
+    fn group(self, name: GroupName<A>) -> Self;
+}
+
+impl<A: Addressable> InGroup<A> for ChildSpec<A> {
+    fn group(self, name: GroupName<A>) -> Self {
+        self.after_init(move |cx| {
+            if let Ok(names) = NodeNames::of(cx.system()) {
+                names.groups.join(name, cx.me());
+            }
+        })
+    }
+}
+
+mod sealed {
+    use quorate::{Actor, ChildSpec, Context, System};
+
+    pub trait HasSystem {
+        fn own_system(&self) -> &System;
+    }
+
+    impl HasSystem for System {
+        fn own_system(&self) -> &System {
+            self
+        }
+    }
+
+    impl<A: Actor> HasSystem for Context<A> {
+        fn own_system(&self) -> &System {
+            self.system()
+        }
+    }
+
+    pub trait IsSpec {}
+
+    impl<A: Actor> IsSpec for ChildSpec<A> {}
+}

@@ -1,0 +1,10 @@
+//! The names that most programs of a cluster need, with those of `quorate::prelude`:
+//! `use quorate_regions::prelude::*;`.
+
+pub use quorate::prelude::*;
+
+pub use crate::config::Config;
+pub use crate::groups::{Group, GroupName};
+pub use crate::node::{
+    Cluster, ClusterBuilder, ClusterSupervisor, InCluster, InGroup, KeyedActors, MainError,
+};
