@@ -3,14 +3,17 @@
 //! - `node`: one process, with carts of 500 bytes and the callers; `protocol` has its lines.
 //! - `testbed`: the processes of one cluster, and the saves that were confirmed.
 //! - `run`: the measurements and the failures, in their order.
+//! - `service`: planned stops, repeated requests and a large group, on the same nodes.
 
 mod node;
 mod protocol;
 mod run;
+mod service;
 mod testbed;
 
 pub use node::node;
 pub use run::run;
+pub use service::service;
 
 /// The result of a step. An error ends the run.
 pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;

@@ -2,12 +2,12 @@
 
 use std::io::{BufWriter, Stdout, Write};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Instant, SystemTime};
 
-use quorate::prelude::*;
-use quorate_regions::{Cluster, Config, KeyedActors, Role};
+use quorate_regions::Role;
+use quorate_regions::prelude::*;
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 
@@ -26,6 +26,7 @@ const READERS: u64 = 256;
 const UNAPPLIED_MAX: u64 = 100;
 
 static CARTS: Name<Cart> = Name::new("carts");
+static LISTENERS: GroupName<Listener> = GroupName::new("listeners");
 static STDOUT: LazyLock<Mutex<BufWriter<Stdout>>> =
     LazyLock::new(|| Mutex::new(BufWriter::new(std::io::stdout())));
 
@@ -56,7 +57,7 @@ impl Cart {
         cx: &mut Context<Self>,
     ) -> Result<u32, SaveError> {
         self.0.count += 1;
-        let saving = cx.save(&self.0);
+        let saving = cx.save_with_reply(&self.0);
         match remind_at.map(|it| SystemTime::UNIX_EPOCH + Duration::from_millis(it)) {
             Some(at) => saving.remind_at("nudge", |me| me.nudge(key), at).await?,
             None => saving.await?,
@@ -69,7 +70,27 @@ impl Cart {
 
     #[allow(clippy::unused_self, reason = "a reminder is a method")]
     pub fn nudge(&mut self, key: u64) {
-        report(Report::Reminded(key));
+        report(&Report::Reminded(key));
+    }
+}
+
+/// A member of the group, with the number of members on its node and of their messages.
+#[actor]
+struct Listener(u64, Arc<AtomicU64>);
+
+#[actor]
+impl Listener {
+    #[init]
+    fn new(members: u64, heard: Arc<AtomicU64>) -> Self {
+        Self(members, heard)
+    }
+
+    pub fn hear(&mut self, sent_at: Duration) {
+        if (self.1.fetch_add(1, Ordering::Relaxed) + 1).is_multiple_of(self.0) {
+            report(&Report::Heard(
+                now().saturating_sub(sent_at).as_micros() as u64
+            ));
+        }
     }
 }
 
@@ -85,7 +106,7 @@ pub async fn node(file: &Path) -> Outcome {
     let builder = builder.keyed(CARTS, |_| Cart::spec().stop_after_idle(IDLE));
     let cluster = builder.join().await?;
     let carts = cluster.keyed(CARTS);
-    report(Report::Done);
+    report(&Report::Done);
     let (mut orders, stops) = (BufReader::new(tokio::io::stdin()).lines(), Arc::default());
     let mut callers = JoinSet::new();
     while let Some(order) = orders.next_line().await? {
@@ -107,8 +128,32 @@ pub async fn node(file: &Path) -> Outcome {
                     tokio::time::sleep(RETRY_PAUSE).await;
                 }
             }
+            Order::Leave => {
+                cluster.leave().await?;
+                report(&Report::Done);
+                return Ok(STDOUT.lock().map_err(|it| it.to_string())?.flush()?);
+            }
+            Order::Request { keys, each } => {
+                let callers = (0..READERS).map(|first| request(carts.clone(), first, keys, each));
+                let ends = callers.collect::<JoinSet<_>>().join_all().await;
+                ends.into_iter().collect::<Result<(), _>>()?;
+            }
+            Order::Join(members) => {
+                let spec = Listener::spec(members, Arc::default()).group(LISTENERS);
+                for _ in 0..members {
+                    cluster.system().spawn(spec.clone()).await?;
+                }
+            }
+            Order::Broadcast(members) => {
+                let group = cluster.group(LISTENERS);
+                while group.len() as u64 != members {
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                }
+                let sent_at = now();
+                group.cast_all(|it| it.hear(sent_at));
+            }
         }
-        report(Report::Done);
+        report(&Report::Done);
     }
     Ok(())
 }
@@ -122,15 +167,31 @@ async fn call(carts: KeyedActors<Cart>, calls: Calls, caller: u64, stops: Arc<At
         let count = loop {
             match cart.add(key, calls.sleeps, calls.remind_at).await {
                 Ok(Ok(count)) => break count,
-                _ => tokio::time::sleep(RETRY_PAUSE).await,
+                failed => report(&Report::Failed(format!("{failed:?}"))),
             }
+            tokio::time::sleep(RETRY_PAUSE).await;
         };
         let micros = begun.elapsed().as_micros() as u64;
-        report(Report::Saved(key, count.into(), micros));
+        report(&Report::Saved(key, count.into(), micros));
         if stops.load(Ordering::Relaxed) {
             return;
         }
     }
+}
+
+/// Makes the requests to a part of the carts. Only `once` repeats a call.
+async fn request(carts: KeyedActors<Cart>, first: u64, keys: u64, each: u64) -> Result<(), String> {
+    for number in 1..=each {
+        for key in (first..keys).step_by(READERS as usize) {
+            let cart = carts.get(&name(key));
+            let added = cart.add(key, false, None).once(number.to_string());
+            match added.timeout(Duration::from_mins(5)).await {
+                Ok(Ok(count)) => report(&Report::Answered(key, number, count.into())),
+                failed => return Err(format!("the request {number} of {key}: {failed:?}")),
+            }
+        }
+    }
+    Ok(())
 }
 
 async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
@@ -138,14 +199,14 @@ async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
     while cursor.next().await?.is_some() {
         listed += 1;
     }
-    report(Report::Listed(listed));
+    report(&Report::Listed(listed));
     let mut readers = JoinSet::new();
     for reader in 0..READERS {
         let carts = carts.clone();
         readers.spawn(async move {
             for key in (reader..keys).step_by(READERS as usize) {
                 let items = carts.saved::<Items>(&name(key)).await?;
-                report(Report::Read(key, items.map_or(0, |it| it.count.into())));
+                report(&Report::Read(key, items.map_or(0, |it| it.count.into())));
             }
             Ok::<_, quorate_regions::ReadError>(())
         });
@@ -170,8 +231,13 @@ fn name(key: u64) -> String {
     format!("{:016x}", key.wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
 
-fn report(report: Report) {
-    if let (Ok(mut stdout), Ok(line)) = (STDOUT.lock(), serde_json::to_string(&report)) {
+/// Returns the time since 1970. All nodes are on one machine.
+fn now() -> Duration {
+    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default()
+}
+
+fn report(report: &Report) {
+    if let (Ok(mut stdout), Ok(line)) = (STDOUT.lock(), serde_json::to_string(report)) {
         // Without a driver, this process is about to be killed.
         let _ = writeln!(stdout, "{line}");
     }

@@ -13,6 +13,14 @@ pub(super) enum Order {
     Read(u64),
     /// Waits until this node votes, and has applied its log.
     Vote,
+    /// Leaves the cluster, and ends.
+    Leave,
+    /// Makes so many requests with a key to each of so many carts, one after another.
+    Request { keys: u64, each: u64 },
+    /// Starts so many members of the group.
+    Join(u64),
+    /// Waits until the group has so many members, and casts to all.
+    Broadcast(u64),
 }
 
 /// The work of some callers.
@@ -32,7 +40,7 @@ pub(super) struct Calls {
 }
 
 /// A line of a node.
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Report {
     Done,
     /// A key, its count after a confirmed save, and the microseconds of the call with repetitions.
@@ -43,4 +51,10 @@ pub(super) enum Report {
     Listed(u64),
     /// A key whose reminder has run.
     Reminded(u64),
+    /// The error of a call, which is then repeated.
+    Failed(String),
+    /// A key, the number of a request to it, and the count in the reply.
+    Answered(u64, u64, u64),
+    /// The microseconds from a cast to the group until the last member on this node has had it.
+    Heard(u64),
 }

@@ -11,6 +11,8 @@ use super::protocol::{Calls, Order};
 use super::testbed::{CALLER, Testbed};
 use crate::three_regions::layout::Ports;
 
+/// The region of each node. The last two join later, so that a voter can lose its disk.
+const REGIONS: [&str; 5] = ["east", "south", "west", "east", "east"];
 const ALL: &[usize] = &[0, 1, 2, 3, 4];
 const FIRST: &[usize] = &[0, 1, 2];
 const EAST: &[usize] = &[0, 3, 4];
@@ -27,7 +29,9 @@ const ROUNDS: u64 = 5;
 pub async fn run(dir: &Path, sizes: &[u64], measured: Duration) -> Outcome {
     let (mut ports, mut testbeds) = (Ports::new(), Vec::new());
     for keys in sizes {
-        testbeds.push(Testbed::new(dir, *keys, &mut ports)?);
+        let mut testbed = Testbed::new(dir.join(keys.to_string()), &REGIONS, *keys, &mut ports)?;
+        testbed.listed = FIRST.len();
+        testbeds.push(testbed);
     }
     let all = &mut testbeds[..];
     row("keys", all, async |it| Ok(it.keys.to_string())).await?;
@@ -87,7 +91,7 @@ fn everywhere(testbed: &Testbed) -> Calls {
 }
 
 /// Returns calls that go once through up to so many keys, which are spread over all.
-fn sample(testbed: &Testbed, keys_max: u64) -> Calls {
+pub(super) fn sample(testbed: &Testbed, keys_max: u64) -> Calls {
     let keys = testbed.keys.min(keys_max);
     Calls {
         step: testbed.keys / keys,
@@ -148,12 +152,13 @@ async fn rates(title: &str, testbeds: &mut [Testbed], sleeps: bool, measured: Du
 }
 
 /// Runs `event` beside calls. Returns the sorted microseconds of the calls, and the event's time.
-async fn beside(
+pub(super) async fn beside(
     testbed: &mut Testbed,
     calls: Calls,
     event: impl AsyncFnOnce(&mut Testbed) -> Outcome,
 ) -> Outcome<(Vec<u64>, Duration)> {
     testbed.seen().calls.clear();
+    testbed.seen().errors.clear();
     testbed.order(CALLER, Order::Call(calls)).await?;
     let begun = Instant::now();
     event(testbed).await?;
@@ -313,7 +318,7 @@ fn meanwhile(times: &[u64], took: Duration) -> String {
 }
 
 /// Returns the time within which this share of the sorted calls has ended.
-fn millis(sorted: &[u64], share: f64) -> String {
+pub(super) fn millis(sorted: &[u64], share: f64) -> String {
     let count = sorted.len() as f64 * share;
     let mut within = sorted
         .iter()

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -18,8 +18,6 @@ use super::Outcome;
 use super::protocol::{Order, Report};
 use crate::three_regions::layout::Ports;
 
-/// The region of each node. The last two join later, so that a voter can lose its disk.
-const REGIONS: [&str; 5] = ["east", "south", "west", "east", "east"];
 /// The node with the callers.
 pub(super) const CALLER: usize = 1;
 /// Far longer than any order takes.
@@ -27,6 +25,8 @@ const PATIENCE: Duration = Duration::from_mins(30);
 
 pub(super) struct Testbed {
     pub(super) keys: u64,
+    /// The region of each node.
+    regions: &'static [&'static str],
     dir: PathBuf,
     addresses: Vec<SocketAddr>,
     nodes: Vec<Option<Node>>,
@@ -49,6 +49,12 @@ pub(super) struct Seen {
     counts: Vec<u64>,
     /// The microseconds of each confirmed call since this list was last taken.
     pub(super) calls: Vec<u64>,
+    /// The errors of calls since this list was last taken.
+    pub(super) errors: Vec<String>,
+    /// The number of answers to requests with a key.
+    pub(super) answered: u64,
+    /// The microseconds after which a node's last member has had a message to its group.
+    pub(super) heard: Vec<u64>,
     pub(super) reminded: BTreeSet<u64>,
     pub(super) listed: u64,
     pub(super) read: u64,
@@ -56,8 +62,12 @@ pub(super) struct Seen {
 }
 
 impl Testbed {
-    pub(super) fn new(dir: &Path, keys: u64, ports: &mut Ports) -> Outcome<Self> {
-        let dir = dir.join(keys.to_string());
+    pub(super) fn new(
+        dir: PathBuf,
+        regions: &'static [&'static str],
+        keys: u64,
+        ports: &mut Ports,
+    ) -> Outcome<Self> {
         fs::create_dir(&dir)?;
         let seen = Seen {
             counts: vec![0; keys as usize],
@@ -65,13 +75,14 @@ impl Testbed {
         };
         Ok(Self {
             keys,
+            regions,
             dir,
-            addresses: REGIONS
+            addresses: regions
                 .iter()
                 .map(|_| ports.take())
                 .collect::<Result<_, _>>()?,
-            nodes: REGIONS.iter().map(|_| None).collect(),
-            listed: 3,
+            nodes: regions.iter().map(|_| None).collect(),
+            listed: regions.len(),
             lost_group: None,
             seen: Arc::new(Mutex::new(seen)),
         })
@@ -124,6 +135,14 @@ impl Testbed {
 
     /// Lets a node carry out an order. Fails if any report so far has broken a promise.
     pub(super) async fn order(&mut self, node: usize, order: Order) -> Outcome {
+        self.send(node, order).await?;
+        self.done(node).await?;
+        let broken = self.seen().broken.clone();
+        broken.map_or(Ok(()), |why| Err(why.into()))
+    }
+
+    /// Gives a node an order, and does not wait for it.
+    pub(super) async fn send(&mut self, node: usize, order: Order) -> Outcome {
         let stdin = self.nodes[node]
             .as_mut()
             .and_then(|it| it.child.stdin.as_mut());
@@ -132,11 +151,7 @@ impl Testbed {
             .ok_or("the node is down")?
             .write_all(line.as_bytes())
             .await?;
-        self.done(node).await?;
-        self.seen()
-            .broken
-            .clone()
-            .map_or(Ok(()), |why| Err(why.into()))
+        Ok(())
     }
 
     async fn done(&mut self, node: usize) -> Outcome {
@@ -192,7 +207,7 @@ impl Testbed {
 
     /// Returns the most disk that this file takes at any node, in bytes.
     pub(super) fn disk(&self, file: &str) -> u64 {
-        let files = (0..REGIONS.len()).map(|node| self.data(node).join(file).metadata());
+        let files = (0..self.regions.len()).map(|node| self.data(node).join(file).metadata());
         files
             .flatten()
             .map(|it| it.blocks() * 512)
@@ -205,12 +220,13 @@ impl Testbed {
             "cluster.name = 'records'\n\
              node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n\
              formation.stable_margin = '200ms'\n",
-            REGIONS[node],
+            self.regions[node],
             self.addresses[node],
             self.data(node).display(),
         );
-        for region in BTreeSet::from(REGIONS) {
-            let nodes = REGIONS
+        for region in self.regions.iter().copied().collect::<BTreeSet<_>>() {
+            let nodes = self
+                .regions
                 .iter()
                 .zip(&self.addresses[..self.listed])
                 .filter(|it| *it.0 == region);
@@ -255,6 +271,16 @@ impl Seen {
                 self.read += 1;
                 (key, count, self.counts[key as usize])
             }
+            Report::Answered(key, request, count) => {
+                self.answered += 1;
+                if request != count {
+                    let why = format!("the request {request} of the key {key} has counted {count}");
+                    self.broken.get_or_insert(why);
+                }
+                return;
+            }
+            Report::Failed(error) => return self.errors.push(error),
+            Report::Heard(micros) => return self.heard.push(micros),
             Report::Listed(keys) => return self.listed = keys,
             Report::Reminded(key) => return self.reminded.extend([key]),
             Report::Done => return,

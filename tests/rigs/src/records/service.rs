@@ -1,0 +1,151 @@
+//! Measures a planned stop, repeated requests and a large group.
+//!
+//! The run fails when a call fails during a planned stop, a request has not had its effect exactly
+//! once, or a member misses a message. It only prints times.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::Outcome;
+use super::protocol::{Calls, Order};
+use super::run::{beside, millis, sample};
+use super::testbed::{CALLER, Seen, Testbed};
+use crate::three_regions::layout::Ports;
+
+const THREE_REGIONS: &[&str] = &["east", "south", "west"];
+const ONE_REGION: &[&str] = &["east"; 3];
+const NINE_NODES: &[&str] = &[
+    "east", "east", "east", "south", "south", "south", "west", "west", "west",
+];
+const ALL: [usize; 9] = [0, 1, 2, 3, 4, 5, 6, 7, 8];
+/// The requests with a key that each cart gets.
+const REQUESTS_EACH: u64 = 100;
+const KILLS: u64 = 8;
+const BROADCASTS: usize = 21;
+/// Far longer than any wait takes.
+const PATIENCE: Duration = Duration::from_mins(10);
+
+/// Runs all three with `actors` actors, and with ten times as many requests.
+pub async fn service(dir: &Path, actors: u64) -> Outcome {
+    let mut ports = Ports::new();
+    let mut start = async |name, regions: &'static [&str], keys| {
+        let mut testbed = Testbed::new(dir.join(name), regions, keys, &mut ports)?;
+        testbed.start(&ALL[..regions.len()]).await?;
+        Outcome::Ok(testbed)
+    };
+    for (name, regions) in [("three regions", THREE_REGIONS), ("one region", ONE_REGION)] {
+        let stops = planned_stops(start(name, regions, actors).await?).await?;
+        println!("| planned stops, {name} | {stops} |");
+    }
+    let keys = 10 * actors / REQUESTS_EACH;
+    let requests = repeated_requests(start("requests", THREE_REGIONS, keys).await?).await?;
+    println!("| repeated requests | {requests} |");
+    let group = broadcasts(start("group", NINE_NODES, 0).await?, actors).await?;
+    println!("| a cast to a group | {group} |");
+    Ok(())
+}
+
+/// Lets each node but the callers' leave and come back, twice, while all actors are awake.
+async fn planned_stops(mut testbed: Testbed) -> Outcome<String> {
+    let mut calls = Calls {
+        sleeps: false,
+        ..sample(&testbed, u64::MAX)
+    };
+    let mut cells = Vec::new();
+    for node in [0, 2, 0, 2] {
+        for voter in 0..3 {
+            testbed.order(voter, Order::Vote).await?;
+        }
+        // Time for a node that is back to get its shards.
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        calls.repeats = false;
+        testbed.order(CALLER, Order::Call(calls)).await?;
+        calls.repeats = true;
+        let mut left_after = Duration::ZERO;
+        let (times, _) = beside(&mut testbed, calls, async |testbed| {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            let begun = Instant::now();
+            testbed.order(node, Order::Leave).await?;
+            left_after = begun.elapsed();
+            // A call that the end of the node has hit would show only now.
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            Ok(())
+        })
+        .await?;
+        if let Some(error) = testbed.seen().errors.first() {
+            return Err(format!("a call has failed during a planned stop: {error}").into());
+        }
+        cells.push(format!("{} ({left_after:.1?})", millis(&times, 1.0)));
+        testbed.kill(&[node]).await?;
+        testbed.start(&[node]).await?;
+    }
+    testbed.kill(&ALL[..3]).await?;
+    Ok(format!("longest call (the stop): {}", cells.join(", ")))
+}
+
+/// Makes all requests while nodes are killed, and then all of them again from another node.
+async fn repeated_requests(mut testbed: Testbed) -> Outcome<String> {
+    let (keys, each, begun) = (testbed.keys, REQUESTS_EACH, Instant::now());
+    let (order, requests) = (Order::Request { keys, each }, keys * each);
+    testbed.send(CALLER, order).await?;
+    for kill in 1..=KILLS {
+        until(&testbed, |it| it.answered >= requests * kill / (KILLS + 1)).await?;
+        // The callers die last, with requests on their way.
+        let node = if kill == KILLS {
+            CALLER
+        } else {
+            2 * (kill as usize % 2)
+        };
+        testbed.kill(&[node]).await?;
+        testbed.start(&[node]).await?;
+    }
+    for node in [CALLER, 0] {
+        testbed.seen().answered = 0;
+        testbed.order(node, order).await?;
+        if testbed.seen().answered != requests {
+            return Err("a request has no answer".into());
+        }
+    }
+    // One more request shows that no repetition has counted.
+    let each = each + 1;
+    testbed.order(2, Order::Request { keys, each }).await?;
+    testbed.kill(&ALL[..3]).await?;
+    Ok(format!(
+        "{requests}, each made three times or more, with {KILLS} kills: each counted once; {:.0?}",
+        begun.elapsed()
+    ))
+}
+
+async fn broadcasts(mut testbed: Testbed, members: u64) -> Outcome<String> {
+    let (nodes, begun) = (NINE_NODES.len(), Instant::now());
+    for node in 0..nodes {
+        let share = (members + node as u64) / nodes as u64;
+        testbed.order(node, Order::Join(share)).await?;
+    }
+    let (mut times, mut known_after) = (Vec::new(), None);
+    for round in 0..BROADCASTS {
+        testbed
+            .order(round % nodes, Order::Broadcast(members))
+            .await?;
+        known_after.get_or_insert(begun.elapsed());
+        until(&testbed, |it| it.heard.len() == nodes).await?;
+        times.extend(testbed.seen().heard.drain(..).max());
+    }
+    testbed.kill(&ALL).await?;
+    times.sort_unstable();
+    Ok(format!(
+        "all {members} members have it after {}, at worst {}; started and known after {:.1?}",
+        millis(&times, 0.5),
+        millis(&times, 1.0),
+        known_after.unwrap_or_default()
+    ))
+}
+
+async fn until(testbed: &Testbed, is_met: impl Fn(&Seen) -> bool) -> Outcome {
+    let waiting = async {
+        while !is_met(&testbed.seen()) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    };
+    Ok(tokio::time::timeout(PATIENCE, waiting).await?)
+}
