@@ -15,5 +15,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    examples::three_regions::main()
+    rigs::three_regions::main()
 }

@@ -23,7 +23,8 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 24] = [
+const PURE: [&str; 26] = [
+    "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -41,6 +42,7 @@ const PURE: [&str; 24] = [
     "regions/src/discovery/cache",
     "regions/src/storage/clock_table",
     "regions/src/formation",
+    "regions/src/groups/table",
     "regions/src/hosting/keyed/schedule",
     "regions/src/hosting/saved/marker",
     "regions/src/lease",
@@ -442,7 +444,7 @@ fn no_library_or_program_is_a_benchmark() {
         let mut targets = usize::from(folder.join("src/lib.rs").is_file())
             + usize::from(folder.join("src/main.rs").is_file());
         targets += fs::read_dir(folder.join("src/bin")).map_or(0, Iterator::count);
-        assert!(targets > 0, "{package}");
+        assert!(targets > 0 || package == "examples", "{package}");
         let manifest = read(&format!("{package}/Cargo.toml"));
         assert_eq!(
             manifest

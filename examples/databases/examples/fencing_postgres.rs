@@ -2,10 +2,12 @@
 //! instance, which was paused and has been replaced. It replaces the schema `fencing_example`:
 //! `DATABASE_URL=postgres://user:password@localhost/test cargo run --example fencing_postgres`.
 
-use databases::StockError;
+mod stock_error;
+
 use quorate::prelude::*;
 use quorate_regions::{Cluster, MainError};
 use rigs::fencing::{Node, Role};
+use stock_error::StockError;
 use tokio_postgres::{Client, GenericClient, NoTls, Transaction};
 
 static STOCK: Name<Stock> = Name::new("stock");

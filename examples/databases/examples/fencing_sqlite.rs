@@ -1,11 +1,13 @@
 //! A singleton that keeps its data in SQLite. The database refuses the write of an old instance,
 //! which was paused and has been replaced. `cargo run --example fencing_sqlite`.
 
-use databases::StockError;
+mod stock_error;
+
 use quorate::prelude::*;
 use quorate_regions::{Cluster, MainError};
 use rigs::fencing::{Node, Role};
 use rusqlite::{Connection, Transaction, TransactionBehavior};
+use stock_error::StockError;
 
 static STOCK: Name<Stock> = Name::new("stock");
 

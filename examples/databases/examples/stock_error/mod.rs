@@ -8,7 +8,7 @@ use quorate::prelude::*;
 /// Why the stock was not read or written.
 #[message]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StockError {
+pub(crate) enum StockError {
     /// A newer instance has taken over. Nothing was written.
     Replaced,
     /// The database has failed. If it failed during the commit, the data may have been written.

@@ -1,0 +1,30 @@
+# compose.yaml
+x-shop: &shop
+  build: { context: ../.., dockerfile: examples/shop/Dockerfile }
+  restart: unless-stopped
+  stop_grace_period: 60s
+  secrets: [{ source: shop, target: /run/secrets/shop/secret }]
+  configs: [{ source: regions, target: /etc/shop/regions.toml }]
+
+services:
+  us-east:
+    <<: *shop
+    hostname: us-east
+    environment: { QUORATE_NODE_REGION: us-east }
+    ports: ["127.0.0.1:8080:8080"]
+    volumes: ["us-east:/var/lib/shop"]
+  us-west:
+    <<: *shop
+    hostname: us-west
+    environment: { QUORATE_NODE_REGION: us-west }
+    ports: ["127.0.0.1:8081:8080"]
+    volumes: ["us-west:/var/lib/shop"]
+  eu-central:
+    <<: *shop
+    hostname: eu-central
+    environment: { QUORATE_NODE_REGION: eu-central }
+    volumes: ["eu-central:/var/lib/shop"]
+
+volumes: { us-east: {}, us-west: {}, eu-central: {} }
+configs: { regions: { file: ./compose.toml } }
+secrets: { shop: { file: ./secret } }

@@ -1,0 +1,122 @@
+//! The HTTP API. Each change is a `PUT` with an id of the client's choice, and may be repeated.
+
+use std::collections::BTreeMap;
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, put};
+use axum::{Json, Router};
+use quorate_regions::prelude::*;
+use quorate_regions::{Readiness, StartChildError};
+
+use crate::TIMEOUT;
+use crate::cart::{CARTS, Cart, Contents};
+use crate::importer::IMPORTERS;
+use crate::product::PRODUCTS;
+
+/// Returns the routes. Any node answers any request.
+pub fn routes(cluster: &Cluster) -> Router {
+    Router::new()
+        .route("/carts/{customer}", get(show))
+        .route("/carts/{customer}/items/{id}", put(add))
+        .route("/carts/{customer}/orders/{id}", put(check_out))
+        .route("/imports/{id}", put(import))
+        .with_state(cluster.system().clone())
+        .route("/ready", get(ready).with_state(cluster.readiness()))
+}
+
+async fn show(shop: State<System>, Path(customer): Path<String>) -> Answer<Contents> {
+    let cart = cart_of(&shop, &customer)?;
+    Ok(Json(cart.contents().timeout(TIMEOUT).await?))
+}
+
+async fn add(
+    shop: State<System>,
+    Path((customer, id)): Path<(String, String)>,
+    Json(item): Json<String>,
+) -> Answer<u64> {
+    let product = shop.keyed(PRODUCTS).get(&item);
+    let price = product.price().timeout(TIMEOUT).await?;
+    price.ok_or(Failure(StatusCode::NOT_FOUND, "no such product".into()))?;
+    let cart = cart_of(&shop, &customer)?;
+    let count = cart.add(item).once(format!("item {id}"));
+    Ok(Json(count.timeout(TIMEOUT).await??))
+}
+
+async fn check_out(
+    shop: State<System>,
+    Path((customer, id)): Path<(String, String)>,
+) -> Answer<u64> {
+    let cart = cart_of(&shop, &customer)?;
+    let order = cart.check_out().once(format!("order {id}"));
+    let order = order.timeout(TIMEOUT).await??;
+    order
+        .map(Json)
+        .ok_or(Failure(StatusCode::CONFLICT, "the cart is empty".into()))
+}
+
+async fn import(
+    shop: State<System>,
+    Path(id): Path<String>,
+    Json(prices): Json<BTreeMap<String, u32>>,
+) -> Result<StatusCode, Failure> {
+    match shop
+        .supervisor(IMPORTERS)
+        .start(&id, Vec::from_iter(prices))
+        .await
+    {
+        Ok(_) | Err(StartChildError::AlreadyStarted(_)) => Ok(StatusCode::ACCEPTED),
+        Err(error) => Err(Failure::unavailable(error)),
+    }
+}
+
+async fn ready(node: State<Readiness>) -> StatusCode {
+    if node.is_ready() {
+        StatusCode::OK
+    } else {
+        StatusCode::SERVICE_UNAVAILABLE
+    }
+}
+
+fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, Failure> {
+    // The name becomes a part of the key of each invoice, which has at most 256 bytes.
+    if customer.len() > 200 {
+        return Err(Failure(StatusCode::NOT_FOUND, "no such customer".into()));
+    }
+    Ok(shop.keyed(CARTS).get(customer))
+}
+
+type Answer<T> = Result<Json<T>, Failure>;
+
+/// The answer to a request that has failed. After 503, the client repeats it with the same id.
+struct Failure(StatusCode, String);
+
+impl Failure {
+    fn unavailable(error: impl ToString) -> Self {
+        Self(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
+    }
+}
+
+impl From<CallError> for Failure {
+    fn from(error: CallError) -> Self {
+        let status = match error {
+            CallError::KeyReused | CallError::KeyTooLong => StatusCode::UNPROCESSABLE_ENTITY,
+            CallError::TooManyKeys => StatusCode::TOO_MANY_REQUESTS,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        Self(status, error.to_string())
+    }
+}
+
+impl From<SaveError> for Failure {
+    fn from(error: SaveError) -> Self {
+        Self::unavailable(error)
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.0, self.1).into_response()
+    }
+}

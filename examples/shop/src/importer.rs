@@ -1,0 +1,51 @@
+//! Imports of price lists: supervised children, which run somewhere until they are done.
+
+use std::error::Error;
+
+use quorate_regions::prelude::*;
+
+use crate::TIMEOUT;
+use crate::product::PRODUCTS;
+
+pub static IMPORTERS: Name<ClusterSupervisor<Importer, Prices>> = Name::new("importers");
+
+/// Products with their prices in cents.
+pub type Prices = Vec<(String, u32)>;
+
+/// Imports one list. After a failure or on another node, it goes on where it was.
+#[actor(restart = transient)]
+pub struct Importer {
+    prices: Prices,
+    imported: u64,
+}
+
+#[actor]
+impl Importer {
+    #[init]
+    fn open(prices: Prices, #[saved] imported: Option<u64>, cx: &mut Context<Self>) -> Self {
+        cx.go_on();
+        let imported = imported.unwrap_or(0);
+        Self { prices, imported }
+    }
+
+    #[continued]
+    async fn work(&mut self, cx: &mut Context<Self>) {
+        if let Err(error) = self.import_next(cx).await {
+            cx.fail(error);
+        }
+    }
+
+    async fn import_next(&mut self, cx: &mut Context<Self>) -> Result<(), Box<dyn Error>> {
+        let Some((name, cents)) = self.prices.get(self.imported as usize) else {
+            cx.stop();
+            return Ok(());
+        };
+        // Setting a price twice does no harm, so this call needs no key.
+        let product = cx.keyed(PRODUCTS).get(name);
+        product.set_price(*cents).timeout(TIMEOUT).await??;
+        self.imported += 1;
+        cx.save(&self.imported).await?;
+        cx.go_on();
+        Ok(())
+    }
+}

@@ -1,0 +1,26 @@
+//! A shop that loses no item and bills no order twice, whichever node or region dies.
+
+pub mod cart;
+mod http;
+pub mod importer;
+pub mod invoices;
+pub mod product;
+
+use quorate_regions::prelude::*;
+
+use cart::{CARTS, Cart};
+pub use http::routes;
+use importer::{IMPORTERS, Importer};
+use invoices::{INVOICES, Invoices};
+use product::{PRODUCTS, Product};
+
+/// The time limit of a call. It is longer than a fail-over, so that a lost node only delays it.
+pub const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Registers the actors, for `main` and for the tests.
+pub fn actors(node: ClusterBuilder) -> ClusterBuilder {
+    node.keyed(CARTS, |customer| Cart::spec(customer.to_owned()))
+        .keyed(PRODUCTS, |_name| Product::spec())
+        .singleton(INVOICES, Invoices::spec())
+        .supervisor(IMPORTERS, |_id, prices| Importer::spec(prices))
+}
