@@ -241,7 +241,7 @@ async fn lose_voter(testbed: &mut Testbed) -> Outcome<String> {
     })
     .await?;
     Ok(format!(
-        "votes after {took:.1?}; {}",
+        "has caught up after {took:.1?}; {}",
         meanwhile(&times, took)
     ))
 }
