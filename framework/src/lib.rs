@@ -231,7 +231,8 @@ pub use crate::actor::raw_ref::RawRef;
 pub use crate::actor::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;
 pub use crate::actor::request::{
-    Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, Method, Request,
+    Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, HandlerError, Method,
+    Request,
 };
 pub use crate::actor::saved::{
     ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, Saving, StateStore, Stateful,

@@ -1,6 +1,7 @@
 //! The names that most programs of a cluster need, with those of `quorate::prelude`:
 //! `use quorate_regions::prelude::*;`.
 
+pub use quorate::HandlerError;
 pub use quorate::prelude::*;
 
 pub use crate::config::Config;

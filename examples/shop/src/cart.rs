@@ -82,17 +82,15 @@ impl Cart {
     }
 
     /// Gives an order its invoice. After an error, the reminder comes again.
-    pub(crate) async fn bill(&mut self, order: u64, cx: &mut Context<Self>) -> Result<(), String> {
-        let number = self
-            .invoices
-            .number()
-            .once(format!("{}/{order}", self.customer));
-        let number = number.timeout(TIMEOUT).await.map_err(|it| it.to_string())?;
-        self.contents.orders[order as usize].invoice = Some(number.map_err(|it| it.to_string())?);
-        cx.save(&self.contents)
-            .done()
-            .await
-            .map_err(|it| it.to_string())
+    pub(crate) async fn bill(
+        &mut self,
+        order: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<(), HandlerError> {
+        let key = format!("{}/{order}", self.customer);
+        let number = self.invoices.number().once(key).timeout(TIMEOUT).await??;
+        self.contents.orders[order as usize].invoice = Some(number);
+        Ok(cx.save(&self.contents).done().await?)
     }
 
     pub(crate) async fn abandon(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {

@@ -7,8 +7,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, put};
 use axum::{Json, Router};
+use quorate_regions::Readiness;
 use quorate_regions::prelude::*;
-use quorate_regions::{Readiness, StartChildError};
 
 use crate::TIMEOUT;
 use crate::cart::{CARTS, Cart, Contents};
@@ -38,7 +38,7 @@ async fn add(
 ) -> Answer<u64> {
     let product = shop.keyed(PRODUCTS).get(&item);
     let price = product.price().timeout(TIMEOUT).await?;
-    price.ok_or(Failure(StatusCode::NOT_FOUND, "no such product".into()))?;
+    price.ok_or(HandlerError::new(404, "no such product"))?;
     let cart = cart_of(&shop, &customer)?;
     let count = cart.add(item).once(format!("item {id}"));
     Ok(Json(count.timeout(TIMEOUT).await??))
@@ -51,9 +51,9 @@ async fn check_out(
     let cart = cart_of(&shop, &customer)?;
     let order = cart.check_out().once(format!("order {id}"));
     let order = order.timeout(TIMEOUT).await??;
-    order
-        .map(Json)
-        .ok_or(Failure(StatusCode::CONFLICT, "the cart is empty".into()))
+    Ok(Json(
+        order.ok_or(HandlerError::new(409, "the cart is empty"))?,
+    ))
 }
 
 async fn import(
@@ -61,28 +61,19 @@ async fn import(
     Path(id): Path<String>,
     Json(prices): Json<BTreeMap<String, u32>>,
 ) -> Result<StatusCode, Failure> {
-    match shop
-        .supervisor(IMPORTERS)
-        .start(&id, Vec::from_iter(prices))
-        .await
-    {
-        Ok(_) | Err(StartChildError::AlreadyStarted(_)) => Ok(StatusCode::ACCEPTED),
-        Err(error) => Err(Failure::unavailable(error)),
-    }
+    let importers = shop.supervisor(IMPORTERS);
+    importers.start_or_get(&id, Vec::from_iter(prices)).await?;
+    Ok(StatusCode::ACCEPTED)
 }
 
-async fn ready(node: State<Readiness>) -> StatusCode {
-    if node.is_ready() {
-        StatusCode::OK
-    } else {
-        StatusCode::SERVICE_UNAVAILABLE
-    }
+async fn ready(node: State<Readiness>) -> Result<(), Failure> {
+    Ok(node.check()?)
 }
 
-fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, Failure> {
+fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, HandlerError> {
     // The name becomes a part of the key of each invoice, which has at most 256 bytes.
     if customer.len() > 200 {
-        return Err(Failure(StatusCode::NOT_FOUND, "no such customer".into()));
+        return Err(HandlerError::new(404, "no such customer"));
     }
     Ok(shop.keyed(CARTS).get(customer))
 }
@@ -90,33 +81,18 @@ fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, Failure> {
 type Answer<T> = Result<Json<T>, Failure>;
 
 /// The answer to a request that has failed. After 503, the client repeats it with the same id.
-struct Failure(StatusCode, String);
+struct Failure(HandlerError);
 
-impl Failure {
-    fn unavailable(error: impl ToString) -> Self {
-        Self(StatusCode::SERVICE_UNAVAILABLE, error.to_string())
-    }
-}
-
-impl From<CallError> for Failure {
-    fn from(error: CallError) -> Self {
-        let status = match error {
-            CallError::KeyReused | CallError::KeyTooLong => StatusCode::UNPROCESSABLE_ENTITY,
-            CallError::TooManyKeys => StatusCode::TOO_MANY_REQUESTS,
-            _ => StatusCode::SERVICE_UNAVAILABLE,
-        };
-        Self(status, error.to_string())
-    }
-}
-
-impl From<SaveError> for Failure {
-    fn from(error: SaveError) -> Self {
-        Self::unavailable(error)
+impl<E: Into<HandlerError>> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Self(error.into())
     }
 }
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response {
-        (self.0, self.1).into_response()
+        let status =
+            StatusCode::from_u16(self.0.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+        (status, self.0.to_string()).into_response()
     }
 }

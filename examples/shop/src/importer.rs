@@ -1,7 +1,5 @@
 //! Imports of price lists: supervised children, which run somewhere until they are done.
 
-use std::error::Error;
-
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
@@ -35,7 +33,7 @@ impl Importer {
         }
     }
 
-    async fn import_next(&mut self, cx: &mut Context<Self>) -> Result<(), Box<dyn Error>> {
+    async fn import_next(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
         let Some((name, cents)) = self.prices.get(self.imported as usize) else {
             cx.stop();
             return Ok(());

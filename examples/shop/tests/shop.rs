@@ -14,38 +14,23 @@ async fn start() -> Result<TestCluster, MainError> {
     Ok(TestCluster::start(&[("east", 1), ("west", 1), ("south", 1)], shop::actors).await?)
 }
 
-/// Waits for the effect of a reminder or of a child.
-async fn until(is_met: impl AsyncFn() -> bool) -> Outcome {
-    let waiting = async {
-        while !is_met().await {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    Ok(tokio::time::timeout(PATIENCE, waiting).await?)
-}
-
 #[tokio::test]
 async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> Outcome {
     let cluster = start().await?;
     for region in ["east", "west"] {
         let cart = cluster.node(region, 0).keyed(CARTS).get("ann");
-        assert_eq!(
-            cart.add("tea".into()).once("a").timeout(PATIENCE).await??,
-            1
-        );
-        assert_eq!(
-            cart.check_out().once("b").timeout(PATIENCE).await??,
-            Some(0)
-        );
+        let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
+        let order = cart.check_out().once("b").timeout(PATIENCE).await??;
+        assert_eq!((items, order), (1, Some(0)));
         cluster.kill("east").await;
     }
     let cart = cluster.node("south", 0).keyed(CARTS).get("ann");
-    until(async || {
+    let is_done = async || {
         cart.contents()
             .await
             .is_ok_and(|it| it.orders[0].invoice == Some(1))
-    })
-    .await
+    };
+    Ok(cluster.until(is_done).await?)
 }
 
 #[tokio::test]
@@ -54,7 +39,8 @@ async fn an_abandoned_cart_is_emptied() -> Outcome {
     let cart = cluster.node("east", 0).keyed(CARTS).get("bob");
     cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
     cluster.pass(2 * ABANDONED_AFTER).await;
-    until(async || cart.contents().await.is_ok_and(|it| it.items.is_empty())).await
+    let is_done = async || cart.contents().await.is_ok_and(|it| it.items.is_empty());
+    Ok(cluster.until(is_done).await?)
 }
 
 #[tokio::test]
@@ -66,5 +52,6 @@ async fn an_import_outlives_a_region() -> Outcome {
     west.supervisor(IMPORTERS).start("teas", prices).await?;
     cluster.kill("east").await;
     let last = west.keyed(PRODUCTS).get("tea 50");
-    until(async || last.price().await == Ok(Some(50))).await
+    let is_done = async || last.price().await == Ok(Some(50));
+    Ok(cluster.until(is_done).await?)
 }

@@ -193,7 +193,7 @@ impl<A: Actor> ChildSpec<A> {
     }
 
     /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
-    /// Nothing is deleted while the actor runs or a reminder waits. An actor that keeps the key of a
+    /// Nothing is deleted while the actor runs or a reminder waits. An actor with the key of a
     /// [request](crate::Request::once) has a lifetime of at least 24 h.
     ///
     /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has

@@ -184,3 +184,22 @@ impl GroupReceiver {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes of each earlier release with groups send these. Add a method for a new message.
+    #[test]
+    fn the_messages_keep_their_shapes() {
+        let methods = GroupReceiver::WIRE.expect("other nodes call it").methods;
+        let shapes: Vec<_> = methods.iter().map(|it| (it.name, it.shape)).collect();
+        assert_eq!(
+            shapes,
+            [
+                ("open", 6_539_202_067_393_828_123),
+                ("update", 13_006_363_938_067_276_620)
+            ]
+        );
+    }
+}

@@ -176,3 +176,40 @@ impl SourceMembers {
         true
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use quorate::{System, actor};
+
+    use super::*;
+
+    #[actor]
+    #[derive(Default)]
+    struct Member;
+
+    #[actor]
+    impl Member {}
+
+    #[tokio::test]
+    async fn a_choice_takes_the_own_region_and_else_the_shortest_round_trip() {
+        let (system, mut table) = (System::new("a"), GroupTable::new("east".into()));
+        let mut members = Vec::new();
+        for (region, millis) in [("far", 90), ("near", 20), ("east", 500)] {
+            let actor = system.spawn(Member::spec()).await.expect("it starts");
+            let join = MemberChange {
+                group: "all".into(),
+                number: 1,
+                address: ActorAddress::of(&actor),
+            };
+            let source = table.open(region.into());
+            assert!(table.measure(source, Duration::from_millis(millis)));
+            assert!(table.measure(source, Duration::from_secs(1)) && table.apply(source, &join));
+            members.push((source, join.address));
+        }
+        for (source, address) in members.iter().rev() {
+            assert_eq!(table.choose("all", 7), address.as_ref());
+            assert_eq!(table.close(*source).len(), 1);
+        }
+        assert_eq!(table.choose("all", 7), None);
+    }
+}

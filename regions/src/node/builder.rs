@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use quorate::__private::SharedLog;
-use quorate::{Actor, ChildSpec, Message, Name, System};
+use quorate::{Actor, ChildSpec, Message, Name, Spec, StartError, System};
 
 use crate::config::{Config, SingletonScope};
 use crate::groups::{GroupExchange, NodeGroups};
@@ -35,6 +36,9 @@ type Registration = (
     &'static str,
     Box<dyn FnOnce(&Registrar<'_>) -> Result<Registered, JoinError> + Send>,
 );
+
+/// Starts a local actor.
+type LocalStart = Box<dyn FnOnce(System) -> BoxFuture<'static, Result<(), StartError>> + Send>;
 
 /// The parts of a starting node that a registration needs.
 struct Registrar<'a> {
@@ -84,6 +88,7 @@ struct Registered {
 pub struct ClusterBuilder {
     config: Config,
     singletons: Vec<Registration>,
+    local: Vec<LocalStart>,
     older: OlderArguments,
 }
 
@@ -92,6 +97,7 @@ impl ClusterBuilder {
         Self {
             config,
             singletons: Vec::new(),
+            local: Vec::new(),
             older: OlderArguments::default(),
         }
     }
@@ -99,6 +105,17 @@ impl ClusterBuilder {
     /// Returns the configuration of the node.
     pub fn config(&self) -> &Config {
         &self.config
+    }
+
+    /// Adds an actor or a supervisor that runs on this node, such as a member of a group.
+    ///
+    /// These are spawned in their order, when the node has joined and before [`join`](Self::join)
+    /// returns. Find one again by its [`name`](ChildSpec::name).
+    pub fn spawn(mut self, spec: impl Spec + 'static) -> Self {
+        self.local.push(Box::new(|system| {
+            Box::pin(async move { system.spawn(spec).await.map(drop) })
+        }));
+        self
     }
 
     /// Adds a singleton that this node can run. The actor is started from `spec` when this node
@@ -293,6 +310,7 @@ impl ClusterBuilder {
         let Self {
             config,
             singletons: registrations,
+            local,
             older,
         } = self;
         let mut admin = Admin::start(&config).await?;
@@ -359,7 +377,7 @@ impl ClusterBuilder {
         let (sessions, view) = (Arc::clone(&node.app_sessions), joined.view.clone());
         let exchange = GroupExchange::start(&names.groups, &node.app, sessions, view, members);
         let exchange = exchange.await.map_err(JoinError::Control)?;
-        Ok(Cluster {
+        let cluster = Cluster {
             _stores: registrar.stores,
             joined,
             sessions: Arc::clone(&node.app_sessions),
@@ -370,6 +388,14 @@ impl ClusterBuilder {
             resources,
             signals: None,
             hosts,
-        })
+        };
+        for start in local {
+            if let Err(error) = start(cluster.system().clone()).await {
+                // The first error is the one to mend.
+                drop(cluster.leave().await);
+                return Err(JoinError::Actor(error));
+            }
+        }
+        Ok(cluster)
     }
 }

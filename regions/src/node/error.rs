@@ -117,6 +117,8 @@ pub enum JoinError {
     Stopped,
     /// The configuration was built by hand and has this mistake.
     Config(&'static str),
+    /// An actor of [`ClusterBuilder::spawn`](crate::ClusterBuilder::spawn) did not start.
+    Actor(quorate::StartError),
 }
 
 impl fmt::Display for JoinError {
@@ -136,6 +138,7 @@ impl fmt::Display for JoinError {
             Self::LifetimeOfSingleton(name) => write!(f, "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {name}"),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
+            Self::Actor(error) => write!(f, "an actor of the program did not start, so the node has left: {error}"),
             Self::Control(error) => write!(f, "an internal actor of the node did not start: {error}"),
             Self::Replica(error) => error.fmt(f),
             Self::Timing(error) => write!(f, "{error}; give all nodes the same timings"),
@@ -155,7 +158,7 @@ impl std::error::Error for JoinError {
             Self::Certificates(error) => Some(error),
             Self::Listen(error) => Some(error),
             Self::Admin(error) | Self::Thread(error) => Some(error),
-            Self::Control(error) => Some(error),
+            Self::Control(error) | Self::Actor(error) => Some(error),
             Self::Replica(error) => Some(error),
             Self::Timing(error) => Some(error),
             Self::Postgres(_)

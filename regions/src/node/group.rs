@@ -42,7 +42,7 @@ pub(super) const EVENTS_MAX: usize = 256;
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An input of the group's task.
-pub(super) enum GroupEvent {
+pub(super) enum RaftGroupEvent {
     /// A formation request from another node.
     Call(FormationCall),
     /// The answer of a contact to a formation request.
@@ -89,7 +89,7 @@ pub(super) struct GroupSettings {
 }
 
 /// The state of the group's task.
-pub(super) struct Group {
+pub(super) struct RaftGroup {
     pub(super) settings: GroupSettings,
     pub(super) clock: HostClock,
     pub(super) formation: Formation,
@@ -100,8 +100,8 @@ pub(super) struct Group {
     pub(super) actors: Arc<RemoteActors<Voter>>,
     pub(super) regions: BTreeMap<RegionName, Arc<RegionClient>>,
     calls: mpsc::Receiver<FormationCall>,
-    events: mpsc::Receiver<GroupEvent>,
-    pub(super) sender: mpsc::Sender<GroupEvent>,
+    events: mpsc::Receiver<RaftGroupEvent>,
+    pub(super) sender: mpsc::Sender<RaftGroupEvent>,
     /// The reason why each region that was asked last has not answered.
     pub(super) silent_regions: BTreeMap<RegionName, String>,
     waiting: BTreeMap<ReplyTo, ReplyPort<Vec<u8>>>,
@@ -137,11 +137,11 @@ pub(super) struct GroupParts {
     pub(super) regions: BTreeMap<RegionName, Arc<RegionClient>>,
     /// Formation requests from other nodes.
     pub(super) calls: mpsc::Receiver<FormationCall>,
-    pub(super) events: mpsc::Receiver<GroupEvent>,
-    pub(super) sender: mpsc::Sender<GroupEvent>,
+    pub(super) events: mpsc::Receiver<RaftGroupEvent>,
+    pub(super) sender: mpsc::Sender<RaftGroupEvent>,
 }
 
-impl Group {
+impl RaftGroup {
     pub(super) fn new(parts: GroupParts) -> Self {
         let GroupParts {
             settings,
@@ -207,7 +207,7 @@ impl Group {
             let event = tokio::select! {
                 biased;
                 event = self.events.recv() => event,
-                Some(call) = self.calls.recv() => Some(GroupEvent::Call(call)),
+                Some(call) = self.calls.recv() => Some(RaftGroupEvent::Call(call)),
                 Ok(()) = contacts.changed() => {
                     self.read_contacts();
                     None
@@ -219,23 +219,23 @@ impl Group {
         }
     }
 
-    fn handle(&mut self, event: Option<GroupEvent>) {
+    fn handle(&mut self, event: Option<RaftGroupEvent>) {
         let now = self.clock.now();
         match event {
-            Some(GroupEvent::Call(FormationCall { request, reply })) => {
+            Some(RaftGroupEvent::Call(FormationCall { request, reply })) => {
                 self.next_reply += 1;
                 let to = ReplyTo(self.next_reply);
                 self.waiting.insert(to, reply);
                 self.formation.handle_request(now, to, request);
             }
-            Some(GroupEvent::Answered {
+            Some(RaftGroupEvent::Answered {
                 contact,
                 seq,
                 status: Ok(status),
             }) => {
                 self.formation.handle_response(now, &contact, seq, status);
             }
-            Some(GroupEvent::Answered {
+            Some(RaftGroupEvent::Answered {
                 contact,
                 seq,
                 status: Err(reason),
@@ -243,29 +243,31 @@ impl Group {
                 self.formation
                     .handle_no_response(now, &contact, seq, reason);
             }
-            Some(GroupEvent::Joined { group, id }) => self.formation.handle_joined(now, group, id),
-            Some(GroupEvent::View(region, Err(reason))) => {
+            Some(RaftGroupEvent::Joined { group, id }) => {
+                self.formation.handle_joined(now, group, id);
+            }
+            Some(RaftGroupEvent::View(region, Err(reason))) => {
                 self.silent_regions.insert(region, reason);
             }
-            Some(GroupEvent::View(_, Ok(view))) => self.cluster.handle_view(now, view),
-            Some(GroupEvent::Asked { formed, is_proved }) => {
+            Some(RaftGroupEvent::View(_, Ok(view))) => self.cluster.handle_view(now, view),
+            Some(RaftGroupEvent::Asked { formed, is_proved }) => {
                 if let Some(dir) = self.dir.as_mut().filter(|_| is_proved) {
                     dir.prove();
                 }
                 self.ready = Some(formed);
             }
-            Some(GroupEvent::Noted(region, highest)) => {
+            Some(RaftGroupEvent::Noted(region, highest)) => {
                 self.recovery.handle_noted(region, highest);
             }
-            Some(GroupEvent::Voted(region, version, vote)) => {
+            Some(RaftGroupEvent::Voted(region, version, vote)) => {
                 self.vote_recovery.handle_vote(region, version, vote);
             }
-            Some(GroupEvent::States(region, after, states)) => {
+            Some(RaftGroupEvent::States(region, after, states)) => {
                 self.recovery.handle_states(&region, after.as_ref(), states);
             }
-            Some(GroupEvent::Imported(tag, answer)) => self.handle_imported(tag, answer),
+            Some(RaftGroupEvent::Imported(tag, answer)) => self.handle_imported(tag, answer),
             // The receiver is gone when the node has joined meanwhile.
-            Some(GroupEvent::Missing(reply)) => drop(reply.send(self.missing(now))),
+            Some(RaftGroupEvent::Missing(reply)) => drop(reply.send(self.missing(now))),
             None => self.formation.handle_timeout(now),
         }
     }

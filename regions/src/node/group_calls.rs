@@ -1,5 +1,5 @@
 //! Requests from the group's task to other nodes. Each runs in a task of its own, and its answer
-//! returns as a [`GroupEvent`].
+//! returns as a [`RaftGroupEvent`].
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::id::{GroupId, RaftId, RaftNode, RegionName};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 use crate::store::{RegionStore, Role};
 
-use super::group::{Group, GroupEvent};
+use super::group::{RaftGroup, RaftGroupEvent};
 
 /// Time limit for a formation request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
@@ -21,7 +21,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two requests of a replica for a seat.
 const JOIN_INTERVAL: Duration = Duration::from_secs(2);
 
-impl Group {
+impl RaftGroup {
     pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
         let (actors, sender) = (Arc::clone(&self.actors), self.sender.clone());
         let region = self.settings.cluster.region.clone();
@@ -48,7 +48,7 @@ impl Group {
             // The receiver is dropped only when the node stops.
             drop(
                 sender
-                    .send(GroupEvent::Answered {
+                    .send(RaftGroupEvent::Answered {
                         contact,
                         seq,
                         status,
@@ -72,7 +72,7 @@ impl Group {
             .collect();
         tokio::spawn(async move {
             if let Some(id) = new_id(&actors, &region, group, &node, nodes).await {
-                drop(sender.send(GroupEvent::Joined { group, id }).await);
+                drop(sender.send(RaftGroupEvent::Joined { group, id }).await);
             }
         });
     }
@@ -105,7 +105,7 @@ impl Group {
         let (sender, region) = (self.sender.clone(), region.clone());
         tokio::spawn(async move {
             let view = client.view(REQUEST_TIMEOUT).await;
-            drop(sender.send(GroupEvent::View(region, view)).await);
+            drop(sender.send(RaftGroupEvent::View(region, view)).await);
         });
     }
 }

@@ -117,7 +117,7 @@ impl<A: Actor> InCluster for Context<A> {}
 /// Gives a [`ChildSpec`] the method `group`.
 pub trait InGroup<A>: sealed::IsSpec {
     /// Makes the actor a member of a [`Group`], from its first start until it is gone. It stays one
-    /// through restarts. An actor may be in several groups. Outside of a cluster this has no effect.
+    /// through restarts. An actor may be in several groups. Without a cluster this does nothing.
     #[must_use = "a spec does nothing until it is spawned or given to a supervisor"]
     fn group(self, name: GroupName<A>) -> Self;
 }

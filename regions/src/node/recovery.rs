@@ -14,7 +14,7 @@ use crate::records::{ImportAnswer, ImportRequest, ImportTag};
 use crate::rpc::RecordsError;
 use crate::store::{OpenError, ProposeError, RegionStore, StartError, StopCause};
 
-use super::group::{Group, GroupEvent, formation};
+use super::group::{RaftGroup, RaftGroupEvent, formation};
 use super::group_calls::{REQUEST_TIMEOUT, new_id};
 
 /// Time between two requests for a proof, while no leader answers.
@@ -22,7 +22,7 @@ const ASK_INTERVAL: Duration = Duration::from_millis(100);
 /// Time limit for a request of the import of records.
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
-impl Group {
+impl RaftGroup {
     /// Asks the region's leader to commit an entry before this node's replica starts. If it does,
     /// the group needs nothing that this disk may have lost (L26).
     ///
@@ -47,7 +47,11 @@ impl Group {
                 }
             };
             let is_proved = tokio::time::timeout(timeout, asking).await.is_ok();
-            drop(sender.send(GroupEvent::Asked { formed, is_proved }).await);
+            drop(
+                sender
+                    .send(RaftGroupEvent::Asked { formed, is_proved })
+                    .await,
+            );
         });
     }
 
@@ -71,12 +75,12 @@ impl Group {
             let answer = client.call(request, REQUEST_TIMEOUT).await;
             let event = match answer.map(|answer| answer.reply) {
                 Some(Reply::Outcome(Outcome::HighestBallot(highest))) => {
-                    GroupEvent::Noted(region, highest)
+                    RaftGroupEvent::Noted(region, highest)
                 }
                 Some(Reply::Outcome(Outcome::ConfigVote(vote))) => {
-                    GroupEvent::Voted(region, binding.config, vote)
+                    RaftGroupEvent::Voted(region, binding.config, vote)
                 }
-                Some(Reply::States(states)) => GroupEvent::States(region, after, states),
+                Some(Reply::States(states)) => RaftGroupEvent::States(region, after, states),
                 _ => return,
             };
             drop(sender.send(event).await);
@@ -102,7 +106,11 @@ impl Group {
                 Err(RecordsError::OldFormat) => ImportAnswer::OldFormat,
                 Err(RecordsError::NoAnswer) => ImportAnswer::Silent,
             };
-            drop(sender.send(GroupEvent::Imported(import.tag, answer)).await);
+            drop(
+                sender
+                    .send(RaftGroupEvent::Imported(import.tag, answer))
+                    .await,
+            );
         });
     }
 

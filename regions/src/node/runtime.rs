@@ -34,7 +34,7 @@ use crate::store::{Freed, StartError};
 use super::connections::{ACCEPTED, Connections, load_credentials};
 use super::data_dir;
 use super::error::JoinError;
-use super::group::{self, Group, GroupEvent, GroupParts};
+use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
 use super::guard::keep_will;
 use super::options::JoinOptions;
 use super::settings::{group_settings, timing};
@@ -67,7 +67,7 @@ pub(crate) struct NodeRuntime {
     pub(super) names: Vec<NamedRecords>,
     pub(super) replica: Replica,
     group: watch::Receiver<Option<Arc<StartError>>>,
-    pub(super) group_events: mpsc::Sender<GroupEvent>,
+    pub(super) group_events: mpsc::Sender<RaftGroupEvent>,
     /// The reason why certificates keep this node from its cluster.
     pub(super) rejection: watch::Sender<Option<String>>,
     pub(super) listener: Listener,
@@ -181,7 +181,7 @@ impl NodeRuntime {
         let contacts = discoveries
             .get(&config.node.region)
             .map(Discovery::contacts);
-        let group = Group::new(GroupParts {
+        let group = RaftGroup::new(GroupParts {
             settings: group_settings(config, own, &own_node, process, drift, join.poll_interval),
             clock: HostClock::start(ClockRole::Region, drift),
             dir,

@@ -106,6 +106,23 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
         }
     }
 
+    /// As [`start`](Self::start), but returns the child that has this id already. Its arguments
+    /// stay as they are. So this may be repeated while the child runs.
+    ///
+    /// # Errors
+    ///
+    /// Those of `start`, except `AlreadyStarted`.
+    pub async fn start_or_get(
+        &self,
+        id: &str,
+        arguments: T,
+    ) -> Result<ActorRef<A>, StartChildError<A>> {
+        match self.start(id, arguments).await {
+            Err(StartChildError::AlreadyStarted(child)) => Ok(child),
+            started => started,
+        }
+    }
+
     /// Stops a child by its shutdown policy, wherever it runs. Waits until it has ended, for
     /// up to 30 s. The child is removed from the list, and its saved state is deleted.
     ///

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::lease::Time;
 use crate::store::Role;
 
-use super::group::{Group, GroupEvent};
+use super::group::{RaftGroup, RaftGroupEvent};
 use super::runtime::NodeRuntime;
 
 /// Time before the first warning. It doubles with each further one.
@@ -26,7 +26,7 @@ pub(super) async fn with_warnings<T>(joining: impl Future<Output = T>, node: &No
             return joined;
         }
         let (reply, missing) = oneshot::channel();
-        let asked = node.group_events.send(GroupEvent::Missing(reply)).await;
+        let asked = node.group_events.send(RaftGroupEvent::Missing(reply)).await;
         // If the group's task has ended, joining fails, and its error says why.
         if let (Ok(()), Ok(missing)) = (asked, missing.await) {
             let missing = node.rejection.borrow().clone().unwrap_or(missing);
@@ -37,7 +37,7 @@ pub(super) async fn with_warnings<T>(joining: impl Future<Output = T>, node: &No
     }
 }
 
-impl Group {
+impl RaftGroup {
     /// Says what keeps this node from joining its cluster.
     pub(super) fn missing(&self, now: Time) -> String {
         let region = &self.settings.cluster.region;

@@ -17,4 +17,4 @@ mod stores;
 pub(crate) use clock::RegionsClock;
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use regions::RegionsStore;
-pub(crate) use stores::{StoreIdentity, Stores, View};
+pub(crate) use stores::{StoreIdentity, Stores};

@@ -167,11 +167,29 @@ impl TestCluster {
 
     /// Moves the clock of the regions forward, also for nodes that are down or cut off.
     ///
-    /// Reminders and lifetimes follow this clock. Leases, timeouts and idle times do not. The
-    /// reminders that become due run soon after this returns: wait for their effect.
+    /// Reminders, lifetimes and the keys of `once` follow this clock. Leases, timeouts and idle
+    /// times do not. Due reminders run soon after this returns: wait by [`until`](Self::until).
     pub async fn pass(&self, time: Duration) {
         self.skipped.send_modify(|it| *it = it.saturating_add(time));
         tokio::task::yield_now().await;
+    }
+
+    /// Waits until a condition holds, such as the effect of a reminder.
+    ///
+    /// # Errors
+    ///
+    /// [`TestClusterError::TimedOut`].
+    pub async fn until(
+        &self,
+        mut holds: impl AsyncFnMut() -> bool,
+    ) -> Result<(), TestClusterError> {
+        let waiting = async {
+            while !holds().await {
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        };
+        let waited = tokio::time::timeout(WAIT_MAX, waiting).await;
+        waited.map_err(|_| TestClusterError::TimedOut("the condition does not hold".into()))
     }
 
     /// Waits until the nodes that run and are not cut off know each other, and run all their

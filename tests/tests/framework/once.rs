@@ -314,6 +314,28 @@ async fn a_call_whose_node_is_lost_goes_on_at_the_next_location() {
     assert_eq!(account.balance().await, Ok(7));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_call_stays_with_the_one_of_many_actors_that_may_have_its_key() {
+    let (store, (redirector, any)) = (Flaky::default(), ActorRef::redirected());
+    let (first, second) = (open(&store).await, open(&Flaky::default()).await);
+    redirector.choose_among_many();
+    redirector.set(&first, 0);
+    store
+        .failures
+        .lock()
+        .unwrap()
+        .push_back((SaveError::InDoubt, true));
+    let choosing = async {
+        while first.balance().await != Ok(5) {}
+        redirector.set(&second, 0);
+    };
+    assert_eq!(
+        tokio::join!(biased; any.pay(5).once("a"), choosing).0,
+        Ok(Ok(5))
+    );
+    assert_eq!(second.balance().await, Ok(0));
+}
+
 /// These bytes are stored for ever.
 #[tokio::test]
 async fn a_key_keeps_its_stored_form() {

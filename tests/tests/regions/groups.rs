@@ -178,3 +178,20 @@ async fn thousands_of_members_that_come_and_go_leave_the_right_view() {
     follow(&mut slow, &mut known, staying.len()).await;
     assert_eq!(known, HashSet::from_iter(group.each()));
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_program_of_a_node_spawns_its_members_at_each_start() {
+    static FIRST: Name<Worker> = Name::new("first");
+    let spec = || Worker::spec("own".to_owned()).group(WORKERS);
+    let program = move |node: ClusterBuilder| node.spawn(spec().name(FIRST)).spawn(spec());
+    let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
+    let node = site.node("solo", 0);
+    let twice = move |node| program(node).spawn(spec().name(FIRST));
+    let error = node.restart_with(twice).await.unwrap_err().to_string();
+    assert!(
+        error.contains("an actor of the program did not start"),
+        "{error}"
+    );
+    node.restart_with(program).await.unwrap();
+    assert_eq!(node.group(WORKERS).len(), 2);
+}

@@ -54,7 +54,7 @@ impl Front {
 
     /// Counts the request `key` in all three.
     pub async fn count(&mut self, key: String) -> Option<[u64; 3]> {
-        drop(self.jobs.start("job", ()).await);
+        self.jobs.start_or_get("job", ()).await.ok()?;
         let all = [
             self.total.clone(),
             self.counters.get("ann"),

@@ -27,8 +27,9 @@ use crate::message::form::Form;
 use crate::message::{
     ARCHIVE_BYTES_MAX, Body, EncodeError, FrameBuf, Message, decode_reply, encode, shape,
 };
+use crate::metrics;
 use crate::runtime::sync::{Mutex, lock};
-use crate::{metrics, trace};
+use crate::trace;
 
 /// The pause before the second attempt. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
@@ -69,8 +70,8 @@ impl<'a, M: Method> Request<'a, M> {
     ///         Self(cents.unwrap_or(0))
     ///     }
     ///
-    ///     pub async fn pay(&mut self, cents: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-    ///         self.0 += cents;
+    ///     pub async fn pay(&mut self, n: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+    ///         self.0 += n;
     ///         cx.save_with_reply(&self.0).await?;
     ///         Ok(self.0)
     ///     }
@@ -78,7 +79,8 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// # #[tokio::main(flavor = "current_thread")]
     /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let account = System::new("bank").spawn(Account::spec().store(MemoryStore::default())).await?;
+    /// # let spec = Account::spec().store(MemoryStore::default());
+    /// # let account = System::new("bank").spawn(spec).await?;
     /// assert_eq!(account.pay(250).once("order-42").await??, 250);
     /// assert_eq!(account.pay(250).once("order-42").await??, 250);
     /// # Ok(())

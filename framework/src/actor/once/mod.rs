@@ -62,3 +62,20 @@ impl AttemptAnswer {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::message::Message;
+
+    /// Nodes of each earlier release with `once` send these.
+    #[test]
+    fn an_attempt_and_its_answer_keep_their_shapes() {
+        let pinned = [
+            682_212_027_106_406_058,
+            1_267_697_400_098_526_451,
+            962_421_558_487_647_644,
+        ];
+        assert_eq!([ID, Attempt::SHAPE, AttemptAnswer::SHAPE], pinned);
+    }
+}

@@ -104,7 +104,7 @@ pub enum CallError {
     KeyReused,
     /// The key has more than 256 bytes. Not sent.
     KeyTooLong,
-    /// The [first attempt](crate::OnceCall::first_attempt) is older than the keys that the actor keeps.
+    /// The [first attempt](crate::OnceCall::first_attempt) is older than the actor's keys.
     /// The method has not run now, but may have run then.
     TooOld,
     /// The actor has handled 1,000 keys within 24 h. Not handled.
@@ -258,6 +258,7 @@ impl fmt::Display for CallError {
                 "the actor has no store for the key of the request; give its spec a `store` or a \
                  `reminder_store`",
             ),
+            Self::NotSaved(error @ SaveError::TooLarge(_)) => error.fmt(f),
             Self::NotSaved(error) => write!(f, "{error}; repeat the request with the same key"),
         }
     }

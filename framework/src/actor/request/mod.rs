@@ -8,7 +8,8 @@
 //! forward                     passes a reply port on, so that another actor answers the call
 //! call_timer, probe           the deadline of a call; the search for a deadlock on other nodes
 //! node_link                   the interface between actors and sessions
-//! error, method               errors; traits of generated code
+//! error, handler_error        the errors of requests; any error as a reply
+//! method                      traits of generated code
 //! ```
 
 mod call;
@@ -17,6 +18,7 @@ mod cast;
 mod delayed;
 mod error;
 mod forward;
+mod handler_error;
 pub(crate) mod held_casts;
 mod inline_calls;
 mod method;
@@ -32,6 +34,7 @@ pub use self::cast::CastWhenRoom;
 pub use self::delayed::Delayed;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::error::{Failure, Refusal};
+pub use self::handler_error::HandlerError;
 pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
 
 use crate::actor::Actor;

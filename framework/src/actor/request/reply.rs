@@ -11,9 +11,9 @@ use tokio::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
+use crate::actor::request::handler_error::text_of;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::Storage;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -209,7 +209,7 @@ impl<T> Caller<T> {
     }
 }
 
-impl<U, E> ReplyPort<Result<U, E>> {
+impl<U, E: 'static> ReplyPort<Result<U, E>> {
     /// Answers with a handler's `Result`. Logs a warning (target `quorate::cast`) when a cast ends
     /// in `Err`, as no caller gets the error. A reminder that ends in `Err` comes again.
     #[doc(hidden)]
@@ -220,9 +220,11 @@ impl<U, E> ReplyPort<Result<U, E>> {
         reply: Result<U, E>,
     ) {
         static LIMITER: LogLimiter = LogLimiter::new();
-        if reply.is_err()
+        if let Err(error) = &reply
             && !self.is_call()
-            && !cx.storage().is_some_and(Storage::fail_reminder)
+            && !cx
+                .storage()
+                .is_some_and(|it| it.fail_reminder(|| text_of(error)))
             && let Some(last_10s) = LIMITER.count()
         {
             tracing::warn!(target: "quorate::cast", last_10s, actor = A::NAME, method, "a cast ended in an error");

@@ -142,18 +142,19 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
     let Some(reminder) = storage.saved.extras.next().cloned() else {
         return;
     };
-    (storage.serving, storage.has_handler_failed) = (Some(reminder.number), false);
+    (storage.serving, storage.handler_error) = (Some(reminder.number), None);
     // A panic waits until the later time is saved. Otherwise each restart would panic at once.
     let was_read = {
         let mut handler = pin!(handle(actor, cx, &reminder.message));
         poll_fn(|task| panics::poll_caught(handler.as_mut(), task)).await
     };
-    let has_failed = cx.starts_anew() || cx.storage().is_some_and(|it| it.has_handler_failed);
+    let error = cx.storage().and_then(|it| it.handler_error.take());
+    let has_failed = cx.starts_anew() || error.is_some();
     let outcome = if was_read == Ok(true) && !has_failed {
         Change::Done
     } else {
         let is_stuck = was_read == Ok(false);
-        log_failed(cx.header(), &reminder, is_stuck);
+        log_failed(cx.header(), &reminder, is_stuck, error.as_deref());
         Change::Postpone { is_stuck }
     };
     let is_saved = save_outcome(cx, reminder.number, outcome).await.is_some();
@@ -195,7 +196,7 @@ async fn save_outcome<A: Actor>(cx: &mut Context<A>, number: u64, outcome: Chang
     Some(())
 }
 
-fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool) {
+fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool, error: Option<&str>) {
     let (reminder, method) = (&failed.name, &failed.message.method);
     if is_stuck {
         log_failure!(
@@ -212,7 +213,8 @@ fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool) {
             WARN,
             "the handler of a reminder has failed",
             reminder,
-            method
+            method,
+            error
         );
     }
 }

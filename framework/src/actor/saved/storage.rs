@@ -24,8 +24,8 @@ pub(crate) struct Storage {
     pub(super) saved: Contents,
     /// The number of the reminder whose handler runs.
     pub(super) serving: Option<u64>,
-    /// Whether that handler has returned an `Err`.
-    pub(super) has_handler_failed: bool,
+    /// The text of the `Err` that this handler has returned.
+    pub(super) handler_error: Option<String>,
     /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
     /// run in a busy loop without a back-off in memory.
     pub(super) unsaved_attempts: u32,
@@ -67,7 +67,7 @@ impl Storage {
             store,
             saved: Contents::default(),
             serving: None,
-            has_handler_failed: false,
+            handler_error: None,
             unsaved_attempts: 0,
             request: None,
         }
@@ -128,8 +128,8 @@ impl Storage {
     }
 
     /// Notes that a handler has returned `Err`. Returns whether the handler serves a reminder.
-    pub(crate) fn fail_reminder(&mut self) -> bool {
-        self.has_handler_failed = true;
+    pub(crate) fn fail_reminder(&mut self, text: impl FnOnce() -> String) -> bool {
+        self.handler_error = self.serving.map(|_| text());
         self.serving.is_some()
     }
 

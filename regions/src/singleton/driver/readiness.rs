@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use quorate::HandlerError;
 use tokio::sync::watch;
 
 /// Answers a readiness probe. [`Cluster::readiness`](crate::Cluster::readiness) returns it, and
@@ -26,6 +27,16 @@ impl Readiness {
     /// stopped.
     pub fn is_ready(&self) -> bool {
         !self.is_stopping() && self.is_member.has_changed().is_ok() && *self.is_member.borrow()
+    }
+
+    /// As [`is_ready`](Self::is_ready), for a route whose errors are [`HandlerError`]s.
+    ///
+    /// # Errors
+    ///
+    /// The node is not ready. The status is 503.
+    pub fn check(&self) -> Result<(), HandlerError> {
+        let not_ready = || HandlerError::new(503, "this node is not ready");
+        self.is_ready().then_some(()).ok_or_else(not_ready)
     }
 
     pub(crate) fn is_stopping(&self) -> bool {

@@ -11,7 +11,8 @@ use tokio::task::AbortHandle;
 
 use crate::lease::STATE_BYTES_MAX;
 use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, ShardStore, View};
+use crate::storage::stores::View;
+use crate::storage::{KeyPage, LoadedRecord, ShardStore};
 
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;

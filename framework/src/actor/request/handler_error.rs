@@ -1,0 +1,99 @@
+//! [`HandlerError`]: any error as a reply.
+
+use std::any::Any;
+use std::error::Error;
+use std::fmt;
+
+use super::CallError;
+use crate::actor::saved::SaveError;
+
+/// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
+///
+/// `?` makes one of each error. So a method that both saves and calls needs no error type of its
+/// own, and a server needs one conversion to its answers. Like `anyhow::Error`, it does not
+/// implement [`Error`] itself.
+///
+/// | Error | Status |
+/// | --- | --- |
+/// | [`CallError::KeyTooLong`] | 400 |
+/// | [`CallError::AlreadyHandled`], [`CallError::TooOld`] | 409 |
+/// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
+/// | [`CallError::KeyReused`] | 422 |
+/// | [`CallError::TooManyKeys`] | 429 |
+/// | any other | 503 |
+///
+/// ```
+/// use quorate::{CallError, HandlerError};
+///
+/// fn check(cents: u64) -> Result<(), HandlerError> {
+///     match cents {
+///         0 => Err(HandlerError::new(400, "a payment of nothing")),
+///         _ => Err(CallError::KeyReused)?,
+///     }
+/// }
+/// assert_eq!([0, 5].map(|cents| check(cents).unwrap_err().status()), [400, 422]);
+/// ```
+#[quorate::message]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HandlerError {
+    status: u16,
+    text: String,
+}
+
+impl HandlerError {
+    /// Creates an error of the program.
+    pub fn new(status: u16, text: impl Into<String>) -> Self {
+        let text = text.into();
+        Self { status, text }
+    }
+
+    /// Returns the status code.
+    pub fn status(&self) -> u16 {
+        self.status
+    }
+}
+
+impl<E: Error + 'static> From<E> for HandlerError {
+    fn from(error: E) -> Self {
+        let any: &dyn Any = &error;
+        let status = match (any.downcast_ref(), any.downcast_ref()) {
+            (Some(CallError::KeyTooLong), _) => 400,
+            (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
+            (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
+            | (_, Some(SaveError::TooLarge(_))) => 413,
+            (Some(CallError::KeyReused), _) => 422,
+            (Some(CallError::TooManyKeys), _) => 429,
+            _ => 503,
+        };
+        Self::new(status, error.to_string())
+    }
+}
+
+impl From<HandlerError> for Box<dyn Error + Send + Sync> {
+    fn from(error: HandlerError) -> Self {
+        error.text.into()
+    }
+}
+
+impl From<HandlerError> for Box<dyn Error> {
+    fn from(error: HandlerError) -> Self {
+        error.text.into()
+    }
+}
+
+impl fmt::Display for HandlerError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// Returns the text of a method's error for the log. Other types than these need not have one.
+#[cold]
+pub(super) fn text_of(error: &dyn Any) -> String {
+    fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {
+        error.downcast_ref::<E>().map(E::to_string)
+    }
+    let texts = [text::<HandlerError>, text::<SaveError>, text::<String>];
+    let text = texts.iter().find_map(|text| text(error));
+    text.unwrap_or_else(|| "not shown; return a `HandlerError` to see it here".to_owned())
+}
