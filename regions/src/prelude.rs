@@ -9,3 +9,4 @@ pub use crate::groups::{Group, GroupName};
 pub use crate::node::{
     Cluster, ClusterBuilder, ClusterSupervisor, InCluster, InGroup, KeyedActors, MainError,
 };
+pub use crate::singleton::Readiness;

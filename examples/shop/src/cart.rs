@@ -70,12 +70,9 @@ impl Cart {
             invoice: None,
         });
         // The reminder is in the same write as the order, so no order stays without its invoice.
+        let name = format!("bill {order}");
         cx.save_with_reply(&self.contents)
-            .remind(
-                &format!("bill {order}"),
-                |me| me.bill(order),
-                Duration::ZERO,
-            )
+            .remind(&name, |me| me.bill(order), Duration::ZERO)
             .cancel_reminder("abandon")
             .await?;
         Ok(Some(order))

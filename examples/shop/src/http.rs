@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
 use axum::routing::{get, put};
 use axum::{Json, Router};
-use quorate_regions::Readiness;
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
 use crate::cart::{CARTS, Cart, Contents};
 use crate::importer::IMPORTERS;
 use crate::product::PRODUCTS;
+
+/// After the status 503, a client repeats its request with the same id.
+type Answer<T> = Result<Json<T>, HandlerError>;
 
 /// Returns the routes. Any node answers any request.
 pub fn routes(cluster: &Cluster) -> Router {
@@ -51,23 +52,22 @@ async fn check_out(
     let cart = cart_of(&shop, &customer)?;
     let order = cart.check_out().once(format!("order {id}"));
     let order = order.timeout(TIMEOUT).await??;
-    Ok(Json(
-        order.ok_or(HandlerError::new(409, "the cart is empty"))?,
-    ))
+    let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
+    Ok(Json(order))
 }
 
 async fn import(
     shop: State<System>,
     Path(id): Path<String>,
     Json(prices): Json<BTreeMap<String, u32>>,
-) -> Result<StatusCode, Failure> {
+) -> Result<StatusCode, HandlerError> {
     let importers = shop.supervisor(IMPORTERS);
     importers.start_or_get(&id, Vec::from_iter(prices)).await?;
     Ok(StatusCode::ACCEPTED)
 }
 
-async fn ready(node: State<Readiness>) -> Result<(), Failure> {
-    Ok(node.check()?)
+async fn ready(node: State<Readiness>) -> Result<(), HandlerError> {
+    node.check()
 }
 
 fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, HandlerError> {
@@ -76,23 +76,4 @@ fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, HandlerError
         return Err(HandlerError::new(404, "no such customer"));
     }
     Ok(shop.keyed(CARTS).get(customer))
-}
-
-type Answer<T> = Result<Json<T>, Failure>;
-
-/// The answer to a request that has failed. After 503, the client repeats it with the same id.
-struct Failure(HandlerError);
-
-impl<E: Into<HandlerError>> From<E> for Failure {
-    fn from(error: E) -> Self {
-        Self(error.into())
-    }
-}
-
-impl IntoResponse for Failure {
-    fn into_response(self) -> Response {
-        let status =
-            StatusCode::from_u16(self.0.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        (status, self.0.to_string()).into_response()
-    }
 }

@@ -10,7 +10,7 @@ use crate::actor::saved::SaveError;
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
 /// `?` makes one of each error. So a method that both saves and calls needs no error type of its
-/// own, and a server needs one conversion to its answers. Like `anyhow::Error`, it does not
+/// own. With the feature `axum`, a route can return it too. Like `anyhow::Error`, it does not
 /// implement [`Error`] itself.
 ///
 /// | Error | Status |
@@ -81,6 +81,15 @@ impl From<HandlerError> for Box<dyn Error> {
     }
 }
 
+#[cfg(feature = "axum")]
+impl axum_core::response::IntoResponse for HandlerError {
+    fn into_response(self) -> axum_core::response::Response {
+        let status = http::StatusCode::from_u16(self.status);
+        let status = status.unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR);
+        (status, self.text).into_response()
+    }
+}
+
 impl fmt::Display for HandlerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
@@ -96,4 +105,23 @@ pub(super) fn text_of(error: &dyn Any) -> String {
     let texts = [text::<HandlerError>, text::<SaveError>, text::<String>];
     let text = texts.iter().find_map(|text| text(error));
     text.unwrap_or_else(|| "not shown; return a `HandlerError` to see it here".to_owned())
+}
+
+#[cfg(all(test, feature = "axum"))]
+mod tests {
+    use axum_core::response::IntoResponse as _;
+
+    use super::*;
+
+    #[test]
+    fn a_route_answers_with_the_status_of_its_error() {
+        let errors = [
+            CallError::TooManyKeys.into(),
+            SaveError::TooLarge(1).into(),
+            CallError::Timeout.into(),
+            HandlerError::new(7, "no status of HTTP"),
+        ];
+        let statuses = errors.map(|error| error.into_response().status().as_u16());
+        assert_eq!(statuses, [429, 413, 503, 500]);
+    }
 }
