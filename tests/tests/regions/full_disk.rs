@@ -72,6 +72,11 @@ async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_r
             Ok(Err(SaveError::Full)) => break,
             _ => {}
         }
+        // A node looks at its disk from time to time. No real disk fills up within a second.
+        let volume = rustix::fs::statvfs(std::env::temp_dir()).expect("the volume");
+        if !was_warned && 2 * volume.f_bavail < volume.f_blocks {
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
         let status = node.cluster().status().await.expect("the node runs");
         was_warned |= status.problems().join("\n").contains("will soon be full");
     }
