@@ -10,6 +10,9 @@ use super::session::Handles;
 #[cfg(doc)]
 use super::session::{Heartbeat, Session};
 
+/// Precedes the number in the goodbye of a shutdown (W45).
+const LAST_CALL: &str = "; last call read: ";
+
 /// The reason for a session's end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -50,6 +53,24 @@ impl CloseReason {
             code,
             detail: self.to_string(),
         })
+    }
+
+    /// Returns the goodbye of a shutdown, after which no call with a higher number is read (W45).
+    pub(crate) fn goodbye_after(last_call: u64) -> Outcome {
+        Outcome {
+            code: code::goodbye::SHUTDOWN,
+            detail: format!("{}{LAST_CALL}{last_call}", Self::Shutdown),
+        }
+    }
+
+    /// Returns the highest number of a call that the peer has read, if its goodbye says so.
+    pub(crate) fn last_call(&self) -> Option<u64> {
+        match self {
+            Self::Goodbye(outcome) if outcome.code == code::goodbye::SHUTDOWN => {
+                outcome.detail.rsplit_once(LAST_CALL)?.1.parse().ok()
+            }
+            _ => None,
+        }
     }
 }
 

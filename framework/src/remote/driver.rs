@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
+use tokio::sync::Notify;
 
 use super::frame::{Frame, Outcome, Refused, RequestHead};
 use super::incoming::Incoming;
@@ -69,7 +70,7 @@ pub(crate) fn open<P: Send + 'static>(
 ) -> Arc<OpenSession> {
     let session = OpenSession::new(peer, heartbeat, Instant::now());
     let opened = Arc::clone(&session);
-    let system = system.clone();
+    let (system, running) = (system.clone(), system.nodes().count_driver());
     system.runtime().clone().spawn(async move {
         // Also when the runtime drops this task: no caller may wait for a session without a driver.
         let _closes = CloseOnDrop(Arc::clone(&session));
@@ -85,16 +86,6 @@ pub(crate) fn open<P: Send + 'static>(
         match attached {
             Ok(connection) => {
                 session.session().handle_bytes(Instant::now());
-                let shutdown = MonitorId::next();
-                let ending = Arc::downgrade(&session);
-                system
-                    .root()
-                    .header()
-                    .monitor(Watcher::new(shutdown, move |_| {
-                        if let Some(session) = ending.upgrade() {
-                            session.close(CloseReason::Shutdown);
-                        }
-                    }));
                 let untrusted = connection.untrusted();
                 let close_untrusted = async {
                     untrusted.await;
@@ -103,14 +94,13 @@ pub(crate) fn open<P: Send + 'static>(
                     std::future::pending::<()>().await;
                 };
                 tokio::select! {
-                    () = drive(Arc::clone(&session), connection, system.clone()) => {}
+                    () = drive(Arc::clone(&session), connection, system) => {}
                     () = close_untrusted => {}
                 }
-                system.root().header().demonitor(shutdown);
             }
             Err(_) => session.close(CloseReason::Disconnected),
         }
-        drop(permit);
+        drop((permit, running));
     });
     opened
 }
@@ -131,10 +121,15 @@ async fn drive(session: Arc<OpenSession>, connection: Connection, system: System
         system: system.clone(),
         incoming,
         last_target: None,
+        last_call: 0,
         full_targets: HashSet::new(),
         dead_letters: LogLimiter::new(),
     };
-    let mut reading = system.receiving(reader.read(reading)).await;
+    let (monitor, shutdown) = (MonitorId::next(), Arc::new(Notify::new()));
+    let (root, notified) = (system.root().header(), Arc::clone(&shutdown));
+    root.monitor(Watcher::new(monitor, move |_| notified.notify_one()));
+    let _demonitors = DemonitorOnDrop(system.clone(), monitor);
+    let mut reading = system.receiving(reader.read(reading, &shutdown)).await;
     // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
     // the connection, and the peer would not see the goodbye.
     let drain = async {
@@ -159,6 +154,15 @@ impl Drop for CloseOnDrop {
     }
 }
 
+/// Ends the watch of a system's end.
+struct DemonitorOnDrop(System, MonitorId);
+
+impl Drop for DemonitorOnDrop {
+    fn drop(&mut self) {
+        self.0.root().header().demonitor(self.1);
+    }
+}
+
 struct Reader {
     session: Arc<OpenSession>,
     answer: Arc<dyn Answer>,
@@ -167,19 +171,32 @@ struct Reader {
     /// The actor of the last frame, if that was a request which found room: most often the next one
     /// is for the same actor, and needs no search in the session.
     last_target: Option<(u64, Arc<dyn Endpoint>)>,
+    /// The highest number of a call that was read.
+    last_call: u64,
     /// Actors whose last message found no room in time.
     full_targets: HashSet<u64>,
     dead_letters: LogLimiter,
 }
 
 impl Reader {
-    async fn read(&mut self, mut reading: ReadHalf<Connection>) -> ReadHalf<Connection> {
+    async fn read(
+        &mut self,
+        mut reading: ReadHalf<Connection>,
+        shutdown: &Notify,
+    ) -> ReadHalf<Connection> {
         let mut closed = std::pin::pin!(self.session.until_closed());
+        let mut shutdown = std::pin::pin!(shutdown.notified());
         let mut pulse = std::pin::pin!(tokio::time::sleep_until(self.next_deadline()));
         loop {
             tokio::select! {
                 biased;
                 () = &mut closed => return reading,
+                // Between two frames, so that each call that was read has its refusal.
+                () = &mut shutdown => {
+                    let goodbye = CloseReason::goodbye_after(self.last_call);
+                    self.session.close_with(Some(goodbye), CloseReason::Shutdown);
+                    return reading;
+                }
                 read = reading.read(self.incoming.space()) => {
                     match read {
                         Ok(count) if count > 0 => {
@@ -239,6 +256,9 @@ impl Reader {
     }
 
     async fn handle_frame(&mut self, frame: Frame) {
+        if let Frame::Request { head, .. } = &frame {
+            self.last_call = self.last_call.max(head.request);
+        }
         match (frame, self.last_target.take()) {
             (Frame::Request { head, archive }, Some((target, to)))
                 if target == head.target && self.session.is_open() =>

@@ -11,6 +11,8 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak};
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
 use super::open_session::SessionLink;
@@ -63,6 +65,8 @@ pub(crate) struct NodeTable {
     exports: RwLock<Exports>,
     /// The sessions of this system, whichever end has opened them.
     sessions: Mutex<HashMap<NodeId, Weak<SessionLink>>>,
+    /// Each driver of a session has a receiver.
+    drivers: watch::Sender<()>,
     finder: OnceLock<NodeFinder>,
     pub(super) resolvers: Resolvers,
     /// Refs in messages that lead nowhere.
@@ -98,6 +102,16 @@ impl NodeTable {
     pub(crate) fn exported(&self, number: u64) -> Option<Arc<dyn Endpoint>> {
         let exports = self.exports.read().unwrap_or_else(PoisonError::into_inner);
         exports.endpoints.get(&number)?.upgrade()
+    }
+
+    /// Returns a value that the driver of a session keeps until its connection is closed.
+    pub(super) fn count_driver(&self) -> watch::Receiver<()> {
+        self.drivers.subscribe()
+    }
+
+    /// Waits until all sessions have ended and have written their last frames.
+    pub(crate) async fn flushed(&self) {
+        self.drivers.closed().await;
     }
 
     /// Notes a session, which refs to its node may use while it is open.
@@ -218,7 +232,7 @@ async fn close_when_idle(session: Arc<SessionLink>) {
 }
 
 impl System {
-    pub(super) fn nodes(&self) -> &NodeTable {
+    pub(crate) fn nodes(&self) -> &NodeTable {
         self.node_table()
             .downcast_ref()
             .expect("`SystemBuilder::start` has made the table")

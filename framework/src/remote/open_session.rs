@@ -22,7 +22,7 @@ use super::writer::Writer;
 use crate::actor::request::node_link::{
     Answer, Encode, Endpoint, MessageHead, NodeLink, ReplySender, RequestId, SendError,
 };
-use crate::actor::request::{CallError, Failure};
+use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
@@ -160,15 +160,21 @@ impl OpenSession {
     /// Ends the session, unless it has ended; the first reason counts. When this returns, all who
     /// waited in the session have their answer.
     pub(crate) fn close(&self, reason: CloseReason) {
-        let left = {
+        self.close_with(reason.goodbye(), reason);
+    }
+
+    /// As [`close`](Self::close), with this goodbye.
+    pub(super) fn close_with(&self, goodbye: Option<Outcome>, reason: CloseReason) {
+        let (unread, left) = {
             let mut session = self.session();
             if session.is_closed() {
                 return;
             }
-            session.close()
+            let unread = reason.last_call().map(|last| session.take_unread(last));
+            (unread.unwrap_or_default(), session.close())
         };
         tracing::debug!(target: "quorate::remote", peer = %self.peer, %reason, "a session ended");
-        if let Some(outcome) = reason.goodbye() {
+        if let Some(outcome) = goodbye {
             // A peer without room for the goodbye does not read and would not see it.
             let goodbye = Frame::Goodbye { outcome };
             let _ = self.append(|outgoing| outgoing.frame(&goodbye));
@@ -176,6 +182,9 @@ impl OpenSession {
         self.is_open.store(false, Ordering::Relaxed);
         self.ended.send_replace(Some(reason));
         self.written.notify_waiters();
+        for caller in unread {
+            let _ = caller.send(Err(Failure::Refused(Refusal::Gone)));
+        }
         for caller in left.callers {
             let _ = caller.send(Err(Failure::Lost(CallError::NodeDown)));
         }

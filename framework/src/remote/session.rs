@@ -347,6 +347,13 @@ impl<H: Handles> Session<H> {
         self.heard_at + after.saturating_sub(Duration::from_nanos(early.unwrap_or(0) as u64))
     }
 
+    /// Removes the calls with a higher number than `last_call`, and returns them in their order.
+    pub(crate) fn take_unread(&mut self, last_call: u64) -> Vec<H::Caller> {
+        let unread = self.callers.extract_if(|number, _| *number > last_call);
+        let unread = in_order(&mut unread.collect());
+        unread.map(|(_, caller)| caller).collect()
+    }
+
     /// Ends the session and returns all that waited in it. Frames are ignored from now on.
     pub fn close(&mut self) -> Leftovers<H> {
         self.closed = true;

@@ -38,6 +38,7 @@ pub mod reminders;
 pub mod remote;
 pub mod remote_deadlocks;
 pub mod remote_frames;
+pub mod remote_goodbye;
 pub mod remote_handshake;
 pub mod remote_hostile;
 pub mod remote_lease;
