@@ -22,8 +22,10 @@ impl FormatVersion {
     pub const OLDEST: Self = Self(1);
     /// The version that has brought a record for each key.
     pub(crate) const RECORDS: Self = Self(2);
+    /// The version that has brought changes of the set of regions.
+    pub(crate) const CHANGES: Self = Self(3);
     /// The newest version of a published build.
-    const NEWEST: Self = Self::RECORDS;
+    const NEWEST: Self = Self::CHANGES;
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {

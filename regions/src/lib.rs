@@ -56,8 +56,8 @@
 //!   holder, within its deadline, only while it is certain that no instance has handled it. Only a
 //!   call with [`once`](quorate::Request::once) repeats itself.
 //!
-//! In this version, a cluster cannot change the set of regions, restore a region, or return a
-//! singleton to its home region by itself. The only storage engine is openraft on redb.
+//! A cluster can [begin with one region, and grow](docs::regions). In this version, it cannot
+//! restore a region from a backup. The only storage engine is openraft on redb.
 //!
 //! # Where to read on
 //!

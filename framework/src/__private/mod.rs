@@ -38,6 +38,6 @@ pub use crate::supervision::{
 };
 
 /// Waits until the sessions of a system that has shut down have written their last frames.
-pub async fn flush_sessions(system: &crate::System) {
+pub async fn flush_sessions(system: &crate::actor::system::System) {
     system.nodes().flushed().await;
 }

@@ -2,6 +2,8 @@
 
 use quorate::prelude::*;
 
+use crate::id::SingletonScope;
+
 use super::node::{AdminNode, AdminReply, json, metrics};
 
 /// The name under which each node registers its inspector, in the system of the application.
@@ -114,6 +116,38 @@ impl Inspector {
     /// As `retire`, on this node only.
     pub(crate) fn retire_own(&mut self, name: String, reply: ReplyPort<AdminReply>) {
         self.answer(reply, |node| async move { node.retire_own(name).await });
+    }
+
+    /// Takes the next steps of a change of the regions. Order and progress are JSON.
+    pub(crate) fn change_regions(&mut self, order: String, reply: ReplyPort<AdminReply>) {
+        self.answer(
+            reply,
+            |node| async move { node.change_regions(&order).await },
+        );
+    }
+
+    /// Returns those of these regions that this node does not reach.
+    pub(crate) fn unreached(&mut self, regions: Vec<String>, reply: ReplyPort<Vec<String>>) {
+        let node = self.node.clone();
+        tokio::spawn(async move { reply.send(node.unreached(regions).await) });
+    }
+
+    /// Makes a name that has no holder global or regional.
+    pub(crate) fn set_scope(
+        &mut self,
+        name: String,
+        is_global: bool,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        let scope = if is_global {
+            SingletonScope::Global
+        } else {
+            SingletonScope::Regional
+        };
+        self.answer(
+            reply,
+            |node| async move { node.set_scope(&name, scope).await },
+        );
     }
 
     /// Answers from a task, so that no question waits for another one.

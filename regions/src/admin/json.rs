@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::SurvivalGoal;
 use crate::format::FormatVersion;
+use crate::id::RegionName;
+use crate::lease::{RegionReport, SettleProgress};
 use crate::report::{Move, Status};
 use crate::store::Role;
 
@@ -24,6 +26,19 @@ pub(crate) struct JsonStatus {
     pub(crate) regions: Vec<JsonRegion>,
     pub(crate) members: Vec<JsonMember>,
     pub(crate) singletons: Vec<JsonSingleton>,
+    #[serde(default)]
+    pub(crate) settling: Vec<JsonSettling>,
+}
+
+/// A region that settles after a change of the set of regions.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct JsonSettling {
+    pub(crate) region: String,
+    pub(crate) states: u64,
+    pub(crate) shards_copied: u64,
+    pub(crate) shards: u64,
+    pub(crate) remaining_ms: Option<u64>,
+    pub(crate) text: String,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -185,7 +200,33 @@ impl From<&Status> for JsonStatus {
             regions: regions.collect(),
             members: members.collect(),
             singletons: singletons.collect(),
+            settling: Vec::new(),
         }
+    }
+}
+
+impl JsonSettling {
+    /// Returns `None` if the region has settled.
+    pub(super) fn of(region: &RegionName, report: &RegionReport) -> Option<Self> {
+        let SettleProgress {
+            states,
+            shards_copied,
+            shards,
+            remaining,
+        } = report.progress.unwrap_or_default();
+        let estimate = remaining.map_or("no estimate yet".to_owned(), |it| {
+            format!("about {} s left", ms(it).div_ceil(1_000))
+        });
+        (!report.is_settled).then(|| Self {
+            region: region.to_string(),
+            states,
+            shards_copied,
+            shards,
+            remaining_ms: remaining.map(ms),
+            text: format!(
+                "{region} settles: {states} saved states read, records of {shards_copied} of {shards} shards copied; {estimate}"
+            ),
+        })
     }
 }
 

@@ -3,6 +3,7 @@
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.
 //! - `records`: amounts, disks, keys and states; `move_records` moves a name to another store.
+//! - `regions`: adds and removes regions; `scopes` changes the scope of a name.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
 //! - `json`, `tree`: the answers as types.
@@ -20,6 +21,8 @@ mod node;
 mod plan;
 mod recorder;
 mod records;
+mod regions;
+mod scopes;
 mod server;
 mod survey;
 mod tree;
@@ -37,4 +40,6 @@ pub(crate) use self::node::{AdminReply, NOT_FOUND, no_answer};
 pub(crate) use self::recorder::install as record_metrics;
 #[cfg(feature = "cli")]
 pub(crate) use self::records::{JsonRecord, JsonRecords};
+#[cfg(feature = "cli")]
+pub(crate) use self::regions::{ChangeOrder, ChangeProgress, ChangeStage};
 pub(crate) use self::server::serve;

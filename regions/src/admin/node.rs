@@ -4,15 +4,18 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
+use futures_util::future::join_all;
 use quorate::{ActorRef, System};
 use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
+use crate::formation::RegionChange;
 use crate::hosting::NamedRecords;
-use crate::id::{MemberName, ResourceId, name_of};
+use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId, name_of};
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
-use crate::rpc::{Replica, Sessions};
+use crate::rpc::{RegionClients, Replica, Sessions};
 use crate::singleton::{Event, Readiness};
+use crate::store::RegionStore;
 
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonStatus};
@@ -42,6 +45,8 @@ pub(crate) struct AdminNode {
     last_status: Arc<Mutex<Option<LastStatus>>>,
     /// The last answer about the amounts of records, with its time.
     pub(super) last_records: Arc<Mutex<Option<(Instant, String)>>>,
+    /// Locked while a request changes the regions.
+    pub(super) proposer: Arc<Mutex<Option<RegionChange>>>,
 }
 
 struct LastStatus {
@@ -66,6 +71,9 @@ pub(crate) struct NodeParts {
     pub(crate) names: Vec<NamedRecords>,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
     pub(crate) replica: Weak<Replica>,
+    pub(crate) regions: Weak<RegionClients>,
+    /// The proposer of changes. The group's task has another id, so that no ballot is used twice.
+    pub(crate) process: ProcessId,
 }
 
 impl AdminNode {
@@ -82,6 +90,10 @@ impl AdminNode {
 
     pub(super) fn parts(&self) -> Result<&NodeParts, (u16, String)> {
         self.parts.get().ok_or_else(not_ready)
+    }
+
+    pub(super) fn replica(&self) -> Option<RegionStore> {
+        self.parts().ok()?.replica.upgrade()?.borrow().clone()
     }
 
     pub(super) fn ready(&self) -> AdminReply {
@@ -128,7 +140,13 @@ impl AdminNode {
 
     pub(super) async fn status(&self) -> AdminReply {
         let status = self.shared_status().await?;
-        json(&JsonStatus::from(&*status))
+        let mut answer = JsonStatus::from(&*status);
+        if status.config > ConfigVersion::FIRST {
+            let answering = status.regions.iter().filter(|it| it.answers);
+            let settling = join_all(answering.map(|it| self.settling_of(&it.region))).await;
+            answer.settling.extend(settling.into_iter().flatten());
+        }
+        json(&answer)
     }
 
     pub(super) async fn may_stop(&self) -> AdminReply {
@@ -269,7 +287,7 @@ pub(super) fn json(value: &impl Serialize) -> AdminReply {
     text.map_err(|error| (NO_ANSWER, error.to_string()))
 }
 
-fn not_ready() -> (u16, String) {
+pub(super) fn not_ready() -> (u16, String) {
     let why = "this node has not found its cluster yet, or has left it";
     (NOT_READY, why.to_owned())
 }

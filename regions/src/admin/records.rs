@@ -88,7 +88,7 @@ impl AdminNode {
     /// Returns the disk of this node's replica, if that runs.
     pub(super) fn disk(&self) -> Option<JsonDisk> {
         let node = self.parts().ok()?;
-        let room: DiskRoom = node.replica.upgrade()?.borrow().as_ref()?.room();
+        let room: DiskRoom = self.replica()?.room();
         Some(JsonDisk {
             region: node.name.region.to_string(),
             node: node.name.node.to_string(),

@@ -118,6 +118,6 @@ impl AdminNode {
     }
 }
 
-fn name(member: &MemberStatus) -> String {
+pub(super) fn name(member: &MemberStatus) -> String {
     format!("{}/{}", member.region, member.node)
 }

@@ -12,7 +12,15 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     let wanted = status.singletons.iter().filter(|it| !it.home.is_empty());
     let away = wanted.filter(|it| it.holder.as_ref().is_none_or(|holder| !holder.running));
     let away = away.count();
-    if status.problems.is_empty() && away > 0 {
+    if !status.settling.is_empty() {
+        printer.line(format_args!(
+            "The regions have changed (version {}). Leases, saves and fail-over go on while they settle; keep the disks of all.",
+            status.configuration
+        ));
+        for region in &status.settling {
+            printer.line(format_args!("- {}", region.text));
+        }
+    } else if status.problems.is_empty() && away > 0 {
         printer.line(format_args!(
             "Singletons and shards that do not run at the moment: {away}. Ask again shortly."
         ));

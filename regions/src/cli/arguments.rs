@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
-use crate::config::StoreKind;
+use crate::config::{RegionName, StoreKind};
 
 /// Shows and operates a cluster.
 ///
@@ -110,6 +110,38 @@ pub(super) enum Question {
         /// The store
         #[arg(long, value_name = "regions|postgres")]
         to: StoreKind,
+    },
+    /// Let regions vote whose sections are in the file, and whose nodes run
+    AddRegion {
+        /// The regions, in the order in which they are added
+        #[arg(required = true, value_name = "NAME")]
+        regions: Vec<RegionName>,
+        /// Accept a cluster of two regions, which stops when either is away
+        #[arg(long)]
+        two: bool,
+    },
+    /// Take regions out of the cluster; their nodes hand over what they run, and end
+    RemoveRegion {
+        /// The regions
+        #[arg(required = true, value_name = "NAME")]
+        regions: Vec<RegionName>,
+        /// Let one of two regions decide alone, because the other is lost for good
+        #[arg(long)]
+        lost: bool,
+        /// Also end the singletons that can run only there; regional ones lose their states
+        #[arg(long)]
+        end_regional: bool,
+        /// Accept a cluster of two regions, which stops when either is away
+        #[arg(long)]
+        two: bool,
+    },
+    /// Change the scope of a name that has no holder
+    SetScope {
+        /// The singleton, or the name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The new scope
+        #[arg(value_parser = ["global", "region"])]
+        scope: String,
     },
     /// Say what would move, and what would stop, if a region or a node were lost
     Plan {

@@ -11,10 +11,11 @@ use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::move_records;
 use super::print::Printer;
-use super::records;
+use super::{records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
-    AdminReply, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful, no_answer,
+    AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful,
+    no_answer,
 };
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
@@ -25,12 +26,13 @@ const WATCH_EVERY: Duration = Duration::from_secs(1);
 const PROGRESS_EVERY: Duration = Duration::from_secs(4);
 /// Time limit for an answer that other nodes take part in.
 const SLOW_ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
+/// Time limit for the steps of a change that are possible at once.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Overview = (JsonStatus, Option<JsonRecords>);
 
 pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Exit {
-    let own_region = config.node.region.to_string();
-    let client = match Client::connect(config).await {
+    let client = match Client::connect(config.clone()).await {
         Ok(client) => client,
         Err(error) => {
             printer.bad(&error);
@@ -40,18 +42,19 @@ pub(super) async fn ask(config: Config, question: Question, printer: &mut Printe
             };
         }
     };
-    let answered = answer(&client, &own_region, question, printer).await;
+    let answered = answer(&client, &config, question, printer).await;
     answered.unwrap_or_else(|reason| printer.fail(reason))
 }
 
-/// Asks the named node, or else any, preferring `region`, and prints its answer. The error says why
-/// there is no answer.
+/// Asks the named node, or else any, preferring the file's region, and prints its answer. The error
+/// says why there is no answer.
 async fn answer(
     client: &Client,
-    region: &str,
+    config: &Config,
     question: Question,
     printer: &mut Printer<'_>,
 ) -> Result<Exit, String> {
+    let region = config.node.region.as_str();
     Ok(match question {
         Question::Status { watch: true, .. } => watch(client, region, printer).await,
         Question::Status { json: true, .. } => {
@@ -130,6 +133,23 @@ async fn answer(
             };
             move_records::follow(printer, to, ask).await?
         }
+        Question::AddRegion { regions, two } => {
+            change_regions(client, printer, regions::addition(config, regions, two)?).await?
+        }
+        Question::RemoveRegion {
+            regions,
+            lost,
+            end_regional,
+            two,
+        } => {
+            let order = regions::removal(printer, config, regions, lost, end_regional, two)?;
+            change_regions(client, printer, order).await?
+        }
+        Question::SetScope { name, scope } => {
+            let node = any_inspector(client, region).await?;
+            let set = node.set_scope(name, scope == "global");
+            done(printer, text(set.timeout(SLOW_ANSWER_TIMEOUT).await)?)
+        }
         Question::Plan { without } => {
             // A node of an earlier release plans for its own names only.
             let region = without.split('/').next().unwrap_or_default();
@@ -146,6 +166,22 @@ async fn answer(
             history(printer, &read::<Vec<_>>(&moves.await?)?)
         }
     })
+}
+
+/// Follows a change. Looks for a node each time, and prefers one whose region stays as it is.
+async fn change_regions(
+    client: &Client,
+    printer: &mut Printer<'_>,
+    order: ChangeOrder,
+) -> Result<Exit, String> {
+    let json = serde_json::to_string(&order).map_err(|error| error.to_string())?;
+    let changes = |region: &str| order.goal.regions().any(|it| it.as_str() == region);
+    let ask = || async {
+        let node = first_inspector(client, changes).await?;
+        let progress = node.change_regions(json.clone());
+        read(&text(progress.timeout(CHANGE_TIMEOUT).await)?)
+    };
+    regions::follow(printer, &order.goal, ask).await
 }
 
 /// Asks for the status and the records. A node of an earlier release has no answer about records.
@@ -218,9 +254,17 @@ async fn inspector_of(client: &Client, node: &str) -> Result<ActorRef<Inspector>
 
 /// Finds the inspector of any node, of this region if possible.
 async fn any_inspector(client: &Client, region: &str) -> Result<ActorRef<Inspector>, String> {
+    first_inspector(client, |other| other != region).await
+}
+
+/// Finds the inspector of any node. The nodes of the regions that are `avoided` come last.
+async fn first_inspector(
+    client: &Client,
+    avoided: impl Fn(&str) -> bool,
+) -> Result<ActorRef<Inspector>, String> {
     let mut last = "no node is a member of the cluster".to_owned();
     let mut members = client.members().await;
-    members.sort_by_key(|member| member.region.as_str() != region);
+    members.sort_by_key(|member| avoided(member.region.as_str()));
     for member in members {
         let name = (member.region.as_str(), member.node.as_str());
         match client.lookup(name, INSPECTOR).await {

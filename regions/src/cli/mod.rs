@@ -8,6 +8,7 @@
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
+//! - `regions`: follows the addition and the removal of regions.
 //! - `print`: tables and colours, on a terminal.
 
 mod answers;
@@ -18,6 +19,7 @@ mod discover;
 mod move_records;
 mod print;
 mod records;
+mod regions;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};

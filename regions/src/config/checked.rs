@@ -31,7 +31,7 @@ pub struct Config {
     pub timings: Timings,
     /// `[formation]`: how a region's Raft group forms.
     pub formation: FormationConfig,
-    /// `[regions.NAME]`: all regions of the cluster. There must be one, or at least three.
+    /// `[regions.NAME]`: all regions of the cluster. A new cluster has one, or at least three.
     pub regions: BTreeMap<RegionName, RegionConfig>,
     /// `[singletons.NAME]`: settings of singletons. Others have the defaults.
     pub singletons: BTreeMap<ResourceName, SingletonConfig>,
@@ -69,6 +69,7 @@ impl PartialEq for Config {
             && (&self.timings, &self.formation) == (&other.timings, &other.formation)
             && (&self.regions, &self.singletons) == (&other.regions, &other.singletons)
             && self.stores() == other.stores()
+            && self.later().failback_after == other.later().failback_after
     }
 }
 

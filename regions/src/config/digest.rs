@@ -17,6 +17,8 @@ impl Config {
         let mut singletons = vec![format!("{:?}", self.singletons)];
         let stores = self.stores().names.iter();
         singletons.extend(stores.map(|(name, store)| format!("{name}={store}")));
+        let delays = self.later().failback_after.iter();
+        singletons.extend(delays.map(|(name, after)| format!("{name}={after:?}")));
         [
             format!("{:?} {:?}", self.cluster.name, self.cluster.survive),
             format!("{:?}", self.timings),

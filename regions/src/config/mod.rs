@@ -39,12 +39,14 @@
 //!
 //! An invalid configuration starts nothing. All its problems are reported together, each with its
 //! position and a correction. Among them are unknown keys, variables and regions, impossible
-//! timings, a cluster of two regions, and a listener that other machines can reach without `[tls]`.
+//! timings, a new cluster of two regions, and a listener that other machines can reach without
+//! `[tls]`.
 //!
 //! `schema` is the table of all keys, and `macros` makes types, readers and documentation of it.
 //! A text becomes a tree with positions (`raw`), which `env` changes. Each `key` finds its field in
 //! the tree (`read`) and converts it (`values`). `check` has the rules between keys, and returns
-//! the `checked` result with its `stores`. Only this file reads the disk, the environment and the
+//! the `checked` result with its `stores`. `section` encodes a region for other nodes.
+//! Only this file reads the disk, the environment and the
 //! host name.
 
 mod builder;
@@ -62,6 +64,7 @@ mod problem_kind;
 mod raw;
 mod read;
 mod schema;
+mod section;
 mod stores;
 mod survival;
 mod values;
@@ -83,6 +86,9 @@ pub use self::schema::{
     AdminConfig, ClusterConfig, DiscoveryConfig, FormationConfig, NodeConfig, PostgresConfig,
     RegionConfig, SingletonConfig, Timings, TlsConfig,
 };
+pub(crate) use self::section::RegionSection;
+#[cfg(test)]
+pub(crate) use self::section::StoredMethod;
 pub use self::stores::StoresConfig;
 pub use self::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 pub use crate::id::{

@@ -399,7 +399,7 @@ impl ProblemKind {
             }
             Self::InitialVoters { voters, .. } => write!(f, "the names of {voters} nodes"),
             Self::TwoRegions => {
-                f.write_str("a third [regions.NAME], with `witness = true` if it should only vote")
+                f.write_str("a third [regions.NAME], with `witness = true` if it should only vote; or `form = false` in [cluster], if the cluster exists")
             }
             Self::NoHost => {
                 f.write_str("`witness = false` in the regions that should run singletons")

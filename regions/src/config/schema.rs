@@ -280,13 +280,14 @@ methods! {
 }
 
 section! {
-    /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig).
+    /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig), and
+    /// `failback_after` in [`Config::failback_after`](super::Config::failback_after).
     pub struct SingletonConfig from SingletonKeys {
         /// The scope. The one that the regions have agreed on first stays in force. A node with
         /// another one in its file does not run the singleton (L20).
         scope: SingletonScope = { scope, default "global" },
         /// Regions where the singleton may run, in order of preference. The default is every region
-        /// that is not a witness, ordered by name.
+        /// that is not a witness, ordered by name; one that was added later comes last.
         home: Vec<RegionName> = { names, derived, example ["us-east", "us-west"] },
         /// Whether the singleton returns to a preferred region.
         failback: Failback = { failback, default "manual" },
@@ -298,6 +299,7 @@ section! {
     }
     also {
         store: Option<StoreKind> = { store, optional },
+        failback_after: Duration = { duration in "1s"..="24h", default "5m" },
     }
 }
 

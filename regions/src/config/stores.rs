@@ -1,14 +1,16 @@
-//! The settings that say where records are kept.
+//! The settings that are newer than version 0.1, such as where records are kept.
 //!
 //! Programs for version 0.1 build [`Config`] and its sections with struct literals, so these
 //! structs can get no field. The settings are therefore attached to the cluster's name, an opaque
 //! value that every configuration has. Only this file knows that.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::checked::Config;
-use super::schema::PostgresConfig;
-use super::words::StoreKind;
+use super::read::Section;
+use super::schema::{PostgresConfig, SingletonKeys};
+use super::words::{Failback, StoreKind};
 use crate::id::ResourceName;
 
 /// The stores of keyed actors and cluster supervisors; see [`postgres`](crate::docs::postgres).
@@ -25,9 +27,23 @@ pub struct StoresConfig {
     pub names: BTreeMap<ResourceName, StoreKind>,
 }
 
-static UNSET: StoresConfig = StoresConfig {
-    postgres: None,
-    names: BTreeMap::new(),
+/// The values that are attached to the cluster's name.
+#[derive(Clone)]
+pub(super) struct LaterSettings {
+    pub(super) stores: StoresConfig,
+    /// `failback_after`, for the names that have this key.
+    pub(super) failback_after: BTreeMap<ResourceName, Duration>,
+    /// The names whose sections have no `home`.
+    pub(super) default_homes: BTreeSet<ResourceName>,
+}
+
+pub(super) static UNSET: LaterSettings = LaterSettings {
+    stores: StoresConfig {
+        postgres: None,
+        names: BTreeMap::new(),
+    },
+    failback_after: BTreeMap::new(),
+    default_homes: BTreeSet::new(),
 };
 
 impl Config {
@@ -36,10 +52,34 @@ impl Config {
     /// They are kept with `cluster.name`: a program that assigns another name to that field removes
     /// them. [`Config::builder`] sets both in Rust.
     pub fn stores(&self) -> &StoresConfig {
+        &self.later().stores
+    }
+
+    /// Returns `failback_after` of `[singletons.NAME]`: how long a preferred region must have been
+    /// well before the singleton goes back. From 1 s to 24 h; the default is 5 min.
+    ///
+    /// Returns `None` unless the singleton has `failback = "auto"`.
+    pub fn failback_after(&self, name: &str) -> Option<Duration> {
+        let default = || SingletonKeys::of(&Section::empty()).failback_after.get();
+        let after = self.later().failback_after.get(name).copied();
+        after
+            .or_else(default)
+            .filter(|_| self.singleton(name).failback == Failback::Auto)
+    }
+
+    /// Returns whether the `home` of a name follows the set of regions.
+    pub(crate) fn has_default_home(&self, name: &str) -> bool {
+        self.singletons.get(name).is_none_or(|it| {
+            // A program may have changed the field.
+            self.later().default_homes.contains(name) && it.home.iter().eq(self.hosting_regions())
+        })
+    }
+
+    pub(super) fn later(&self) -> &LaterSettings {
         self.cluster.name.1.get().unwrap_or(&UNSET)
     }
 
-    pub(super) fn set_stores(&mut self, stores: StoresConfig) {
-        self.cluster.name.1.set(stores);
+    pub(super) fn set_later(&mut self, later: LaterSettings) {
+        self.cluster.name.1.set(later);
     }
 }

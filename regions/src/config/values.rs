@@ -116,14 +116,8 @@ pub(super) fn overrun(field: &Field) -> Option<Overrun> {
 }
 
 pub(super) fn failback(field: &Field) -> Option<Failback> {
-    // Automatic fail-back does not exist yet. Refuse it, because the user would rely on it.
-    if field.with_example("manual").text()? == "auto" {
-        return field.refuse(ProblemKind::NotYet {
-            feature: "automatic fail-back",
-            instead: "\"manual\", and move it with Cluster::hand_off",
-        });
-    }
-    word(field, &[("manual", Failback::Manual)])
+    use Failback::{Auto, Manual};
+    word(field, &[("manual", Manual), ("auto", Auto)])
 }
 
 /// Reads an address to listen on, where port 0 stands for a free port.

@@ -34,6 +34,9 @@ pub enum Failback {
     /// `"manual"`: the singleton stays until a hand-off is requested.
     #[default]
     Manual,
+    /// `"auto"`: the singleton is handed to a region that comes earlier in its `home`, when that
+    /// region has been well for [`failback_after`](super::Config::failback_after).
+    Auto,
 }
 
 /// `overrun`: reaction to an actor that still runs after its lease and stop budget have ended.

@@ -37,6 +37,9 @@ pub mod groups {}
 )]
 pub mod postgres {}
 
+#[doc = include_str!("regions.md")]
+pub mod regions {}
+
 #[doc = include_str!("nodes.md")]
 pub mod nodes {}
 

@@ -212,24 +212,20 @@ impl fmt::Display for ClusterProblem {
                     .try_for_each(|(name, group)| write!(f, " {name} ({group})"))?;
                 f.write_str("; give all nodes the same regions")
             }
-            Self::NotListed { by, instead } => {
-                write!(
-                    f,
-                    "the configuration of the region {by} does not have this Raft group"
-                )?;
-                if let Some(group) = instead {
-                    write!(f, " but {group} for this region")?;
-                }
-                f.write_str("; this group has no vote: empty the data directories of its nodes and start them again, so that they join the other group")?;
-                if let Some(group) = instead {
-                    write!(
-                        f,
-                        ". If the disks of the other group are lost for good, set lost_group = \"{group}\" for this region and start its nodes \
-                         again: then this group takes its place"
-                    )?;
-                }
-                Ok(())
-            }
+            Self::NotListed { by, instead: None } => write!(
+                f,
+                "the region {by} belongs to a running cluster that lacks this region; add it with `quorate add-region`"
+            ),
+            Self::NotListed {
+                by,
+                instead: Some(group),
+            } => write!(
+                f,
+                "the configuration of the region {by} does not have this Raft group but {group} for this region; this group has no vote: \
+                 empty the data directories of its nodes and start them again, so that they join the other group. If the disks of the \
+                 other group are lost for good, set lost_group = \"{group}\" for this region and start its nodes again: then this group \
+                 takes its place"
+            ),
         }
     }
 }
@@ -276,6 +272,11 @@ impl ClusterFormation {
     /// Whether this region uses the first common configuration or a later one.
     pub fn is_active(&self) -> bool {
         self.own.as_ref().is_some_and(RegionView::is_active)
+    }
+
+    /// Sets the regions that are asked, this one included.
+    pub fn set_regions(&mut self, regions: BTreeSet<RegionName>) {
+        self.settings.regions = regions;
     }
 
     /// Handles a change of this region's own state.
@@ -443,14 +444,12 @@ impl ClusterFormation {
         }
     }
 
-    /// Changes to a newer configuration of this cluster, or leaves the group if it has no place
-    /// there.
+    /// Changes to a newer configuration of this cluster, or leaves the group if another one has its
+    /// place. A removed region keeps its data, which the others may have to copy (L40).
     fn follow(own: &RegionView, newer: &RegionSet) -> Vec<ClusterCommand> {
-        let is_listed = newer.regions.get(&own.region) == Some(&own.group);
-        vec![if is_listed {
-            ClusterCommand::Activate(newer.clone())
-        } else {
-            ClusterCommand::Discard
+        vec![match newer.regions.get(&own.region) {
+            Some(group) if *group != own.group => ClusterCommand::Discard,
+            _ => ClusterCommand::Activate(newer.clone()),
         }]
     }
 

@@ -29,11 +29,14 @@
 //! answer must belong to a request sent after the promise was made.
 //!
 //! If the group of a region is lost for good, a new one can take its place (L28).
+//! [`RegionChange`] adds and removes regions (L37).
 //!
 //! Automatic formation cannot exclude one case. Two sets of nodes that get disjoint answers from
 //! DNS do not see each other and form two groups. [`ClusterFormation`] then refuses the second one.
 
 mod attempt;
+mod change;
+mod change_steps;
 mod cluster;
 mod contacts;
 mod message;
@@ -42,6 +45,8 @@ mod replacement;
 mod state;
 mod waiting;
 
+pub use change::{RegionChange, RegionReports, newest};
+pub use change_steps::{ChangeObstacle, ChangeSend, ChangeStep, RegionGoal};
 pub use cluster::{ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings, RegionView};
 pub use message::{
     Command, FormationProblem, FormationRequest, FormationSeq, FormationSettings, NoAnswer,

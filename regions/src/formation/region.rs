@@ -252,6 +252,12 @@ impl Formation {
         now.before(self.settings.poll_interval * FRESH_POLLS)
     }
 
+    /// Lets this node form its region although the settings forbid it, because a running cluster
+    /// lacks the region (L38).
+    pub fn allow_forming(&mut self) {
+        self.settings.may_form = true;
+    }
+
     fn consider_promise(&mut self, now: Time, attempt: Promise, voters: &BTreeSet<Identity>) {
         let free = self.state.formed.is_none() && self.state.promised.is_none();
         if !self.settings.may_form

@@ -60,7 +60,8 @@ impl ClusterFormation {
             .partition(|view| view.current == *newest);
         let needed = majority(newest.regions.len());
         if newest.regions.get(&own.region) == Some(&own.group) {
-            if using.len() >= needed {
+            // The second region of a cluster has only one other.
+            if using.len() >= needed.min(newest.regions.len() - 1).max(1) {
                 return vec![ClusterCommand::Activate(newest.clone())];
             }
             return send(&lagging, &RequestKind::ActivateConfig(newest.clone()));

@@ -17,7 +17,7 @@ pub(crate) use hash::{TextHash, hash, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 #[cfg(feature = "admin")]
 pub(crate) use shard::short;
-pub(crate) use shard::{SHARD_SUFFIX, SHARDS, name_of, shard_of};
+pub(crate) use shard::{SHARD_SUFFIX, SHARDS, name_of, shard_of, unsharded};
 
 /// Number of bits in a [`Ballot`] below the configuration version.
 const BALLOT_BITS: u32 = 40;

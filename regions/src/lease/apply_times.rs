@@ -297,7 +297,7 @@ impl ApplyTimes {
 
     /// Returns how long this replica still treats `grant` as live, or zero if the grant has expired
     /// (L3).
-    fn remaining(
+    pub(super) fn remaining(
         &mut self,
         acceptor: &Acceptor,
         now: Time,

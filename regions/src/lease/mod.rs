@@ -25,6 +25,7 @@
 //! * [`ApplyTimes`] notes when one replica applied each entry. It is not replicated.
 //! * [`Recovery`] makes a region able to grant again that may have lost log entries.
 //! * [`VoteRecovery`] makes such a region able to vote about the next configuration.
+//! * [`Settling`] makes a region ready for the next change of the set of regions.
 //! * [`Fence`] protects a store outside the cluster: it refuses an epoch below the highest one that
 //!   it has seen.
 //!
@@ -38,6 +39,8 @@ mod acceptor;
 mod apply_times;
 mod attempt;
 mod candidate;
+mod change;
+mod change_decisions;
 mod clock;
 mod digest;
 mod fence;
@@ -49,15 +52,22 @@ mod recovery;
 mod region_set;
 mod saved;
 mod saver;
+mod settling;
 mod time;
 mod timing;
 mod validity;
 mod vote_recovery;
 
-pub use acceptor::{Acceptor, Grant, HolderState, ResourceState};
+pub(crate) use acceptor::ChangeState;
+pub use acceptor::{Acceptor, Grant, HolderState, ResourceState, SettleAttempt};
 pub use apply_times::{ApplyTimes, Decision};
 pub use attempt::{AttemptResult, LostAttempt, WonAttempt};
 pub use candidate::{Candidate, CandidateCommand};
+pub use change::{
+    ChangeOp, ChangeReply, ChangeRequest, CopyCursor, CopyPage, INTRODUCED_MAX, Introduction,
+    Introductions, NameReport, RegionReport, SECTION_BYTES_MAX, SettleProgress,
+};
+pub use change_decisions::ChangeDecision;
 pub use clock::{ClockDisagreement, ClockReadings, ClockRole, LeaseClock};
 pub use digest::GrantsDigest;
 pub use fence::{Fence, Fenced};
@@ -79,6 +89,7 @@ pub use recovery::{Recovery, RecoveryCommand};
 pub use region_set::{ConfigBallot, ConfigVote, RegionSet, majority};
 pub use saved::{STATE_BYTES_MAX, STATES_BYTES_MAX, SaveFailure, SaveLabel, SavedState, State};
 pub use saver::{Saver, SaverCommand};
+pub use settling::{PageCopy, SettleCommand, Settling};
 pub use time::{Drift, DriftTooLarge, Time};
 pub use timing::{Timing, TimingError};
 pub use validity::{ValidityPeriod, valid_until};

@@ -99,7 +99,7 @@ pub enum Mutation {
     KeepsLaggingSources,
     /// A read counts from a replica that lags behind the answers of its region (breaks K10).
     ReadsStaleReplicas,
-    /// A region stays a source although it has recovered (breaks K10).
+    /// A region stays a source, with its imported rows, although it has recovered (breaks K10).
     IgnoresGenerations,
     /// A list comes from one region fewer than a majority (breaks K13).
     ListsFromTooFew,
@@ -119,6 +119,32 @@ pub enum Mutation {
     KeepsOwnRows,
     /// A delete leaves nothing that hides the key in the source of a move (breaks K14).
     DeletesWithoutBlank,
+    /// Any set of regions may follow the current one (breaks L37).
+    ChangesAnything,
+    /// A vote about the next set begins before the regions have settled (breaks L37).
+    ChangesUnsettled,
+    /// A majority of the old set is enough to remove a region (breaks L37).
+    OldMajorityRemoves,
+    /// The old regions adopt a set before the new region does (breaks L38).
+    OldRegionsAreFirst,
+    /// A new region recovers before it votes (breaks L38).
+    NewRegionRecovers,
+    /// A region settles before the leases of earlier sets have ended (breaks L39).
+    SettlesWithoutWaiting,
+    /// One of two regions waits from its own adoption, however late the other adopts (breaks L39).
+    OneOfTwoWaitsAlone,
+    /// A region settles without the saved states of others (breaks L39).
+    CopiesNoStates,
+    /// A region settles without the scopes of others (breaks L39).
+    CopiesNoScopes,
+    /// A region that settles copies from regions with an older set (breaks L39).
+    CopiesFromOldSets,
+    /// A region settles only by a majority of the new set (breaks L39).
+    NeedsTheNewMajority,
+    /// A holder does not tell its set to a region with an older one (breaks L40).
+    KeepsItsSet,
+    /// A holder relies on a copy that a source has imported while it settles (breaks L39).
+    TrustsCopies,
 }
 
 /// The faults of one state machine: none, or one.

@@ -3,7 +3,7 @@
 //! A region forms with a local configuration (version 0), which lists that region alone. Version 1
 //! lists every region with its group and must be accepted by every region once (L21). After that a
 //! majority is enough. A later version gives the place of a lost group to another one of the same
-//! region (L28); the set of regions stays.
+//! region (L28), or has one region more or less (L37).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -66,7 +66,7 @@ impl RegionSet {
         }
     }
 
-    /// Returns the next version, in which `group` has the place of the region's lost group.
+    /// Returns the next version, in which `group` votes for the region.
     #[must_use]
     pub fn replacing(&self, region: &RegionName, group: GroupId) -> Self {
         let mut next = self.clone();
@@ -75,12 +75,33 @@ impl RegionSet {
         next
     }
 
-    /// Whether `next` may follow this configuration: the same regions, one with another group.
+    /// Returns the next version, without this region.
+    #[must_use]
+    pub fn removing(&self, region: &RegionName) -> Self {
+        let mut next = self.clone();
+        next.version = ConfigVersion(self.version.0 + 1);
+        next.regions.remove(region);
+        next
+    }
+
+    /// Returns whether this set adds or removes a region, which needs format 3.
+    pub(crate) fn resizes(&self, current: &Self) -> bool {
+        self.regions.len() != current.regions.len()
+    }
+
+    /// Whether these regions are a majority.
+    pub fn has_majority(&self, counts: impl Fn(&RegionName) -> bool) -> bool {
+        self.regions.keys().filter(|it| counts(it)).count() >= majority(self.regions.len())
+    }
+
+    /// Whether `next` may follow this configuration: one region is added, is removed, or has
+    /// another group.
     pub(super) fn may_become(&self, next: &Self) -> bool {
-        next.regions.iter().any(|(region, group)| {
-            self.regions.get(region).is_some_and(|old| old != group)
-                && self.replacing(region, *group) == *next
-        })
+        let is_set = next.regions.iter().any(|(region, group)| {
+            self.regions.get(region) != Some(group) && self.replacing(region, *group) == *next
+        });
+        let is_removed = self.regions.keys().any(|it| self.removing(it) == *next);
+        is_set || (is_removed && !next.regions.is_empty())
     }
 
     /// Whether this is a later configuration of the same cluster as `other`.

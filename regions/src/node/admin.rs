@@ -51,6 +51,8 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            regions: Arc::downgrade(&node.regions),
+            process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),
             replica: Arc::downgrade(self.replica.insert(Arc::new(node.replica.clone()))),
         };
         self.node.set(parts).await;

@@ -30,7 +30,7 @@ use super::ref_names::RefNames;
 use super::run::join_until_signal;
 use super::runtime::NodeRuntime;
 use super::supervisor::ClusterSupervisor;
-use super::waiting::with_warnings;
+use super::waiting::{warn_of_other_regions, with_warnings};
 
 type Registration = (
     &'static str,
@@ -363,7 +363,11 @@ impl ClusterBuilder {
             let has_joined = joined.readiness.joined().await;
             has_joined.then_some(joined).ok_or(JoinError::Stopped)
         };
-        let joined = with_warnings(joining, &node).await?;
+        let joined = tokio::select! {
+            joined = with_warnings(joining, &node) => joined?,
+            removed = node.until_removed() => return Err(removed),
+        };
+        warn_of_other_regions(&config, &node);
         let asked = joined.manager.clone();
         let members = move || {
             let asked = asked.clone();

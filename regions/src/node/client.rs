@@ -205,11 +205,11 @@ impl Connection {
             return Ok(directory);
         }
         let own_region = &self.config.node.region;
-        let mut regions: Vec<_> = self.nodes.discoveries.iter().collect();
-        regions.sort_by_key(|(region, _)| *region != own_region);
-        let mut failures = Vec::new();
-        for (region, discovery) in regions {
-            let contacts = discovery.contacts().borrow().clone();
+        let mut regions = self.nodes.contacts();
+        regions.sort_by_key(|(region, _)| region != own_region);
+        let (mut failures, mut outsider) = (Vec::new(), None);
+        for (region, contacts) in regions {
+            let contacts = contacts.borrow().clone();
             failures.extend(
                 contacts
                     .last_error
@@ -218,25 +218,30 @@ impl Connection {
             );
             for node in contacts.targets() {
                 match self.directory_of(&node).await {
-                    Ok(directory) => return Ok(directory),
+                    Ok((directory, true)) => return Ok(directory),
+                    Ok((directory, false)) => drop(outsider.get_or_insert(directory)),
                     Err(reason) => failures.push(format!("{node}: {reason}")),
                 }
             }
         }
-        Err(failures.join("; "))
+        outsider.ok_or_else(|| failures.join("; "))
     }
 
-    async fn directory_of(&self, node: &HostPort) -> Result<ActorRef<Directory>, String> {
+    /// Returns a node's directory, and whether its region votes. Only such a one is kept: a region
+    /// that is not added yet, or was removed, does not know the members.
+    async fn directory_of(&self, node: &HostPort) -> Result<(ActorRef<Directory>, bool), String> {
         let session = self.nodes.sessions.get(node, NODE_TIMEOUT).await;
         let session = session.map_err(|error| error.to_string())?;
         let directory = session.lookup(DIRECTORY).await;
         let directory = directory.map_err(|_| "it has not joined yet".to_owned())?;
-        let found = Some((session, directory.clone()));
+        // A node of an earlier release does not know the question.
+        let votes = directory.votes().timeout(NODE_TIMEOUT).await != Ok(false);
+        let found = votes.then(|| (session, directory.clone()));
         *self
             .directory
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = found;
-        Ok(directory)
+        Ok((directory, votes))
     }
 
     fn resource(&self, name: &'static str) -> ResourceId {

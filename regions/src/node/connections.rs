@@ -8,7 +8,7 @@ use quorate::remote::{ConnectOptions, Heartbeat};
 
 use crate::config::Config;
 use crate::id::{ClusterName, MemberName};
-use crate::rpc::{AddressBook, Sessions};
+use crate::rpc::{AddressBook, KnownRegions, Sessions};
 
 use super::identity::{CertificatesError, Credentials};
 
@@ -46,12 +46,13 @@ impl Connections {
 }
 
 /// Loads the credentials of the node that `config` describes.
-pub(super) async fn load_credentials(config: Config) -> Result<Credentials, CertificatesError> {
+pub(super) async fn load_credentials(
+    config: Config,
+    regions: KnownRegions,
+) -> Result<Credentials, CertificatesError> {
     let name = MemberName {
         region: config.node.region,
         node: config.node.name,
     };
-    let regions = config.regions.into_iter();
-    let tls_names = regions.map(|(name, region)| (name, region.tls_names));
-    Credentials::load(config.cluster.name, name, config.tls, tls_names.collect()).await
+    Credentials::load(config.cluster.name, name, config.tls, regions).await
 }

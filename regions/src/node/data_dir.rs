@@ -1,19 +1,39 @@
 //! Opens the data directory of a node, without blocking the caller's runtime.
 
+use std::fs;
+use std::path::Path;
+
 use tokio::time::Instant;
 
 use crate::config::Config;
-use crate::id::ProcessId;
+use crate::id::{ConfigVersion, ProcessId};
 use crate::store::{DataDir, DataDirOwner, OpenError};
 
 use super::error::JoinError;
 use super::options::JoinOptions;
+
+/// The file that has the version which removed the node's region. The other regions may refuse a
+/// removed node, so they cannot tell it again.
+const REMOVED_FILE: &str = "removed";
+
+/// Lets every later start in this directory fail with [`JoinError::Removed`].
+pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
+    if let Err(error) = fs::write(dir.join(REMOVED_FILE), version.0.to_string()) {
+        tracing::warn!(%error, "cannot note that this region was removed; do not start this node again");
+    }
+}
 
 pub(super) async fn open(
     config: &Config,
     process: ProcessId,
     options: &JoinOptions,
 ) -> Result<DataDir, JoinError> {
+    let path = config.node.data_dir.join(REMOVED_FILE);
+    let noted = tokio::task::spawn_blocking(move || fs::read_to_string(path).ok()?.parse().ok());
+    if let Ok(Some(version)) = noted.await {
+        let region = config.node.region.clone();
+        return Err(JoinError::Removed(region, ConfigVersion(version)));
+    }
     let deadline = Instant::now() + options.lock_timeout;
     loop {
         let owner = DataDirOwner {

@@ -5,7 +5,7 @@ use std::io;
 
 use quorate::remote::{BindError, LookupError};
 
-use crate::id::NameError;
+use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
 use crate::store;
 
@@ -119,6 +119,8 @@ pub enum JoinError {
     Config(&'static str),
     /// An actor of [`ClusterBuilder::spawn`](crate::ClusterBuilder::spawn) did not start.
     Actor(quorate::StartError),
+    /// The node's region was removed from the cluster, with this version of the set of regions.
+    Removed(RegionName, ConfigVersion),
 }
 
 impl fmt::Display for JoinError {
@@ -139,6 +141,7 @@ impl fmt::Display for JoinError {
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
             Self::Actor(error) => write!(f, "an actor of the program did not start, so the node has left: {error}"),
+            Self::Removed(region, version) => write!(f, "the region {region} was removed from the cluster (version {}); to add it again, empty the data directories of its nodes", version.0),
             Self::Control(error) => write!(f, "an internal actor of the node did not start: {error}"),
             Self::Replica(error) => error.fmt(f),
             Self::Timing(error) => write!(f, "{error}; give all nodes the same timings"),
@@ -167,6 +170,7 @@ impl std::error::Error for JoinError {
             | Self::NameTwice(_)
             | Self::Interrupted(_)
             | Self::Stopped
+            | Self::Removed(..)
             | Self::Config(_) => None,
         }
     }

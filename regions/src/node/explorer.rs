@@ -1,21 +1,19 @@
 //! Reaches the nodes of a cluster from outside, as discovery finds them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::System;
 use quorate::remote::ConnectOptions;
-#[cfg(feature = "cli")]
 use tokio::sync::watch;
 
 use super::connections::load_credentials;
 use super::identity::{CertificatesError, Credentials};
 use super::runtime::APP;
 use crate::config::Config;
-use crate::discovery::Discovery;
+use crate::discovery::Contacts;
 use crate::id::RegionName;
-use crate::rpc::{AddressBook, Sessions};
+use crate::rpc::{AddressBook, RegionBook, Sessions};
 
 /// Time limit for a node to answer.
 pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -23,7 +21,7 @@ pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Finds the nodes of each region as a node does, and opens sessions to them. It is no member.
 pub(crate) struct Explorer {
     pub(super) system: System,
-    pub(super) discoveries: BTreeMap<RegionName, Discovery>,
+    regions: RegionBook,
     pub(super) sessions: Arc<Sessions>,
     /// Watches the files of the certificates.
     _credentials: Credentials,
@@ -34,31 +32,26 @@ impl Explorer {
     ///
     /// The certificates that `[tls]` names cannot be used.
     pub(crate) async fn new(config: &Config) -> Result<Self, CertificatesError> {
-        let credentials = load_credentials(config.clone()).await?;
-        let discoveries: BTreeMap<_, _> = config
-            .regions
-            .iter()
-            .map(|(name, region)| (name.clone(), Discovery::spawn(name, &region.discovery)))
-            .collect();
+        let regions = RegionBook::of(config);
+        let credentials = load_credentials(config.clone(), regions.watch()).await?;
         let options = ConnectOptions::new(config.cluster.name.as_str(), APP).timeout(NODE_TIMEOUT);
-        let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
+        let addresses = AddressBook(regions.watch());
         let system = System::new("client");
         let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
         Ok(Self {
             system,
-            discoveries,
+            regions,
             sessions: Arc::new(sessions),
             _credentials: credentials,
         })
     }
 
     /// Returns the nodes of each region, as discovery finds them.
-    #[cfg(feature = "cli")]
-    pub(crate) fn contacts(
-        &self,
-    ) -> impl Iterator<Item = (&RegionName, watch::Receiver<crate::discovery::Contacts>)> {
-        let discoveries = self.discoveries.iter();
-        discoveries.map(|(region, discovery)| (region, discovery.contacts()))
+    pub(crate) fn contacts(&self) -> Vec<(RegionName, watch::Receiver<Contacts>)> {
+        let list = self.regions.watch().borrow().clone();
+        let all = list.all();
+        all.map(|(name, it)| (name.clone(), it.contacts.clone()))
+            .collect()
     }
 
     /// Opens a session to a node, and returns its name.

@@ -2,10 +2,9 @@
 //!
 //! [`Formation`] decides how the group forms, and [`ClusterFormation`] how the regions become one
 //! cluster. This task runs their commands in order: a command that follows a write to disk waits
-//! for that write. It also starts the replica, and proposes the region's first log entries while
-//! the replica is the leader.
+//! for that write. It also starts the replica.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,30 +15,27 @@ use tokio::time::Instant;
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
 use crate::formation::{
-    ClusterCommand, ClusterFormation, ClusterSettings, Command, Formation, FormationSeq,
-    FormationSettings, FormedGroup, Identity, NoAnswer, NodeStatus, RegionView, ReplyTo,
+    ClusterFormation, ClusterSettings, Command, Formation, FormationSeq, FormationSettings,
+    FormedGroup, Identity, NoAnswer, NodeStatus, RegionView, ReplyTo,
 };
 use crate::id::{
     Ballot, ConfigVersion, GroupId, ProcessId, RaftId, RaftNode, RegionName, ResourceId,
-    StoreGeneration,
 };
-use crate::lease::{
-    Binding, ConfigVote, Op, OpKind, Recovery, RegionSet, SavedState, Time, VoteRecovery,
-};
+use crate::lease::{ConfigVote, Recovery, SavedState, Time, VoteRecovery};
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
-use crate::rpc::{FormationCall, RegionClient, RemoteActors, Voter, VoterTransport};
+use crate::rpc::{FormationCall, RegionClients, RemoteActors, Voter, VoterTransport};
 use crate::store::{
     DataDir, KnownDoubts, RaftTiming, RegionStore, ReplicaStatus, StartError, StopCause,
 };
 
+use super::group_leader::may_speak_for_region;
 use super::recovery::is_recovering;
+use super::settling::{ChangeEvent, GroupChanges};
 
 /// The most events that wait for this task.
 pub(super) const EVENTS_MAX: usize = 256;
-/// Time limit for the proposal of a configuration.
-const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// An input of the group's task.
 pub(super) enum RaftGroupEvent {
@@ -73,6 +69,8 @@ pub(super) enum RaftGroupEvent {
     ),
     /// The result of a request with which this region's recovery imports records.
     Imported(ImportTag, ImportAnswer),
+    /// The result of a request for a change of the regions.
+    Change(ChangeEvent),
     /// A question what keeps this node from joining.
     Missing(oneshot::Sender<String>),
 }
@@ -98,7 +96,8 @@ pub(super) struct RaftGroup {
     pub(super) replica: watch::Sender<Option<RegionStore>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: BTreeMap<RegionName, Arc<RegionClient>>,
+    pub(super) regions: Arc<RegionClients>,
+    pub(super) changes: GroupChanges,
     calls: mpsc::Receiver<FormationCall>,
     events: mpsc::Receiver<RaftGroupEvent>,
     pub(super) sender: mpsc::Sender<RaftGroupEvent>,
@@ -134,7 +133,8 @@ pub(super) struct GroupParts {
     pub(super) replica: watch::Sender<Option<RegionStore>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: BTreeMap<RegionName, Arc<RegionClient>>,
+    pub(super) regions: Arc<RegionClients>,
+    pub(super) changes: GroupChanges,
     /// Formation requests from other nodes.
     pub(super) calls: mpsc::Receiver<FormationCall>,
     pub(super) events: mpsc::Receiver<RaftGroupEvent>,
@@ -151,6 +151,7 @@ impl RaftGroup {
             contacts,
             actors,
             regions,
+            changes,
             calls,
             events,
             sender,
@@ -171,6 +172,7 @@ impl RaftGroup {
             contacts,
             actors,
             regions,
+            changes,
             calls,
             events,
             sender,
@@ -186,7 +188,7 @@ impl RaftGroup {
         }
     }
 
-    /// Runs until the disk fails or the task is dropped.
+    /// Runs until the disk fails, the region is removed, or the task is dropped.
     ///
     /// # Errors
     ///
@@ -194,7 +196,8 @@ impl RaftGroup {
     pub(super) async fn run(mut self) -> Result<(), StartError> {
         let mut contacts = self.contacts.clone();
         contacts.mark_changed();
-        loop {
+        let mut known = self.regions.regions().clone();
+        while !self.changes.has_ended() {
             while let Some(command) = self.formation.poll_command() {
                 self.run_command(command).await?;
             }
@@ -203,6 +206,7 @@ impl RaftGroup {
             }
             self.discard_useless().await?;
             self.run_region_tasks();
+            self.run_changes();
             let deadline = self.deadline();
             let event = tokio::select! {
                 biased;
@@ -212,11 +216,23 @@ impl RaftGroup {
                     self.read_contacts();
                     None
                 }
+                Ok(()) = known.changed() => {
+                    let regions: BTreeSet<_> = known.borrow().all().map(|it| it.0.clone()).collect();
+                    self.cluster.set_regions(regions.clone());
+                    self.settings.cluster.regions = regions;
+                    None
+                }
                 () = replica_changed(&mut self.replica_watch, self.cluster.is_active()) => None,
                 () = tokio::time::sleep_until(deadline) => None,
             };
             self.handle(event);
         }
+        // The region's silence tells an operator's command that the region has ended.
+        let replica = self.replica.borrow().clone();
+        if let Some(replica) = replica {
+            replica.shutdown().await;
+        }
+        Ok(())
     }
 
     fn handle(&mut self, event: Option<RaftGroupEvent>) {
@@ -249,7 +265,11 @@ impl RaftGroup {
             Some(RaftGroupEvent::View(region, Err(reason))) => {
                 self.silent_regions.insert(region, reason);
             }
-            Some(RaftGroupEvent::View(_, Ok(view))) => self.cluster.handle_view(now, view),
+            Some(RaftGroupEvent::View(_, Ok(view))) => {
+                self.form_if_lacking(&view);
+                self.cluster.handle_view(now, view);
+            }
+            Some(RaftGroupEvent::Change(event)) => self.handle_change(now, event),
             Some(RaftGroupEvent::Asked { formed, is_proved }) => {
                 if let Some(dir) = self.dir.as_mut().filter(|_| is_proved) {
                     dir.prove();
@@ -293,6 +313,7 @@ impl RaftGroup {
                 next = next.min(self.recovery.next_deadline());
             }
         }
+        next = self.changes.next_deadline().map_or(next, |at| at.min(next));
         Instant::now() + next.since(now).max(Duration::from_millis(1))
     }
 
@@ -355,99 +376,6 @@ impl RaftGroup {
         self.replica.send_replace(Some(replica));
         Ok(())
     }
-
-    /// Does the work of a leader: creates the region's state, and keeps it in the cluster.
-    ///
-    /// A replica without a leader tries the same. Its proposals are refused, but it learns whether
-    /// another group has taken the place of its own.
-    fn run_region_tasks(&mut self) {
-        let replica = self.replica.borrow().clone();
-        let Some(replica) = replica.filter(may_speak_for_region) else {
-            return;
-        };
-        let (now, leads) = (self.clock.now(), replica.status().is_leader());
-        if leads {
-            self.recover(&replica);
-        } else {
-            self.import.reset();
-        }
-        match replica.read(|acceptor, _, _| RegionView::of(acceptor)) {
-            None if leads => Self::propose(&replica, self.form_op(replica.group())),
-            None => {}
-            Some(own) => self.keep_in_cluster(now, &replica, own),
-        }
-    }
-
-    fn keep_in_cluster(&mut self, now: Time, replica: &RegionStore, own: RegionView) {
-        let binding = Binding {
-            config: own.current.version,
-            group: own.group,
-        };
-        self.cluster.handle_own(now, own);
-        self.cluster.handle_timeout(now);
-        while let Some(command) = self.cluster.poll_command() {
-            match command {
-                ClusterCommand::Query(region) => self.query_region(&region),
-                ClusterCommand::Accept(config) => {
-                    Self::propose(replica, self.op(binding, OpKind::AcceptConfig(config)));
-                }
-                ClusterCommand::Activate(config) => {
-                    Self::propose(replica, self.op(binding, OpKind::ActivateConfig(config)));
-                }
-                ClusterCommand::Send {
-                    region,
-                    binding,
-                    kind,
-                } => self.ask_region(region, binding, kind),
-                ClusterCommand::Discard => self.is_replaced = true,
-                ClusterCommand::Report(problem) => tracing::error!("{problem}"),
-            }
-        }
-    }
-
-    fn form_op(&self, group: GroupId) -> Op {
-        let ClusterSettings {
-            region,
-            drift,
-            term_max,
-            ..
-        } = &self.settings.cluster;
-        let config = RegionSet::local(region.clone(), group, *drift, *term_max);
-        let binding = Binding {
-            config: config.version,
-            group,
-        };
-        let generation = StoreGeneration(random::u128());
-        self.op(
-            binding,
-            OpKind::Form {
-                region: region.clone(),
-                config,
-                generation,
-            },
-        )
-    }
-
-    pub(super) fn op(&self, binding: Binding, kind: OpKind) -> Op {
-        Op {
-            binding,
-            process: self.settings.process,
-            kind,
-        }
-    }
-
-    /// Proposes an operation without waiting. The next pass of the task reads the outcome from the
-    /// replica's state.
-    pub(super) fn propose(replica: &RegionStore, op: Op) {
-        let replica = replica.clone();
-        tokio::spawn(async move {
-            if let Err(error) = replica.propose(vec![op], PROPOSE_TIMEOUT).await {
-                tracing::debug!(
-                    "a formation proposal has no known outcome and may be repeated: {error}"
-                );
-            }
-        });
-    }
 }
 
 /// Returns the formation of a region as this node begins it.
@@ -465,11 +393,6 @@ pub(super) fn formation(settings: &GroupSettings, dir: &DataDir, now: Time) -> F
     );
     formation.set_dual_stack(settings.is_dual_stack);
     formation
-}
-
-/// Whether the replica leads its region, or has no leader.
-fn may_speak_for_region(replica: &RegionStore) -> bool {
-    replica.status().is_leader() || !replica.is_led()
 }
 
 /// Completes when the replica's status or its doubts change. Until the regions are one cluster, it

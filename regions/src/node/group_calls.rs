@@ -99,7 +99,7 @@ impl RaftGroup {
     }
 
     pub(super) fn query_region(&self, region: &RegionName) {
-        let Some(client) = self.regions.get(region).cloned() else {
+        let Some(client) = self.regions.get(region) else {
             return;
         };
         let (sender, region) = (self.sender.clone(), region.clone());

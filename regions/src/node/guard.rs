@@ -17,19 +17,20 @@ use quorate::{NodeId, System};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{Config, DiscoveryConfig, HostPort, TlsConfig};
-use crate::discovery::{Contacts, Discovery};
+use crate::config::{Config, RegionSection, TlsConfig};
+use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
-use crate::id::{ClusterName, ConfigVersion, MemberName, NodeName, ProcessId, RegionName};
+use crate::id::{ClusterName, MemberName, NodeName, ProcessId, RegionName};
 use crate::lease::RegionSet;
 use crate::os::{child, random};
 use crate::rpc::{
-    AddressBook, OwnNode, RemoteActors, Replica, Sessions, VOTER, Voter, VoterConfig,
+    AddressBook, KnownRegions, OwnNode, RegionBook, RegionClients, RegionList, RemoteActors,
+    Sessions, VOTER, Voter, VoterConfig,
 };
 use crate::store::private_file;
 
 use super::identity::{CertificatesError, Credentials};
-use super::runtime::{STORE, clients, config_of, release_dead};
+use super::runtime::{STORE, release_dead};
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
 /// such variables are keys of the configuration.
@@ -133,33 +134,32 @@ enum WillTls {
     Files(PathBuf, PathBuf, PathBuf),
 }
 
-/// Writes the will of this process, and writes it again when the contacts or the group of a region
-/// change. Does nothing without a [`guard`].
-pub(super) async fn keep_will(
-    config: Config,
-    process: ProcessId,
-    replica: Replica,
-    contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
-) {
+/// Writes the will of this process, and writes it again when the regions, their contacts or their
+/// groups change. Does nothing without a [`guard`].
+pub(super) async fn keep_will(config: Config, process: ProcessId, mut regions: KnownRegions) {
     let Some(path) = WILL.get() else { return };
-    let mut groups = config_of(replica.clone(), ConfigVersion::FIRST).await;
-    let mut changes: Vec<_> = contacts.values().cloned().collect();
     loop {
+        let list = regions.wait_for(|it| it.set.is_some()).await;
+        let Ok(list) = list.map(|it| it.clone()) else {
+            return;
+        };
+        let mut changes: Vec<_> = list.all().map(|(_, it)| it.contacts.clone()).collect();
         changes.iter_mut().for_each(watch::Receiver::mark_unchanged);
-        let will = Will::new(&config, process, groups.clone(), &contacts);
+        let Some(will) = Will::new(&config, process, &list) else {
+            return;
+        };
         if let Err(error) = will.write(path) {
             tracing::error!(
                 "the guard of this node cannot release its leases, because {} cannot be written: {error}",
                 path.display()
             );
         }
-        let next = ConfigVersion(groups.version.0 + 1);
         let changed = changes.iter_mut().map(|region| Box::pin(region.changed()));
         tokio::select! {
-            (changed, ..) = select_all(changed) => if changed.is_err() {
+            (Ok(()), ..) = select_all(changed) => {}
+            changed = regions.changed() => if changed.is_err() {
                 return;
             },
-            newer = config_of(replica.clone(), next) => groups = newer,
         }
     }
 }
@@ -172,18 +172,11 @@ pub(super) fn remove_will() {
 }
 
 impl Will {
-    fn new(
-        config: &Config,
-        process: ProcessId,
-        groups: RegionSet,
-        contacts: &BTreeMap<RegionName, watch::Receiver<Contacts>>,
-    ) -> Self {
-        let addresses = |region: &RegionName| {
-            let known = contacts
-                .get(region)
-                .map(|contacts| contacts.borrow().all.clone());
+    /// Returns `None` before the regions have formed a cluster.
+    fn new(config: &Config, process: ProcessId, list: &RegionList) -> Option<Self> {
+        let addresses = |contacts: &Contacts| {
             let mut addresses = Vec::new();
-            for contact in known.unwrap_or_default() {
+            for contact in &contacts.all {
                 addresses.extend(contact.addrs.iter().map(ToString::to_string));
                 if contact.addrs.is_empty() {
                     addresses.push(contact.target.to_string());
@@ -191,15 +184,15 @@ impl Will {
             }
             addresses
         };
-        let regions = config.regions.iter().map(|(name, region)| {
-            let known = (region.tls_names.clone(), addresses(name));
-            (name.clone(), known)
+        let regions = list.all().map(|(name, region)| {
+            let nodes = addresses(&region.contacts.borrow());
+            (name.clone(), (region.section.tls_names.clone(), nodes))
         });
         let tls = config.tls.clone().map(|tls| match tls {
             TlsConfig::Secret { secret_file } => WillTls::Secret(secret_file),
             TlsConfig::Files { ca, cert, key } => WillTls::Files(ca, cert, key),
         });
-        Self {
+        Some(Self {
             process,
             cluster: config.cluster.name.clone(),
             region: config.node.region.clone(),
@@ -207,9 +200,9 @@ impl Will {
             listen: config.node.listen.to_string(),
             tls,
             regions: regions.collect(),
-            groups,
+            groups: list.set.clone()?,
             term: config.timings.lease,
-        }
+        })
     }
 
     /// Writes the will in one step, readable for this user only.
@@ -228,24 +221,23 @@ impl Will {
         format::decode(&bytes).ok().map(|(_, will)| will)
     }
 
-    async fn credentials(&self, name: MemberName) -> Result<Credentials, CertificatesError> {
+    async fn credentials(
+        &self,
+        name: MemberName,
+        regions: KnownRegions,
+    ) -> Result<Credentials, CertificatesError> {
         let tls = self.tls.clone().map(|tls| match tls {
             WillTls::Secret(secret_file) => TlsConfig::Secret { secret_file },
             WillTls::Files(ca, cert, key) => TlsConfig::Files { ca, cert, key },
         });
-        let regions = self.regions.iter();
-        let tls_names = regions.map(|(region, (names, _))| (region.clone(), names.clone()));
-        Credentials::load(self.cluster.clone(), name, tls, tls_names.collect()).await
+        Credentials::load(self.cluster.clone(), name, tls, regions).await
     }
 
     /// Starts to resolve the addresses that the dead process knew.
-    fn discoveries(&self) -> BTreeMap<RegionName, Discovery> {
-        let discoveries = self.regions.iter().map(|(region, (_, nodes))| {
-            let nodes = nodes.iter().filter_map(|it| HostPort::parse(it)).collect();
-            let methods = [DiscoveryConfig::Fixed { nodes }];
-            (region.clone(), Discovery::spawn(region, &methods))
-        });
-        discoveries.collect()
+    fn regions(&self) -> RegionBook {
+        let regions = self.regions.clone().into_iter();
+        let section = |(tls_names, nodes)| RegionSection::fixed(tls_names, nodes);
+        RegionBook::new(regions.map(|(name, it)| (name, section(it))).collect())
     }
 
     /// Releases the leases of the dead process in all regions that answer in time. In the others,
@@ -271,16 +263,16 @@ impl Will {
             region: self.region.clone(),
             node: self.node.clone(),
         };
-        let credentials = self.credentials(name.clone()).await?;
+        let regions = self.regions();
+        let credentials = self.credentials(name.clone(), regions.watch()).await?;
         let process = ProcessId::new(&name, random::u64());
         let node = NodeId {
             name: name.to_string().into(),
             incarnation: process.0 as u64 | 1,
         };
         let system = System::builder("guard").node(node).start();
-        let discoveries = self.discoveries();
         let options = ConnectOptions::new(self.cluster.as_str(), STORE).timeout(self.term);
-        let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
+        let addresses = AddressBook(regions.watch());
         let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
         // This process has no replica. Requests to its own address are refused by this actor.
         let (formation, _) = mpsc::channel(1);
@@ -294,10 +286,11 @@ impl Will {
             timeout: self.term,
             voters_max: 0,
             formation,
+            progress: watch::channel(None).1,
         });
         let voter = system.spawn(voter).await?;
         let actors = Arc::new(RemoteActors::new(sessions.into(), VOTER, own, voter));
-        let clients = clients(&discoveries, &actors);
+        let clients = RegionClients::new(regions.watch(), actors);
         release_dead(clients, self.groups.clone(), process, self.process).await;
         Ok(())
     }

@@ -15,8 +15,9 @@
 //! - `connections`: the settings of its sessions with other nodes; `options` has the settings
 //!   that no file has.
 //! - `identity`: the certificates of this node, and the check of the others' names.
-//! - `group`, `group_calls`, `recovery`: the task that forms the region's Raft group and the
-//!   cluster, and recovers the region when disks went back in time.
+//! - `group`, `group_calls`, `group_leader`: the task that forms the region's Raft group and the
+//!   cluster. `recovery` is its part when disks went back in time, and `settling` when the set of
+//!   regions changes. `known_regions` tells the other parts of such a change.
 //! - `guard`: the parent process that releases a dead node's leases.
 //! - `run`: runs a node until a signal arrives, and `serve` beside a server.
 //! - `main_error`: prints the errors of `main`.
@@ -43,12 +44,14 @@ mod events;
 mod explorer;
 mod group;
 mod group_calls;
+mod group_leader;
 mod guard;
 mod identity;
 mod in_cluster;
 mod keyed;
 mod keyed_records;
 mod known_keys;
+mod known_regions;
 mod lookup;
 mod main_error;
 mod options;
@@ -58,6 +61,7 @@ mod run;
 mod runtime;
 mod serve;
 mod settings;
+mod settling;
 mod supervisor;
 mod waiting;
 

@@ -4,14 +4,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::format::FormatVersion;
 use crate::formation::{ClusterFormation, FormedGroup};
 use crate::id::{ConfigVersion, RegionName};
 use crate::lease::{
-    Binding, OpKind, Outcome, RecoveryCommand, Reply, Request, RequestKind, Seq, VoteProposal,
-    VoteRecovery,
+    Binding, OpKind, Outcome, RecoveryCommand, RegionSet, Reply, Request, RequestKind, Seq,
+    VoteProposal, VoteRecovery,
 };
 use crate::records::{ImportAnswer, ImportRequest, ImportTag};
-use crate::rpc::RecordsError;
+use crate::rpc::RegionError;
 use crate::store::{OpenError, ProposeError, RegionStore, StartError, StopCause};
 
 use super::group::{RaftGroup, RaftGroupEvent, formation};
@@ -57,7 +58,7 @@ impl RaftGroup {
 
     /// Sends a request of this region to another one.
     pub(super) fn ask_region(&self, region: RegionName, binding: Binding, kind: RequestKind) {
-        let Some(client) = self.regions.get(&region).cloned() else {
+        let Some(client) = self.regions.get(&region) else {
             return;
         };
         let request = Request {
@@ -88,29 +89,30 @@ impl RaftGroup {
     }
 
     /// Sends a request of the import of records (K5).
-    fn send_import(&self, replica: &RegionStore, import: ImportRequest) {
+    pub(super) fn send_import(
+        &self,
+        replica: &RegionStore,
+        import: ImportRequest,
+        event: fn(ImportTag, ImportAnswer) -> RaftGroupEvent,
+    ) {
         let is_own = import.region == self.settings.cluster.region;
-        let client = self.regions.get(&import.region).cloned();
+        let client = self.regions.get(&import.region);
         let (replica, sender) = (replica.clone(), self.sender.clone());
         tokio::spawn(async move {
             let answer = match client {
                 _ if is_own => match replica.handle_records(import.request, IMPORT_TIMEOUT).await {
-                    Err(ProposeError::OldFormat) => Err(RecordsError::OldFormat),
-                    answer => answer.map_err(|_| RecordsError::NoAnswer),
+                    Err(ProposeError::OldFormat) => Err(RegionError::OldFormat),
+                    answer => answer.map_err(|_| RegionError::NoAnswer),
                 },
                 Some(client) => client.records(&import.request, IMPORT_TIMEOUT).await,
-                None => Err(RecordsError::NoAnswer),
+                None => Err(RegionError::NoAnswer),
             };
             let answer = match answer {
                 Ok(answer) => ImportAnswer::Answered(answer),
-                Err(RecordsError::OldFormat) => ImportAnswer::OldFormat,
-                Err(RecordsError::NoAnswer) => ImportAnswer::Silent,
+                Err(RegionError::OldFormat) => ImportAnswer::OldFormat,
+                Err(RegionError::NoAnswer) => ImportAnswer::Silent,
             };
-            drop(
-                sender
-                    .send(RaftGroupEvent::Imported(import.tag, answer))
-                    .await,
-            );
+            drop(sender.send(event(import.tag, answer)).await);
         });
     }
 
@@ -145,7 +147,8 @@ impl RaftGroup {
         // The group exists, so this node must not form one alone, even if its file names no other
         // voter.
         self.settings.formation.may_form = false;
-        self.is_replaced = false;
+        (self.is_replaced, self.changes.forms_if_lacking) = (false, false);
+        self.changes.reset();
         self.vote_recovery = VoteRecovery::new(self.settings.process);
         self.cluster = ClusterFormation::new(self.settings.cluster.clone(), self.clock.now());
         self.import.reset();
@@ -180,7 +183,7 @@ impl RaftGroup {
             (commands, proposals, imports, acceptor.config().cloned())
         });
         for request in imports {
-            self.send_import(replica, request);
+            self.send_import(replica, request, RaftGroupEvent::Imported);
         }
         let version = config
             .as_ref()
@@ -199,17 +202,23 @@ impl RaftGroup {
             config: version,
             group: replica.group(),
         };
+        // A replica of an earlier release would refuse a vote that this one counts.
+        let is_barred = |next: Option<&RegionSet>| {
+            let mut sets = next.into_iter().zip(&config);
+            replica.format_version() < FormatVersion::CHANGES
+                && sets.any(|(next, current)| next.resizes(current))
+        };
         for VoteProposal {
             region,
             ballot,
             config,
         } in proposals
         {
-            if region == self.settings.cluster.region {
+            if region != self.settings.cluster.region {
+                ask(self, region, RequestKind::ProposeConfig { ballot, config });
+            } else if !is_barred(config.as_ref()) {
                 let kind = OpKind::ProposeConfig { ballot, config };
                 Self::propose(replica, self.op(binding, kind));
-            } else {
-                ask(self, region, RequestKind::ProposeConfig { ballot, config });
             }
         }
         for command in commands {

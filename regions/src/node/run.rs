@@ -15,6 +15,8 @@ impl Cluster {
     /// [leaves](Self::leave). A second signal ends the process without waiting for that. A program
     /// with a server uses [`serve`](Self::serve).
     ///
+    /// The node also leaves when its region was [removed](crate::docs::regions) from the cluster.
+    ///
     /// # Errors
     ///
     /// Those of [`leave`](Self::leave).
@@ -52,6 +54,7 @@ impl Cluster {
         let mut signals = self.signals.take().unwrap_or_else(Signals::new);
         tokio::select! {
             name = signals.next() => tracing::info!("received {name}: this node leaves its cluster"),
+            removed = self.node.until_removed() => tracing::warn!("this node ends: {removed}"),
             _ = end => tracing::info!("the program has ended: this node leaves its cluster"),
         }
         self.leave_unless_signalled(signals).await

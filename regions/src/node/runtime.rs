@@ -1,7 +1,6 @@
 //! Starts, connects and stops the parts of a node: threads, systems, listener, discovery, the
 //! region's group, the manager.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +9,7 @@ use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{Config, RegionConfig, SingletonConfig};
-use crate::discovery::{Contacts, Discovery};
+use crate::config::{Config, SingletonConfig};
 use crate::hosting::{NamedRecords, SingletonHost};
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
@@ -20,8 +18,8 @@ use crate::os::random;
 use crate::os::thread::Thread;
 use crate::report::ClusterView;
 use crate::rpc::{
-    AddressBook, FORMATION_CALLS_MAX, OwnNode, RegionClient, RemoteActors, Replica, Sessions,
-    VOTER, Voter, VoterConfig,
+    AddressBook, FORMATION_CALLS_MAX, OwnNode, RegionBook, RegionClients, RemoteActors, Replica,
+    Sessions, VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
@@ -36,8 +34,10 @@ use super::data_dir;
 use super::error::JoinError;
 use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
 use super::guard::keep_will;
+use super::known_regions::follow_regions;
 use super::options::JoinOptions;
 use super::settings::{group_settings, timing};
+use super::settling::GroupChanges;
 
 /// Labels by which the node's one listener tells its three systems apart.
 pub(super) const STORE: &str = "store";
@@ -63,7 +63,10 @@ pub(crate) struct NodeRuntime {
     /// Sessions to the systems of other nodes in which the users' actors run.
     pub(super) app_sessions: Arc<Sessions>,
     voter: ActorRef<Voter>,
-    discoveries: BTreeMap<RegionName, Discovery>,
+    /// The clients of the group's task, and of operators.
+    pub(super) regions: Arc<RegionClients>,
+    /// The version that has removed this node's region, once the node should end.
+    pub(super) removed: watch::Receiver<Option<ConfigVersion>>,
     pub(crate) stores: Arc<Stores>,
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
@@ -116,9 +119,14 @@ impl NodeRuntime {
         let lease = system(lease_thread.handle(), LEASE);
         let app = system(&tokio::runtime::Handle::current(), APP);
 
+        let book = {
+            let _entered = store_thread.handle().enter();
+            RegionBook::of(config)
+        };
+        let known = book.watch();
         let loading = store_thread
             .handle()
-            .spawn(load_credentials(config.clone()));
+            .spawn(load_credentials(config.clone(), known.clone()));
         let credentials = loading.await.map_err(|_| JoinError::Stopped)?;
         let credentials = credentials.map_err(JoinError::Certificates)?;
         let options = credentials.listen(ListenOptions::cluster(config.cluster.name.as_str()));
@@ -136,6 +144,8 @@ impl NodeRuntime {
         let (replica_sender, replica) = watch::channel(None);
         let (events_sender, events) = mpsc::channel(group::EVENTS_MAX);
         let (calls_sender, calls) = mpsc::channel(FORMATION_CALLS_MAX);
+        let (progress_sender, progress) = watch::channel(None);
+        let (removed_sender, removed) = watch::channel(None);
         let own_node = OwnNode { address, name };
         let voter_config = VoterConfig {
             own: own_node.name.clone(),
@@ -143,6 +153,7 @@ impl NodeRuntime {
             timeout: config.timings.call_timeout,
             voters_max: usize::from(own.voters),
             formation: calls_sender,
+            progress,
         };
         let voter = store
             .spawn(Voter::spec(voter_config).name(VOTER))
@@ -156,17 +167,9 @@ impl NodeRuntime {
         serve(STORE, &store)?;
         serve(APP, &app)?;
 
-        let discoveries: BTreeMap<_, _> = {
-            let _entered = store_thread.handle().enter();
-            let spawn = |(name, region): (&RegionName, &RegionConfig)| {
-                (name.clone(), Discovery::spawn(name, &region.discovery))
-            };
-            config.regions.iter().map(spawn).collect()
-        };
-        let addresses = AddressBook::new(discoveries.values().map(Discovery::contacts));
         let connections = Connections {
             credentials,
-            addresses,
+            addresses: AddressBook(known.clone()),
             cluster: config.cluster.name.clone(),
             timeout: config.timings.call_timeout,
         };
@@ -176,13 +179,10 @@ impl NodeRuntime {
         };
         let actors = voters(connections.sessions(store.clone(), STORE));
         let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
-        let asking = clock
-            .clone()
-            .run(contacts(&discoveries), Arc::clone(&actors));
+        let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
         store_thread.handle().spawn(asking);
-        let contacts = discoveries
-            .get(&config.node.region)
-            .map(Discovery::contacts);
+        let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
+        let regions = RegionClients::new(known.clone(), Arc::clone(&actors));
         let group = RaftGroup::new(GroupParts {
             settings: group_settings(config, own, &own_node, process, drift, join.poll_interval),
             clock: HostClock::start(ClockRole::Region, drift),
@@ -191,7 +191,8 @@ impl NodeRuntime {
             contacts: contacts.ok_or(JoinError::Config(
                 "the node's region is not one of the regions",
             ))?,
-            regions: clients(&discoveries, &actors),
+            regions: Arc::clone(&regions),
+            changes: GroupChanges::new(config, progress_sender, removed_sender),
             actors,
             calls,
             events,
@@ -202,10 +203,10 @@ impl NodeRuntime {
             config.node.region.clone(),
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
-            clients(&discoveries, &voters(connections.sessions(store, STORE))),
+            RegionClients::new(known, voters(connections.sessions(store, STORE))),
         );
-        let adopting = adopt_configs(replica.clone(), records.clone());
-        store_thread.handle().spawn(adopting);
+        let following = follow_regions(book, replica.clone(), records.clone());
+        store_thread.handle().spawn(following);
         let (failed, group_failed) = watch::channel(None);
         store_thread.handle().spawn(async move {
             if let Err(error) = group.run().await {
@@ -223,7 +224,8 @@ impl NodeRuntime {
             connections,
             app,
             voter,
-            discoveries,
+            regions,
+            removed,
             replica,
             stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
             names: Vec::new(),
@@ -266,11 +268,12 @@ impl NodeRuntime {
             self.own_node.clone(),
             endpoint,
         ));
+        let regions = self.regions.regions();
         let [state_clients, clients] = [(); 2].map(|()| {
             let sessions = self.connections.sessions(self.lease.clone(), STORE);
             let (own, voter) = (self.own_node.clone(), self.voter.clone());
             let voters = RemoteActors::new(sessions, VOTER, own, voter);
-            clients(&self.discoveries, &Arc::new(voters))
+            RegionClients::new(regions.clone(), Arc::new(voters))
         });
         if let Some(dead) = self.dead_process {
             let release = release_dead(clients.clone(), known.clone(), self.process, dead);
@@ -278,13 +281,7 @@ impl NodeRuntime {
             let release = tokio::time::timeout(timing.term, release);
             self.lease_thread.handle().spawn(release);
         }
-        let contacts = contacts(&self.discoveries);
-        let will = keep_will(
-            config.clone(),
-            self.process,
-            self.replica.clone(),
-            contacts.clone(),
-        );
+        let will = keep_will(config.clone(), self.process, regions.clone());
         self.lease_thread.handle().spawn(will);
         let freed = report_freed(self.replica.clone(), sender.clone());
         self.lease_thread.handle().spawn(freed);
@@ -302,14 +299,17 @@ impl NodeRuntime {
             address,
             weight: if is_witness { 0 } else { WEIGHT },
             timing,
-            regions: clients.keys().cloned().collect(),
+            regions: config.regions.keys().cloned().collect(),
             settings: config.digests(),
-            singletons: singletons.into_iter().map(|it| actors.add(it)).collect(),
+            singletons: singletons
+                .into_iter()
+                .map(|it| actors.add(config, it))
+                .collect(),
         };
         let watches = NodeWatches {
             names: self.names.clone(),
             replica: self.replica.clone(),
-            contacts,
+            regions: regions.clone(),
             tls: self.connections.credentials.tls(),
             joined: joined_sender,
             view: view_sender,
@@ -336,10 +336,26 @@ impl NodeRuntime {
     async fn region_config(&self) -> Result<RegionSet, JoinError> {
         let (replica, mut failed) = (self.replica.clone(), self.group.clone());
         tokio::select! {
-            config = config_of(replica, ConfigVersion::LOCAL) => Ok(config),
+            config = config_of(replica) => Ok(config),
             Ok(error) = failed.wait_for(Option::is_some) => {
                 let error = error.as_ref().map_or(StartError::NotFormed, |error| StartError::clone(error));
                 Err(JoinError::Replica(error))
+            }
+        }
+    }
+
+    /// Completes when this node's region was removed, and the others need its data no more.
+    pub(super) fn until_removed(&self) -> impl Future<Output = JoinError> + use<> {
+        let (mut removed, region) = (self.removed.clone(), self.own_node.name.region.clone());
+        async move {
+            let version = removed
+                .wait_for(Option::is_some)
+                .await
+                .ok()
+                .and_then(|it| *it);
+            match version {
+                Some(version) => JoinError::Removed(region, version),
+                None => std::future::pending().await,
             }
         }
     }
@@ -360,9 +376,9 @@ impl NodeRuntime {
     }
 }
 
-/// Returns the set of regions that a replica knows, as soon as it has this version or a later one.
-/// Waits for ever if the replica stops before.
-pub(super) async fn config_of(mut replica: Replica, least: ConfigVersion) -> RegionSet {
+/// Returns the set of regions that a replica knows, as soon as it has one. Waits for ever if the
+/// replica stops before.
+async fn config_of(mut replica: Replica) -> RegionSet {
     let found = match replica.wait_for(Option::is_some).await {
         Ok(found) => found.clone(),
         Err(_) => None,
@@ -373,28 +389,11 @@ pub(super) async fn config_of(mut replica: Replica, least: ConfigVersion) -> Reg
     let mut applied = found.watch_applied();
     loop {
         let config = found.read(|acceptor, _, _| acceptor.config().cloned());
-        if let Some(config) = config.filter(|config| config.version >= least) {
+        if let Some(config) = config {
             return config;
         }
         if applied.changed().await.is_err() {
             return std::future::pending().await;
-        }
-    }
-}
-
-/// Tells the store the configuration of each replica that this node starts. A replica that was
-/// discarded may have named a group which no region answers for any more.
-async fn adopt_configs(mut replica: Replica, store: RegionsStore) {
-    loop {
-        let adopted = async |replica| {
-            store.adopt(&config_of(replica, ConfigVersion::FIRST).await);
-            std::future::pending::<()>().await;
-        };
-        tokio::select! {
-            () = adopted(replica.clone()) => {}
-            changed = replica.changed() => if changed.is_err() {
-                return;
-            }
         }
     }
 }
@@ -420,7 +419,7 @@ async fn report_freed(mut replica: Replica, manager: mpsc::Sender<Event>) {
 /// Releases in all regions what the dead process of this node held (L27). Returns when all regions
 /// have answered.
 pub(super) async fn release_dead(
-    clients: BTreeMap<RegionName, Arc<RegionClient>>,
+    clients: Arc<RegionClients>,
     config: RegionSet,
     process: ProcessId,
     dead: ProcessId,
@@ -440,22 +439,4 @@ pub(super) async fn release_dead(
         Some(async move { client.call(request, RELEASE_TIMEOUT).await })
     };
     join_all(config.regions.iter().filter_map(release)).await;
-}
-
-fn contacts(
-    of: &BTreeMap<RegionName, Discovery>,
-) -> BTreeMap<RegionName, watch::Receiver<Contacts>> {
-    let contacts = of.iter().map(|(name, it)| (name.clone(), it.contacts()));
-    contacts.collect()
-}
-
-pub(super) fn clients(
-    discoveries: &BTreeMap<RegionName, Discovery>,
-    actors: &Arc<RemoteActors<Voter>>,
-) -> BTreeMap<RegionName, Arc<RegionClient>> {
-    let client = |(region, discovery): (&RegionName, &Discovery)| {
-        let client = RegionClient::new(region.clone(), discovery.contacts(), Arc::clone(actors));
-        (region.clone(), Arc::new(client))
-    };
-    discoveries.iter().map(client).collect()
 }

@@ -56,10 +56,16 @@ impl Cluster {
         let (stop, stopping) = oneshot::channel();
         let served = {
             let mut server = pin!(server(Stopping(stopping)).into_future());
+            let stops = async {
+                tokio::select! {
+                    name = signals.next() => format!("received {name}"),
+                    removed = self.node.until_removed() => removed.to_string(),
+                }
+            };
             tokio::select! {
                 served = &mut server => served.map(drop),
-                name = signals.next() => {
-                    tracing::info!("received {name}: this node drains its server, and leaves its cluster");
+                cause = stops => {
+                    tracing::info!("{cause}: this node drains its server, and leaves its cluster");
                     self.joined.readiness.stop();
                     drop(stop);
                     drain(server, &mut signals).await

@@ -6,6 +6,8 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::config::Config;
+use crate::id::ConfigVersion;
 use crate::lease::Time;
 use crate::store::Role;
 
@@ -37,6 +39,22 @@ pub(super) async fn with_warnings<T>(joining: impl Future<Output = T>, node: &No
     }
 }
 
+/// Logs the regions that only the file has, or only the cluster. The voted set counts.
+pub(super) fn warn_of_other_regions(config: &Config, node: &NodeRuntime) {
+    let replica = node.replica.borrow().clone();
+    let set = replica.and_then(|it| it.read(|acceptor, _, _| acceptor.config().cloned()));
+    let Some(set) = set.filter(|it| it.version >= ConfigVersion::FIRST) else {
+        return;
+    };
+    let (voting, filed) = (&set.regions, &config.regions);
+    for region in filed.keys().filter(|it| !voting.contains_key(*it)) {
+        tracing::warn!(%region, "this node's file has a region that does not vote; add it with `quorate add-region`, or take it out of the file");
+    }
+    for region in voting.keys().filter(|it| !filed.contains_key(*it)) {
+        tracing::warn!(%region, "this node's file lacks a region of the cluster; add its section to the file");
+    }
+}
+
 impl RaftGroup {
     /// Says what keeps this node from joining its cluster.
     pub(super) fn missing(&self, now: Time) -> String {
@@ -50,6 +68,11 @@ impl RaftGroup {
                 self.formation.missing(now)
             );
         };
+        if replica.read(|acceptor, _, _| acceptor.is_removed()) {
+            return format!(
+                "the region {region} was removed from the cluster; this node ends when it hears that the others have settled, and may be stopped when `quorate status` says so"
+            );
+        }
         match replica.status().role {
             // The names of the voters come with the end of the snapshot.
             Role::Learner { leader: None } if replica.is_led() => format!(
@@ -88,7 +111,7 @@ impl RaftGroup {
                     return "all regions answer, and are about to form a cluster".to_owned();
                 }
                 format!(
-                    "all regions must answer once to form a cluster, and {}; start its nodes, and check its discovery",
+                    "all regions must answer once to form a cluster, and {}; start its nodes, and check its discovery. A running cluster takes a new region by `quorate add-region`",
                     missing.join("; ")
                 )
             }

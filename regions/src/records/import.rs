@@ -1,9 +1,11 @@
-//! Imports the records of the other regions into a region that recovers (K5).
+//! Imports the records of the other regions into a region that recovers (K5) or settles (L39).
 //!
 //! ```text
 //!  the wait of L26 --> a barrier in each region --> a page of shards --> each shard --> complete
 //!                                                        ^------------------+
 //! ```
+//!
+//! A region that settles does not wait.
 //!
 //! The leader of the region runs the import. It is kept in memory only: another leader begins anew,
 //! and skips the buckets that are equal by then. `shard_import` has the steps for one shard.
@@ -12,7 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::id::{RegionName, ResourceId, Scope};
-use crate::lease::{Acceptor, Binding, Mutation, Mutations, OpIndex, Time, majority};
+use crate::lease::{
+    Acceptor, Binding, Mutation, Mutations, OpIndex, RegionSet, SettleAttempt, Time, majority,
+};
 
 use super::message::{LogPosition, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use super::shard_import::{ImportOps, OWN, ShardImport};
@@ -22,13 +26,17 @@ const SHARDS_MAX: usize = 16;
 /// The pause before a request is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
-/// The import of one recovery.
+/// The import of one recovery, or of one attempt to settle.
 #[derive(Debug, Default)]
 pub struct RecordImport {
-    /// The beginning of the recovery, and the configuration, to which the other fields belong.
-    subject: Option<(OpIndex, Binding)>,
+    is_for_settling: bool,
+    /// The recovery or the attempt to which the other fields belong.
+    subject: Option<ImportSubject>,
     /// The own region first, then the others that are read.
     regions: Vec<ImportRegion>,
+    /// The regions that are read must be a majority of one of these sets.
+    sets: Vec<RegionSet>,
+    /// The number of equal rows that prove a record.
     quorum: usize,
     /// The time for which a region must fail before the import goes on without it.
     patience: Duration,
@@ -37,8 +45,16 @@ pub struct RecordImport {
     waiting: BTreeSet<ResourceId>,
     /// The last listed shard, while more may follow.
     listed: Option<ResourceId>,
+    /// The number of shards whose import has ended.
+    imported: u64,
     last_request: u64,
     mutations: Mutations,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ImportSubject {
+    Recovery(OpIndex, Binding),
+    Settling(SettleAttempt),
 }
 
 #[derive(Debug)]
@@ -93,7 +109,7 @@ pub struct ImportTag {
 }
 
 impl ImportTag {
-    /// Returns whether the request was for the region that recovers.
+    /// Returns whether the request was for the region that imports.
     pub fn is_own(self) -> bool {
         self.region == OWN
     }
@@ -111,6 +127,14 @@ pub enum ImportAnswer {
 }
 
 impl RecordImport {
+    /// Creates the import of a region that settles. The default is that of a region that recovers.
+    pub fn for_settling() -> Self {
+        Self {
+            is_for_settling: true,
+            ..Self::default()
+        }
+    }
+
     /// Returns the next requests. `elapsed` is the time since the recovery in progress began.
     pub fn advance(
         &mut self,
@@ -118,7 +142,7 @@ impl RecordImport {
         acceptor: &Acceptor,
         elapsed: Duration,
     ) -> Vec<ImportRequest> {
-        if self.subject != subject(acceptor) {
+        if self.subject != self.subject_of(acceptor) {
             self.begin(now, acceptor, elapsed);
         }
         let mut requests = Vec::new();
@@ -142,14 +166,23 @@ impl RecordImport {
         requests
     }
 
-    /// Returns whether the recovery in progress has all records, and so may end.
+    /// Returns the number of imported shards, and of all that are listed so far.
+    pub fn shards(&self) -> (u64, u64) {
+        let steps = self.steps.values();
+        let under_way = steps.filter(|it| matches!(it.work, Work::Shard(_))).count();
+        let rest = (under_way + self.waiting.len()) as u64;
+        (self.imported, self.imported + rest)
+    }
+
+    /// Returns whether the region has all records, so that its recovery or settling may end.
     pub fn is_complete(&self, acceptor: &Acceptor) -> bool {
-        self.subject.is_some() && self.subject == subject(acceptor) && self.steps.is_empty()
+        self.subject.is_some() && self.subject == self.subject_of(acceptor) && self.steps.is_empty()
     }
 
     /// Forgets the import. Answers that are still under way are ignored.
     pub fn reset(&mut self) {
         *self = Self {
+            is_for_settling: self.is_for_settling,
             last_request: self.last_request,
             ..Self::default()
         };
@@ -169,6 +202,12 @@ impl RecordImport {
         };
         request.replies = match (answer, &step.work) {
             (ImportAnswer::OldFormat, Work::Barrier) => return self.leave_out(now, tag.region),
+            // Such a region may lack what the settling counts on.
+            (ImportAnswer::Answered(answer), _)
+                if self.is_for_settling && answer.is_recovering && tag.region != OWN =>
+            {
+                None
+            }
             (ImportAnswer::Answered(answer), Work::Barrier) => {
                 region.least = answer.position;
                 answer.replies.ok()
@@ -187,11 +226,8 @@ impl RecordImport {
         if request.replies.is_none() {
             request.due = Some(now.after(RETRY_PAUSE));
             let since = *region.failing_since.get_or_insert(tag.sent);
-            if now.since(since) >= self.patience
-                && tag.region != OWN
-                && self.regions.len() > self.quorum
-            {
-                self.leave_out(now, tag.region);
+            if now.since(since) >= self.patience && tag.region != OWN {
+                self.give_up(now, tag.region);
             }
             return;
         }
@@ -211,10 +247,13 @@ impl RecordImport {
         self.mutations = acceptor.mutations();
         self.patience = config.drift.stretch(config.term_max);
         let has_waited = elapsed >= self.patience || self.mutations.has(Mutation::ImportsEarly);
-        if acceptor.recovery().is_none() || !has_waited {
+        if self.subject_of(acceptor).is_none() || !(has_waited || self.is_for_settling) {
             return;
         }
-        let regions = config.regions.iter().map(|(name, group)| ImportRegion {
+        let sets = acceptor.source_sets().cloned();
+        self.sets = sets.take(1 + usize::from(self.is_for_settling)).collect();
+        let regions: BTreeMap<_, _> = self.sets.iter().flat_map(|it| &it.regions).collect();
+        let regions = regions.into_iter().map(|(name, group)| ImportRegion {
             name: name.clone(),
             binding: Binding {
                 config: config.version,
@@ -225,14 +264,44 @@ impl RecordImport {
         });
         self.regions = regions.collect();
         self.regions.sort_by_key(|it| it.name != *own);
-        self.quorum = majority(self.regions.len());
+        // The row of a removed region proves nothing.
+        let removed = self.regions.len() - config.regions.len();
+        self.quorum = majority(config.regions.len()) + removed;
         if self.mutations.has(Mutation::ImportsFromTooFew) {
             self.regions.truncate(self.regions.len() - self.quorum + 2);
         } else if self.mutations.has(Mutation::ImportsNothing) {
             self.regions.truncate(1);
         }
-        self.subject = subject(acceptor);
+        self.subject = self.subject_of(acceptor);
         self.begin_barrier(now);
+    }
+
+    fn subject_of(&self, acceptor: &Acceptor) -> Option<ImportSubject> {
+        if self.is_for_settling {
+            return acceptor.settling().map(ImportSubject::Settling);
+        }
+        Some(ImportSubject::Recovery(
+            acceptor.recovery()?,
+            acceptor.binding()?,
+        ))
+    }
+
+    /// Goes on without a region that has failed for long, if the others are enough. Otherwise a
+    /// region that was left out earlier may be back.
+    fn give_up(&mut self, now: Time, region: usize) {
+        let failed = &self.regions[region].name;
+        let is_read = |name: &RegionName| self.regions.iter().any(|it| it.name == *name);
+        let stays = |name: &RegionName| name != failed && is_read(name);
+        if self.sets.iter().any(|set| set.has_majority(stays)) {
+            self.leave_out(now, region);
+        } else if !self
+            .sets
+            .iter()
+            .flat_map(|it| it.regions.keys())
+            .all(is_read)
+        {
+            self.reset();
+        }
     }
 
     /// Begins anew without a region. Its floors must not be imported without all of its rows.
@@ -240,7 +309,7 @@ impl RecordImport {
         self.regions.remove(region);
         self.steps.clear();
         self.waiting.clear();
-        self.listed = None;
+        (self.listed, self.imported) = (None, 0);
         self.begin_barrier(now);
     }
 
@@ -279,6 +348,7 @@ impl RecordImport {
             Work::Listing => self.note_shards(replies.flat_map(|(_, all)| all)),
             Work::Shard(mut shard) => {
                 let ops = shard.handle_replies(replies.collect());
+                self.imported += u64::from(ops.is_empty());
                 self.begin_step(now, Work::Shard(shard), ops);
             }
         }
@@ -309,8 +379,4 @@ impl RecordImport {
         let is_next = |it: &ResourceId| it.scope == Scope::Global && Some(it.to_string()) <= end;
         self.waiting = pages.into_iter().flatten().filter(is_next).collect();
     }
-}
-
-fn subject(acceptor: &Acceptor) -> Option<(OpIndex, Binding)> {
-    acceptor.recovery().zip(acceptor.binding())
 }

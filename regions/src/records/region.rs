@@ -29,6 +29,7 @@ pub struct RecordRegion<'a> {
     ops: Result<&'a [RecordOp], Refusal>,
     position: LogPosition,
     is_recovering: bool,
+    is_settling: bool,
     mutations: Mutations,
 }
 
@@ -46,6 +47,7 @@ impl<'a> RecordRegion<'a> {
             ops,
             position: LogPosition { generation, index },
             is_recovering: acceptor.recovery().is_some(),
+            is_settling: acceptor.settling().is_some(),
             mutations,
         }
     }
@@ -129,7 +131,9 @@ impl<'a> RecordRegion<'a> {
             rows.oldest.is_some_and(is_below) && !self.mutations.has(Mutation::TakesLateSaves)
         };
         let is_allowed = match op {
-            ShardOp::Import(..) | ShardOp::ImportFloors(_) => self.is_recovering,
+            ShardOp::Import(..) | ShardOp::ImportFloors(_) => {
+                self.is_recovering || self.is_settling
+            }
             _ if !(is_holder && self.serves_holders()) => false,
             ShardOp::Open(_) => true,
             ShardOp::Save {

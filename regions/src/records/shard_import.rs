@@ -17,7 +17,7 @@ use super::merge::{self, MergedHeads};
 use super::message::{Order, PAGE_KEYS_MAX, RecordOp, RecordReply, ShardOp, ShardRead};
 use super::record::{BucketSet, Head, Versioned, bucket_of};
 
-/// The index of the region that recovers.
+/// The index of the region that imports.
 pub(super) const OWN: usize = 0;
 
 /// The operations for some regions, by their index. None are left when the work is complete.

@@ -39,10 +39,12 @@ pub enum MoveCause {
     NotRenewed,
     /// This node was cut off when it happened.
     Unknown,
+    /// A preferred region had been well for `failback_after`.
+    Failback,
 }
 
 impl MoveCause {
-    pub(crate) const ALL: [(Self, &str); 9] = [
+    pub(crate) const ALL: [(Self, &str); 10] = [
         (Self::FirstStart, "first-start"),
         (Self::HandOff, "hand-off"),
         (Self::Drain, "drain"),
@@ -52,6 +54,7 @@ impl MoveCause {
         (Self::RegionLost, "region-lost"),
         (Self::NotRenewed, "not-renewed"),
         (Self::Unknown, "unknown"),
+        (Self::Failback, "failback"),
     ];
 
     /// Returns a name without spaces, such as `node-lost`: for other nodes, metrics and JSON.
@@ -75,6 +78,7 @@ impl fmt::Display for MoveCause {
             Self::HandOff => "a hand-off was requested",
             Self::Drain => "the last node was drained or has left",
             Self::Spread => "the new node is the best one for it",
+            Self::Failback => "it went back to a preferred region",
             Self::Failed => "the actor had failed on the last node",
             Self::NodeLost => "the last node was lost",
             Self::RegionLost => "the last region was lost",

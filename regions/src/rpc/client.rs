@@ -1,7 +1,7 @@
-//! Sends lease requests and record requests to the leader of one region.
+//! Sends requests about leases, records and changes to the leader of one region.
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
-//! that discovery knows. Every request of both protocols may be repeated, so the client goes on
+//! that discovery knows. Every request may be repeated, so the client goes on
 //! until one succeeds or the time is up. A leader that is only slow gets only renewals twice: while
 //! the client asks others who leads, its request stays under way. If the leader cannot be reached
 //! or stays silent, another voter passes the request on. Requests of one kind that are made at the
@@ -24,7 +24,7 @@ use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
 use crate::formation::RegionView;
 use crate::id::RegionName;
-use crate::lease::{Answer, Request};
+use crate::lease::{Answer, ChangeReply, ChangeRequest, RegionReport, Request};
 use crate::records::{RecordAnswer, RecordRequest};
 use crate::store::transfer_time;
 
@@ -54,10 +54,10 @@ const RECORD_BYTES_MAX: usize = 4 << 20;
 /// The least that a record request counts for, which bounds their number.
 const RECORD_BYTES_MIN: usize = RECORD_BYTES_MAX / 64;
 
-/// Reasons why a record request has no answer.
+/// Reasons why a request about records or about a change has no answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RecordsError {
-    /// The region writes format 1, so it has no records.
+pub(crate) enum RegionError {
+    /// The region writes a format that does not have the request.
     OldFormat,
     /// There was no answer in time. The region may have handled the request.
     NoAnswer,
@@ -168,15 +168,53 @@ impl RegionClient {
         &self,
         request: &RecordRequest,
         timeout: Duration,
-    ) -> Result<RecordAnswer, RecordsError> {
+    ) -> Result<RecordAnswer, RegionError> {
         let deadline = Instant::now() + timeout;
         let bytes = request.bytes().clamp(RECORD_BYTES_MIN, RECORD_BYTES_MAX);
         let permit = tokio::time::timeout(timeout, self.record_bytes.acquire_many(bytes as u32));
-        let _permit = permit.await.map_err(|_| RecordsError::NoAnswer)?;
+        let _permit = permit.await.map_err(|_| RegionError::NoAnswer)?;
         let answer = self.exchange(request, deadline - Instant::now()).await;
         answer
-            .ok_or(RecordsError::NoAnswer)?
-            .ok_or(RecordsError::OldFormat)
+            .ok_or(RegionError::NoAnswer)?
+            .ok_or(RegionError::OldFormat)
+    }
+
+    /// Returns the answer of the region's leader.
+    ///
+    /// # Cancel safety
+    ///
+    /// As for [`call`](Self::call).
+    pub(crate) async fn change(
+        &self,
+        request: &ChangeRequest,
+        timeout: Duration,
+    ) -> Result<ChangeReply, RegionError> {
+        let answer = self.exchange(request, timeout).await;
+        answer
+            .ok_or(RegionError::NoAnswer)?
+            .ok_or(RegionError::OldFormat)
+    }
+
+    /// Returns the report of the region's leader.
+    pub(crate) async fn report(&self, timeout: Duration) -> Result<RegionReport, RegionError> {
+        match self.change(&ChangeRequest::Report, timeout).await? {
+            ChangeReply::Report(report) => Ok(*report),
+            _ => Err(RegionError::NoAnswer),
+        }
+    }
+
+    /// Returns whether any node of the region accepts a session, with or without a leader.
+    #[cfg(feature = "admin")]
+    pub(crate) async fn has_live_node(&self, timeout: Duration) -> bool {
+        let nodes = self.contacts.borrow().targets();
+        let asked = nodes.iter();
+        let asked = asked.map(|node| self.actors.get_in(&self.region, node, timeout));
+        let answers = futures_util::future::join_all(asked).await;
+        answers.iter().any(Result::is_ok)
+    }
+
+    pub(super) fn follows(&self, contacts: &watch::Receiver<Contacts>) -> bool {
+        self.contacts.same_channel(contacts)
     }
 
     async fn exchange<E: Exchange + ?Sized>(

@@ -1,4 +1,4 @@
-//! The two kinds of messages that a client sends to a region: lease requests and record requests.
+//! The kinds of messages that a client sends to a region: about leases, records and changes.
 
 use std::time::Duration;
 
@@ -7,7 +7,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::format::FormatVersion;
-use crate::lease::{Answer, Outcome, Refusal, Reply, Request, RequestKind};
+use crate::lease::{
+    Answer, ChangeReply, ChangeRequest, Outcome, Refusal, Reply, Request, RequestKind,
+};
 use crate::records::{RecordAnswer, RecordOp, RecordRequest};
 
 use super::voter::{LeaseReply, Voter};
@@ -116,5 +118,38 @@ impl Exchange for RecordRequest {
         timeout: Duration,
     ) -> Result<LeaseReply, CallError> {
         voter.records(bytes, relay).timeout(timeout).await
+    }
+}
+
+impl Exchange for ChangeRequest {
+    /// `None` if the region writes a format before 3.
+    type Answer = Option<ChangeReply>;
+
+    const SINCE: FormatVersion = FormatVersion::CHANGES;
+    const UNKNOWN: Option<Self::Answer> = Some(None);
+
+    fn is_urgent(&self) -> bool {
+        false
+    }
+
+    fn bytes(&self) -> usize {
+        0
+    }
+
+    fn is_wrong_group(answer: &Self::Answer) -> bool {
+        matches!(answer, Some(ChangeReply::Refused(Refusal::WrongGroup(_))))
+    }
+
+    fn is_complete(answer: &Self::Answer) -> bool {
+        answer.is_some()
+    }
+
+    async fn send(
+        voter: &ActorRef<Voter>,
+        bytes: &[u8],
+        _relay: bool,
+        timeout: Duration,
+    ) -> Result<LeaseReply, CallError> {
+        voter.change(bytes).timeout(timeout).await
     }
 }

@@ -12,13 +12,13 @@ use std::time::{Duration, Instant};
 
 use quorate::System;
 use quorate::remote::{ConnectError, ConnectOptions, HelloError, LookupError, Peer};
-use tokio::sync::{Mutex as AsyncMutex, watch};
+use tokio::sync::Mutex as AsyncMutex;
 
 use crate::config::HostPort;
-use crate::discovery::Contacts;
 use crate::id::MemberName;
 
 use super::lock;
+use super::region_book::KnownRegions;
 
 /// The limit above which closed sessions are removed.
 const SESSIONS_MAX: usize = 1_024;
@@ -81,20 +81,15 @@ impl fmt::Display for ReachError {
 /// The socket addresses of nodes: those that discovery has found, or else those that the system's
 /// resolver knows.
 #[derive(Clone)]
-pub(crate) struct AddressBook(Vec<watch::Receiver<Contacts>>);
+pub(crate) struct AddressBook(pub(crate) KnownRegions);
 
 impl AddressBook {
-    /// Creates a book with the contacts of all regions.
-    pub(crate) fn new(regions: impl IntoIterator<Item = watch::Receiver<Contacts>>) -> Self {
-        Self(regions.into_iter().collect())
-    }
-
     async fn resolve(&self, node: &HostPort) -> Vec<SocketAddr> {
         if let Some(addr) = node.socket_addr() {
             return vec![addr];
         }
-        for region in &self.0 {
-            let contacts = region.borrow();
+        for (_, region) in self.0.borrow().all() {
+            let contacts = region.contacts.borrow();
             let found = contacts.all.iter().find(|known| known.target == *node);
             if let Some(contact) = found.filter(|found| !found.addrs.is_empty()) {
                 return contact.addrs.iter().copied().collect();

@@ -15,7 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
 use crate::id::{MemberName, NodeName, ProcessId};
-use crate::lease::{OPS_MAX, Request};
+use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, SettleProgress};
 use crate::os::wall_clock;
 use crate::records::RecordRequest;
 use crate::records::WallTime;
@@ -111,6 +111,8 @@ pub(crate) struct VoterConfig {
     /// The number of voters that the region should have.
     pub(crate) voters_max: usize,
     pub(crate) formation: mpsc::Sender<FormationCall>,
+    /// How far the region has settled, while this node leads it.
+    pub(crate) progress: watch::Receiver<Option<SettleProgress>>,
 }
 
 /// Answers for this node's region.
@@ -255,7 +257,7 @@ impl Voter {
         let view = replica
             .as_ref()
             .filter(|replica| replica.is_led())
-            .and_then(|replica| replica.read(|acceptor, _, _| RegionView::of(acceptor)));
+            .and_then(view);
         view.and_then(|view| format::encode(FormatVersion::OLDEST, &view).ok())
             .unwrap_or_default()
     }
@@ -270,6 +272,29 @@ impl Voter {
             node: self.config.own.node.to_string(),
             voters: voters.map(|it| (it.name.to_string(), it.address)).collect(),
         })
+    }
+
+    /// Handles an encoded request of a member about a change of the regions. The answer is an
+    /// `Option<ChangeReply>`: `None` while the region writes an older format.
+    pub(crate) fn change(&mut self, request: &[u8], reply: ReplyPort<LeaseReply>) {
+        if self.caller(&reply).is_none() {
+            return reply.send(LeaseReply::Denied);
+        }
+        let Ok((version, request)) = format::decode(request) else {
+            return reply.send(LeaseReply::Malformed);
+        };
+        let Some((replica, permit)) = self.acquire(&self.record_permits) else {
+            return reply.send(LeaseReply::Unavailable);
+        };
+        let (timeout, progress) = (self.config.timeout, *self.config.progress.borrow());
+        tokio::spawn(async move {
+            let mut answer = replica.handle_change(request, timeout).await;
+            if let Ok(ChangeReply::Report(report)) = &mut answer {
+                report.progress = progress;
+            }
+            reply.send(optional(&replica, version, answer));
+            drop(permit);
+        });
     }
 
     /// Returns the node that calls. `None` for a cast, which does not say who sent it.
@@ -292,6 +317,19 @@ impl Voter {
         let replica = self.config.replica.borrow().clone()?;
         Some((replica, Arc::clone(to).try_acquire_owned().ok()?))
     }
+}
+
+/// Returns the region's state. Until the region has settled, it shows no vote, so that no group is
+/// replaced meanwhile (L37).
+fn view(replica: &RegionStore) -> Option<RegionView> {
+    let can_settle = replica.format_version() >= FormatVersion::CHANGES;
+    replica.read(|acceptor, _, _| {
+        let mut view = RegionView::of(acceptor)?;
+        if can_settle && acceptor.settling().is_some() {
+            view.vote = ConfigVote::default();
+        }
+        Some(view)
+    })
 }
 
 async fn answer(
@@ -343,6 +381,15 @@ async fn answer_records(
     } else {
         replica.handle_records(request, timeout).await
     };
+    optional(replica, version, answer)
+}
+
+/// Encodes an answer, or `None` if the region writes a format without it.
+fn optional(
+    replica: &RegionStore,
+    version: FormatVersion,
+    answer: Result<impl serde::Serialize, ProposeError>,
+) -> LeaseReply {
     match answer {
         Ok(_) | Err(ProposeError::OldFormat) => encoded(replica, version, &answer.ok()),
         Err(ProposeError::NotLeader(leader)) => LeaseReply::NotLeader(leader.map(|it| it.address)),

@@ -10,6 +10,8 @@
 //! A driver passes one or more inputs to `handle`, calls `handle_timeout`, and then runs all
 //! commands. It calls `handle_timeout` at `next_deadline` as well.
 
+mod moves;
+
 use std::time::Duration;
 
 use crate::hosting::Shapes;
@@ -19,14 +21,14 @@ use crate::lease::{
     Time, ValidityPeriod,
 };
 use crate::placement::Campaign;
-use crate::report::{HandOffError, HandOffTarget, History, NewHolder, metrics};
+use crate::report::{History, NewHolder, metrics};
 
 use super::answers::{Absences, Answers};
 use super::context::ManagerContext;
 use super::handover::{Handover, YIELD_FOR};
 use super::leases::Leases;
 use super::membership::OwnMembership;
-use super::message::{HandOffResult, LeaseEvent, ManagerCommand, ManagerInput, Notice, Responder};
+use super::message::{LeaseEvent, ManagerCommand, ManagerInput, Notice};
 use super::moving::Moving;
 use super::outbox::Requester;
 use super::refs::Refs;
@@ -112,6 +114,12 @@ impl SingletonManager {
                     around.refresh_soon(now);
                 }
             }
+            ManagerInput::Hosts(hosts) => {
+                if around.set_hosts(hosts) {
+                    around.update_ranks(now);
+                    self.ranks_changed();
+                }
+            }
             ManagerInput::Inspected(mut problems) => {
                 self.absences
                     .review(cx, around, &self.campaign, &self.leases, &self.refs);
@@ -133,13 +141,7 @@ impl SingletonManager {
                 may_forward,
                 done,
             } => self.hand_off(resource, target, may_forward, done),
-            ManagerInput::Drain { leaves, done } => {
-                around.drain(leaves);
-                self.membership.record_changed(now);
-                self.trying.drain(now, around);
-                self.moving
-                    .drain(cx, around, &self.saves, &mut self.leases, done);
-            }
+            ManagerInput::Drain { leaves, done } => self.drain(leaves, Some(done)),
         }
     }
 
@@ -205,7 +207,13 @@ impl SingletonManager {
     }
 
     pub(super) fn is_member(&self) -> bool {
-        self.has_cluster() && self.membership.is_listed(&self.cx, &self.around)
+        self.has_cluster() && self.votes() && self.membership.is_listed(&self.cx, &self.around)
+    }
+
+    /// Returns whether the set of regions has this node's region.
+    fn votes(&self) -> bool {
+        let own = &self.around.own().name.region;
+        self.cx.region_set().regions.contains_key(own)
     }
 
     pub(super) fn retire(&mut self, name: &str) {
@@ -282,16 +290,21 @@ impl SingletonManager {
             self.moving
                 .spread(cx, around, &self.saves, &self.leases, &self.handover);
         }
+        self.moving.fail_back(cx, around, &self.saves, &self.leases);
         self.history
             .review(cx.now(), around.members(), around.timing().term);
     }
 
     fn update_ranks(&mut self) {
-        let (cx, around) = (&self.cx, &mut self.around);
-        if around.update_ranks(cx.now()) {
-            self.moving.ranks_changed(cx);
-            self.campaign.reconsider(cx.now(), &around.rank_delay(cx));
+        if self.around.update_ranks(self.cx.now()) {
+            self.ranks_changed();
         }
+    }
+
+    fn ranks_changed(&mut self) {
+        let (cx, around) = (&self.cx, &self.around);
+        self.moving.ranks_changed(cx);
+        self.campaign.reconsider(cx.now(), &around.rank_delay(cx));
     }
 
     fn run_holder(&mut self) {
@@ -326,6 +339,12 @@ impl SingletonManager {
                     tracing::info!(version = %region_set.version, "a new version of the set of regions is in force");
                     self.saves.adopt(now, &region_set);
                     around.refresh_soon(now);
+                    if !around.is_draining() && !self.votes() {
+                        tracing::warn!(
+                            "this node's region was removed from the cluster: the node hands over all that it runs"
+                        );
+                        self.drain(false, None);
+                    }
                 }
             }
         }
@@ -466,30 +485,6 @@ impl SingletonManager {
                     campaign.yield_to_others(cx.now(), resource, YIELD_FOR);
                 }
             }
-        }
-    }
-
-    /// Routes a request for a hand-off to the holder, which may be this node.
-    fn hand_off(
-        &mut self,
-        resource: ResourceId,
-        target: HandOffTarget,
-        may_forward: bool,
-        done: Responder<HandOffResult>,
-    ) {
-        let (cx, around) = (&mut self.cx, &self.around);
-        if around.singleton(&resource).is_none() {
-            cx.respond(done, Err(HandOffError::Unknown(resource.name.into())));
-        } else if let Some(lease) = self.leases.get(&resource) {
-            self.moving
-                .hand_off(cx, around, &self.saves, (resource, lease), &target, done);
-        } else if let Some((_, at)) = self.refs.locate(cx, around, &self.campaign, &resource)
-            && may_forward
-            && at != around.own().address
-        {
-            cx.command(ManagerCommand::Forward(at, resource, target, done));
-        } else {
-            cx.respond(done, Err(HandOffError::NotHeld));
         }
     }
 }

@@ -6,7 +6,7 @@ use quorate::{SaveError, StoredState};
 
 use crate::config::{HostPort, Overrun};
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, ProcessId, ResourceId};
+use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Answer, RegionSet, ValidityPeriod};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 
@@ -23,6 +23,8 @@ pub enum ManagerInput {
     Freed(BTreeSet<ResourceId>, Vec<ProcessId>),
     /// This node's replica knows this set of regions.
     RegionSet(RegionSet),
+    /// These regions vote and are no witnesses. The order is that of a default `home`.
+    Hosts(Vec<RegionName>),
     /// The driver has found these problems. Follows [`ManagerCommand::Inspect`].
     Inspected(Vec<String>),
     /// An event of the lease with this epoch, on this node or on another.

@@ -1,6 +1,6 @@
 //! Chooses the singletons that leave this node, and their next nodes.
 //!
-//! All four reasons call `move_to_first`, which looks for the first of some nodes that can run the
+//! All five reasons call `move_to_first`, which looks for the first of some nodes that can run the
 //! singleton. Except in a drain, nothing stops before that node has said so. Then `handover` passes
 //! the lease. The rules M1 to M9 are in [`lease_protocol`](crate::docs::lease_protocol).
 //!
@@ -9,6 +9,7 @@
 //! hand-off    those of the wanted region     the request is refused
 //! drain       all others                     the actor is shut down
 //! spreading   those that rank above this one the shard stays, and tries again later
+//! fail-back   those of preferred regions     the singleton stays, and tries again later
 //! unreadable  all others                     the shard stays, and calls of the key fail
 //! ```
 //!
@@ -24,6 +25,7 @@ use crate::lease::{Mutation, Time};
 use crate::report::{HandOffError, HandOffTarget, MoveCause};
 
 use super::context::ManagerContext;
+use super::failback::Failbacks;
 use super::handover::Handover;
 use super::leases::{ActorLease, Leases};
 use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
@@ -45,6 +47,7 @@ pub(super) struct Moving {
     spread_at: BTreeMap<ResourceId, Time>,
     /// The shards for which no other node is better, as long as the same nodes are ranked.
     best_here: BTreeSet<ResourceId>,
+    failbacks: Failbacks,
     /// The requests to drain or to leave that wait for their response.
     drains: Vec<Responder<()>>,
     /// The time to leave without further answers of regions or targets. `None` while an actor
@@ -57,6 +60,7 @@ enum Reason {
     HandOff(String, Responder<HandOffResult>),
     Drain,
     Spread,
+    Failback,
     /// A shard has data of these shapes, which this node cannot all read.
     Unreadable(Shapes, Responder<bool>),
 }
@@ -92,9 +96,9 @@ impl Moving {
         around: &Surroundings,
         saves: &Saves,
         leases: &mut Leases,
-        done: Responder<()>,
+        done: Option<Responder<()>>,
     ) {
-        self.drains.push(done);
+        self.drains.extend(done);
         let held: Vec<_> = leases.all().map(|(id, it)| (id.clone(), it)).collect();
         for (resource, lease) in held {
             if lease.is_running() {
@@ -144,6 +148,21 @@ impl Moving {
         }
     }
 
+    /// Moves the singletons whose preferred regions have been well for long enough.
+    pub(super) fn fail_back(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        leases: &Leases,
+    ) {
+        for (lease, regions) in self.failbacks.due(cx.now(), around, leases) {
+            let mut nodes = around.ranked_nodes(cx.now(), &lease.0);
+            nodes.retain(|(name, _)| regions.contains(&name.region));
+            self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
+        }
+    }
+
     /// Lets all shards look for a better node again (M9).
     pub(super) fn ranks_changed(&mut self, cx: &ManagerContext) {
         if !cx.has(Mutation::KeepsOldRanks) {
@@ -177,7 +196,7 @@ impl Moving {
     ) {
         let need = match &reason {
             _ if cx.has(Mutation::IgnoresShapes) => Need::Most,
-            Reason::HandOff(..) => Need::Saved,
+            Reason::HandOff(..) | Reason::Failback => Need::Saved,
             Reason::Drain => Need::Most,
             Reason::Spread => Need::Written,
             Reason::Unreadable(shapes, _) => Need::Exactly(shapes.clone()),
@@ -216,6 +235,7 @@ impl Moving {
             }
             Reason::Drain => (MoveCause::Drain, None),
             Reason::Spread => (MoveCause::Spread, None),
+            Reason::Failback => (MoveCause::Failback, None),
             Reason::Unreadable(_, done) => {
                 cx.respond(done, to.is_some());
                 (MoveCause::Spread, None)

@@ -25,7 +25,7 @@ pub struct NodeFacts {
     /// The node's share of the singletons; 0 for a witness.
     pub weight: u32,
     pub timing: Timing,
-    /// The regions in the node's file.
+    /// The regions in the node's file, until the manager is told which of them can host.
     pub regions: Vec<RegionName>,
     /// The digests of the sections that all files should have in common.
     pub settings: [u64; 4],
@@ -36,6 +36,10 @@ pub struct NodeFacts {
 pub struct SingletonFacts {
     /// The home regions in order of preference.
     pub homes: Vec<RegionName>,
+    /// The `home` in the file; `None` for all regions that can host, also those that are added.
+    pub filed_homes: Option<Vec<RegionName>>,
+    /// How long a preferred region must be well before the singleton goes back; `None` for never.
+    pub failback: Option<Duration>,
     pub lock_delay: Duration,
     pub overrun: Overrun,
     /// Whether the program can run the actor, rather than only call it.
@@ -48,8 +52,23 @@ pub struct SingletonFacts {
     pub readable: Shapes,
 }
 
+impl SingletonFacts {
+    fn order_homes(&mut self, resource: &ResourceId) {
+        // Each shard has its own order of home regions, so that a name spreads over all.
+        if self.is_shard {
+            let score = |home: &RegionName| id::hash(&[&resource.to_string(), "\0", home.as_str()]);
+            self.homes.sort_by_cached_key(|it| Reverse(score(it)));
+        }
+        if let Some(region) = resource.scope.region() {
+            self.homes.retain(|home| home == region);
+        }
+    }
+}
+
 pub(super) struct Surroundings {
     own: NodeFacts,
+    /// The regions that can host, as the manager was told last.
+    hosts: Option<Vec<RegionName>>,
     membership: ResourceId,
     is_draining: bool,
     is_leaving: bool,
@@ -66,17 +85,10 @@ pub(super) struct Surroundings {
 impl Surroundings {
     pub(super) fn new(now: Time, mut own: NodeFacts) -> Self {
         for (resource, singleton) in &mut own.singletons {
-            // Each shard has its own order of home regions, so that a name spreads over all.
-            if singleton.is_shard {
-                let score =
-                    |home: &RegionName| id::hash(&[&resource.to_string(), "\0", home.as_str()]);
-                singleton.homes.sort_by_cached_key(|it| Reverse(score(it)));
-            }
-            if let Some(region) = resource.scope.region() {
-                singleton.homes.retain(|home| home == region);
-            }
+            singleton.order_homes(resource);
         }
         Self {
+            hosts: None,
             membership: ResourceId::membership(own.name.region.clone(), &own.name.node),
             is_draining: false,
             is_leaving: false,
@@ -87,6 +99,21 @@ impl Surroundings {
             unknown: Vec::new(),
             own,
         }
+    }
+
+    /// Keeps the homes of all singletons within `hosts`. Returns whether these are new.
+    pub(super) fn set_hosts(&mut self, hosts: Vec<RegionName>) -> bool {
+        if self.hosts.as_ref() == Some(&hosts) {
+            return false;
+        }
+        for (resource, singleton) in &mut self.own.singletons {
+            singleton.homes = singleton.filed_homes.as_ref().unwrap_or(&hosts).clone();
+            singleton.homes.retain(|home| hosts.contains(home));
+            singleton.order_homes(resource);
+        }
+        self.own.regions.clone_from(&hosts);
+        self.hosts = Some(hosts);
+        true
     }
 
     pub(super) fn own(&self) -> &NodeFacts {
@@ -229,6 +256,11 @@ impl Surroundings {
         let has_changed = ranked != self.ranked || unknown != self.unknown;
         (self.ranked, self.unknown) = (ranked, unknown);
         has_changed
+    }
+
+    /// Returns the region of each node that is ranked.
+    pub(super) fn ranked_regions(&self) -> impl Iterator<Item = &RegionName> {
+        self.ranked.iter().map(|it| &it.region)
     }
 
     /// Returns the process of a node that is ranked.

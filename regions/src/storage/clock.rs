@@ -3,7 +3,7 @@
 //! From its first use on, it asks all voters twice a minute. In between, and while they are silent,
 //! this node's monotonic clock counts on from their last answers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -17,7 +17,7 @@ use crate::discovery::Contacts;
 use crate::id::{RegionName, ResourceId};
 use crate::os::wall_clock;
 use crate::records::WallTime;
-use crate::rpc::{RemoteActors, Voter};
+use crate::rpc::{KnownRegions, RemoteActors, Voter};
 
 use super::clock_table::{ClockSample, ClockTable};
 
@@ -117,15 +117,25 @@ impl RegionsClock {
         }
     }
 
-    /// Asks the voters for their time, from the first use of the clock on. Never returns.
-    pub(crate) async fn run(
-        self,
-        contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
-        actors: Arc<RemoteActors<Voter>>,
-    ) {
+    /// Asks the voters for their time, from the first use of the clock on.
+    pub(crate) async fn run(self, mut regions: KnownRegions, actors: Arc<RemoteActors<Voter>>) {
         self.shared.used.notified().await;
-        let regions = contacts.iter();
-        join_all(regions.map(|(region, contacts)| self.follow(region, contacts, &actors))).await;
+        loop {
+            let list = regions.borrow_and_update().clone();
+            // A region that this node cannot find counts as silent.
+            match &list.set {
+                Some(set) => self.table().set_regions(set.regions.keys().cloned()),
+                None => self.table().set_regions(list.all().map(|it| it.0.clone())),
+            }
+            let voting = list.voting();
+            let asking = voting.map(|(name, it)| self.follow(name, &it.contacts, &actors));
+            tokio::select! {
+                Some(()) = async { join_all(asking).await.pop() } => {}
+                changed = regions.changed() => if changed.is_err() {
+                    return;
+                }
+            }
+        }
     }
 
     async fn follow(

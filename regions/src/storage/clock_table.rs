@@ -47,6 +47,15 @@ impl ClockTable {
         }
     }
 
+    /// Changes the regions whose clocks count.
+    pub(super) fn set_regions(&mut self, regions: impl IntoIterator<Item = RegionName>) {
+        let mut before = std::mem::take(&mut self.regions);
+        for name in regions {
+            let voters = before.remove(&name).unwrap_or_default();
+            self.regions.insert(name, voters);
+        }
+    }
+
     /// Notes the answer of a node, which names the voters of its region. Returns whether the answer
     /// is news: it does not follow from the node's earlier ones.
     pub(super) fn handle_answer(

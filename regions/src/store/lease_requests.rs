@@ -51,8 +51,11 @@ impl RegionStore {
         self.check_leads()?;
         // A node without records could not run such a shard, and would keep it from others (K14).
         let is_old = version < FormatVersion::RECORDS && version < self.format_version();
+        // A replica of an earlier release would refuse a vote that this one counts.
+        let has_old_replicas = self.format_version() < FormatVersion::CHANGES;
         let is_barred = |acceptor: &Acceptor, request: &Request| {
-            is_old && wants_marked_shard(acceptor, request)
+            (is_old && wants_marked_shard(acceptor, request))
+                || (has_old_replicas && proposes_other_regions(acceptor, request))
         };
         // Without this check a leader could promise what a lost entry had promised to another.
         let was_doubted = !self.doubted_starts().is_empty();
@@ -194,4 +197,13 @@ fn wants_marked_shard(acceptor: &Acceptor, request: &Request) -> bool {
     };
     let state = acceptor.saved(resource).and_then(|it| it.state.as_ref());
     state.is_some_and(|state| state.shape == MARKER_SHAPE)
+}
+
+/// Returns whether the request asks for a vote about the addition or the removal of a region.
+fn proposes_other_regions(acceptor: &Acceptor, request: &Request) -> bool {
+    let RequestKind::ProposeConfig { config, .. } = &request.kind else {
+        return false;
+    };
+    let sets = config.as_ref().zip(acceptor.config());
+    sets.is_some_and(|(next, current)| next.resizes(current))
 }

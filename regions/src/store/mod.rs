@@ -5,7 +5,8 @@
 //! replaced.
 //!
 //! - `region_store`, `seats`, `voters`, `status`: the replica, and its place in the group.
-//! - `lease_requests`, `proposals`, `record_requests`: the way of a request into the log.
+//! - `lease_requests`, `proposals`, `record_requests`, `change_requests`: the way of a request into
+//!   the log.
 //! - `raft`: the log, the applied state, and calls between replicas.
 //! - `disk`, `rows`: the files `quorate.redb` and `records.redb`.
 //!
@@ -24,6 +25,7 @@
 //! The store does not decide which nodes form a group; [`formation`](crate::formation) does. It
 //! opens no connection; a [`RaftTransport`] carries its bytes.
 
+mod change_requests;
 mod disk;
 mod doubts;
 mod error;

@@ -3,8 +3,8 @@
 
 use std::io;
 
-use crate::format;
-use crate::lease::{Acceptor, ApplyTimes, Decision, Op, Outcome, Request, Time};
+use crate::format::{self, FormatVersion};
+use crate::lease::{Acceptor, ApplyTimes, ChangeState, Decision, Op, Outcome, Request, Time};
 
 /// The replicated acceptor and the apply times of this replica. Only the acceptor is part of a
 /// snapshot.
@@ -27,9 +27,25 @@ impl RegionState {
         self.apply_times.decide(&self.acceptor, now, request)
     }
 
+    /// Encodes an acceptor for a snapshot.
+    pub(super) fn snapshot(version: FormatVersion, acceptor: &Acceptor) -> io::Result<Vec<u8>> {
+        let encoded = if version < FormatVersion::CHANGES {
+            format::encode(version, acceptor)
+        } else {
+            format::encode(version, &(acceptor, acceptor.change_state()))
+        };
+        encoded.map_err(io::Error::other)
+    }
+
     /// Restores the state from a snapshot. All of its grants count as applied `now`.
     pub(super) fn restore(bytes: &[u8], now: Time) -> io::Result<Self> {
-        let (_, acceptor) = format::decode::<Acceptor>(bytes).map_err(|error| {
+        let decoded = if format::version(bytes).is_ok_and(|it| it < FormatVersion::CHANGES) {
+            format::decode(bytes).map(|(_, acceptor)| acceptor)
+        } else {
+            let decoded = format::decode::<(Acceptor, ChangeState)>(bytes);
+            decoded.map(|(_, (acceptor, changes))| acceptor.with_change_state(changes))
+        };
+        let acceptor: Acceptor = decoded.map_err(|error| {
             io::Error::new(
                 io::ErrorKind::InvalidData,
                 format!("the snapshot of the region's state cannot be read: {error}"),

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 static COUNTER: Name<Counter> = Name::new("counter");
-const FIELDS: [&str; 25] = [
+const FIELDS: [&str; 26] = [
     "address",
     "answers",
     "configuration",
@@ -34,6 +34,7 @@ const FIELDS: [&str; 25] = [
     "running",
     "saved_bytes",
     "scope_conflicts",
+    "settling",
     "silent_ms",
     "singletons",
     "survive",

@@ -232,7 +232,8 @@ fn two_regions_need_a_third() {
         problems_of(text),
         "regions.toml:11:2: regions: two regions cannot both survive the loss of the other: \
          neither of them alone is a majority of regions; \
-         write instead: a third [regions.NAME], with `witness = true` if it should only vote"
+         write instead: a third [regions.NAME], with `witness = true` if it should only vote; \
+         or `form = false` in [cluster], if the cluster exists"
     );
 }
 
@@ -457,12 +458,17 @@ fn certificates_come_from_a_secret_or_from_an_authority() {
 }
 
 #[test]
-fn automatic_fail_back_is_refused_and_not_ignored() {
-    assert_eq!(
-        problems_of(&GOOD.replace("failback = \"manual\"", "failback = \"auto\"")),
-        "regions.toml:27:12: singletons.billing.failback: this version does not support automatic fail-back; \
-         write instead: \"manual\", and move it with Cluster::hand_off"
-    );
+fn failback_after_is_five_minutes_unless_it_is_set_and_needs_an_automatic_fail_back() {
+    let with = |lines| GOOD.replace("failback = \"manual\"", lines);
+    let after = |lines| {
+        let config = Config::parse(&with(lines), "regions.toml").expect("it is good");
+        config.failback_after("billing").map(|it| it.as_secs())
+    };
+    assert_eq!(after(""), None);
+    assert_eq!(after("failback = 'auto'"), Some(300));
+    assert_eq!(after("failback = 'auto'\nfailback_after = '20s'"), Some(20));
+    let unused = problems_of(&with("failback_after = '20s'"));
+    assert!(unused.contains("failback = \"auto\""), "{unused}");
 }
 
 #[test]

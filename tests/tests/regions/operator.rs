@@ -3,6 +3,7 @@
 mod certificates;
 mod changes;
 mod records;
+mod regions;
 mod reports;
 
 use std::ffi::OsString;

@@ -184,11 +184,13 @@ fn a_mistake_in_a_block_is_found() {
 
 #[test]
 fn the_configuration_places_billing_as_the_text_says() {
-    let block = blocks(PROGRAM)
-        .into_iter()
-        .find(|block| block.kind == "toml")
-        .expect("there is one");
-    let config = Config::parse(&block.lines.join("\n"), "regions.toml").expect("it is good");
+    let files = blocks(PROGRAM).into_iter().filter(|it| it.kind == "toml");
+    let files = files.map(|it| Config::parse(&it.lines.join("\n"), "regions.toml"));
+    let files: Vec<_> = files.map(|it| it.expect("it is good")).collect();
+    let [first, config] = &files[..] else {
+        panic!("the page has one node, and then three regions");
+    };
+    assert_eq!(first.node.region, config.node.region);
     let home: Vec<_> = config
         .singleton("billing")
         .home

@@ -63,6 +63,10 @@ function showState() {
   const count = status.problems.length;
   document.title = count ? `(${count}) Quorate` : "Quorate";
   show("asked", `as ${status.region}/${status.node} sees it`, status.survive ? `, must survive the loss of a ${status.survive}` : "");
+  if (status.settling?.length) {
+    const lines = status.settling.map((it) => it.text).concat(status.problems).map((line) => el("li", null, line));
+    return show("state", el("div", { class: "warn" }, el("strong", null, `The regions have changed (version ${status.configuration})`), el("ul", null, ...lines)));
+  }
   const away = status.singletons.filter((it) => it.home.length && !it.holder?.running).length;
   if (!count && away) {
     const text = `Singletons and shards that do not run at the moment: ${away}.`;

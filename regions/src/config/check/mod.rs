@@ -16,11 +16,11 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::Section;
 use super::schema::{
-    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, PostgresKeys, ROOT,
-    SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
+    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, PostgresConfig,
+    PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
-use super::stores::StoresConfig;
-use super::words::StoreKind;
+use super::stores::{LaterSettings, UNSET};
+use super::words::{Failback, StoreKind};
 use crate::id::ResourceName;
 
 /// Checks the whole tree. Returns `None` if there was a problem.
@@ -40,10 +40,12 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
         None if has_tls => None,
         tls => Some(matches!(tls, Some(TlsConfig::Files { .. }))),
     };
-    let regions = regions::check(&root, has_ca).unwrap_or_default();
+    let may_form = cluster_keys.form.get() != Some(false);
+    let regions = regions::check(&root, has_ca, may_form).unwrap_or_default();
     let node = node::check(&root.section("node"), &regions, has_tls, host_name);
-    let (singletons, names) = singletons(&root.section("singletons"), &regions);
-    let stores = stores(&root, names);
+    let mut later = UNSET.clone();
+    let singletons = singletons(&root.section("singletons"), &regions, &mut later);
+    later.stores.postgres = postgres(&root, &later.stores.names);
     root.allow_only(ROOT);
     let mut config = Config {
         cluster: cluster?,
@@ -55,7 +57,7 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
         regions: regions.valid,
         singletons,
     };
-    config.set_stores(stores);
+    config.set_later(later);
     if problems.is_empty()
         && let Some(goal) = config.cluster.survive
         && let Some((why, instead)) = config.obstacle_to(goal)
@@ -110,26 +112,32 @@ fn admin(section: &Section) -> Option<AdminConfig> {
 fn singletons(
     section: &Section,
     regions: &Regions,
-) -> (
-    BTreeMap<ResourceName, SingletonConfig>,
-    BTreeMap<ResourceName, StoreKind>,
-) {
-    let mut stores = BTreeMap::new();
-    let named = section.named("[singletons.billing]").into_iter();
-    let valid = named.filter_map(|(name, section)| {
+    later: &mut LaterSettings,
+) -> BTreeMap<ResourceName, SingletonConfig> {
+    let named = section.named::<ResourceName>("[singletons.billing]");
+    let valid = named.into_iter().filter_map(|(name, section)| {
         let mut keys = SingletonKeys::of(&section?);
         keys.home.default = Some(regions.hosts.clone());
         keys.home.read_by(|field| regions.home(field));
-        stores.extend(name.clone().zip(keys.store.get().flatten()));
+        if keys.failback.get() == Some(Failback::Manual) {
+            let without = "failback = \"auto\"";
+            let unused = ProblemKind::Unused { without };
+            keys.failback_after.read_by(|field| field.refuse(unused));
+        }
+        let (store, after) = (keys.store.get().flatten(), keys.failback_after.get());
+        let after = after.filter(|_| keys.failback_after.written.is_some());
+        later.stores.names.extend(name.clone().zip(store));
+        later.failback_after.extend(name.clone().zip(after));
+        let default_home = name.clone().filter(|_| keys.home.written.is_none());
+        later.default_homes.extend(default_home);
         name.zip(keys.read())
     });
-    (valid.collect(), stores)
+    valid.collect()
 }
 
-fn stores(root: &Section, names: BTreeMap<ResourceName, StoreKind>) -> StoresConfig {
+fn postgres(root: &Section, names: &BTreeMap<ResourceName, StoreKind>) -> Option<PostgresConfig> {
     let is_needed = names.values().any(|kind| *kind == StoreKind::Postgres);
     let section =
         (is_needed || root.get("postgres", "").is_some()).then(|| root.section("postgres"));
-    let postgres = section.and_then(|section| PostgresKeys::of(&section).read());
-    StoresConfig { postgres, names }
+    section.and_then(|section| PostgresKeys::of(&section).read())
 }

@@ -59,7 +59,7 @@ impl Regions {
 }
 
 /// Checks all regions. `has_ca` says whether `tls.ca` is set, if that is known.
-pub(super) fn check(root: &Section, has_ca: Option<bool>) -> Option<Regions> {
+pub(super) fn check(root: &Section, has_ca: Option<bool>, may_form: bool) -> Option<Regions> {
     let all = root.required("regions", EXAMPLE)?.section()?;
     let named = all.named::<RegionName>(EXAMPLE);
     let count = named.len();
@@ -87,7 +87,8 @@ pub(super) fn check(root: &Section, has_ca: Option<bool>) -> Option<Regions> {
             feature: "lost_group in a cluster of one region",
             instead: "epochs_after in [cluster], so that a new cluster replaces the lost one",
         }),
-        2 => all.report(ProblemKind::TwoRegions),
+        // Only a command makes a cluster of two, and it warns the operator.
+        2 if may_form => all.report(ProblemKind::TwoRegions),
         _ if are_witnesses => all.report(ProblemKind::NoHost),
         _ => {}
     }

@@ -3,6 +3,7 @@
 
 use crate::id::{Ballot, ConfigVersion, RegionName, StoreGeneration};
 
+use super::super::mutations::Mutation;
 use super::super::op::{Binding, OpIndex, Outcome, Refusal};
 use super::super::region_set::{ConfigBallot, ConfigVote, RegionSet};
 use super::{Acceptor, FormedRegion};
@@ -81,16 +82,19 @@ impl Acceptor {
             self.joined_config = Some(config.clone());
             self.begin_recovery(index);
         }
-        if let Some(formed) = self
-            .formed
-            .as_mut()
-            .filter(|formed| formed.config.version < config.version)
-        {
-            formed.config = config.clone();
+        self.adopt(config);
+        Ok(Outcome::ConfigActive)
+    }
+
+    /// Changes to a configuration, unless the region has it or a later one.
+    pub(super) fn adopt(&mut self, config: &RegionSet) {
+        let formed = self.formed.as_mut();
+        if let Some(formed) = formed.filter(|formed| formed.config.version < config.version) {
+            let left = std::mem::replace(&mut formed.config, config.clone());
+            self.note_previous(left);
             self.config_vote = ConfigVote::default();
             self.raise_floor(config.floor());
         }
-        Ok(Outcome::ConfigActive)
     }
 
     /// Votes about the next configuration, as an acceptor of Paxos.
@@ -105,7 +109,8 @@ impl Acceptor {
         if current.version == ConfigVersion::LOCAL {
             return Err(Refusal::NoCommonConfig);
         }
-        if config.is_some_and(|next| !current.may_become(next)) {
+        let is_any = self.mutations.has(Mutation::ChangesAnything);
+        if config.is_some_and(|next| !is_any && !current.may_become(next)) {
             return Err(Refusal::ConfigConflict(Box::new(current.clone())));
         }
         let vote = &mut self.config_vote;

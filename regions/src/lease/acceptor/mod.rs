@@ -5,6 +5,7 @@
 //! [`lease_protocol`](crate::docs::lease_protocol) are implemented here. Deciding whether a grant
 //! has expired is the task of [`ApplyTimes`](super::ApplyTimes).
 
+mod changes;
 mod configuration;
 mod name_scopes;
 mod recovery;
@@ -30,6 +31,9 @@ use super::op::{
 use super::region_set::{ConfigVote, RegionSet};
 use super::saved::SavedState;
 
+pub(crate) use changes::ChangeState;
+pub use changes::SettleAttempt;
+
 /// The replicated state of a region. It acts as one Paxos acceptor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acceptor {
@@ -52,6 +56,9 @@ pub struct Acceptor {
     saved_bytes: usize,
     /// Log position where the recovery in progress began (L26).
     recovery: Option<OpIndex>,
+    /// Encoded after the other fields, so that those stay as in format 1.
+    #[serde(skip)]
+    changes: ChangeState,
     #[serde(skip)]
     mutations: Mutations,
 }

@@ -8,12 +8,9 @@
 //! Two processes may declare both scopes at the same time. Then regions differ, until `LearnScope`
 //! overwrites the scope that has no majority.
 //!
-//! Two limits for future changes:
-//!
-//! * A region that has lost these records (L26, L28) can break the rule, if the files of the nodes
-//!   disagree about a scope.
-//! * Majorities of two configurations need not share a region if more than one region was changed.
-//!   Then the scopes must be chosen anew.
+//! A region that settles copies the scopes of others, so the rule holds when the set changes (L39).
+//! A region that has lost these records (L26, L28) can break it, if the files of the nodes disagree
+//! about a scope.
 
 use crate::id::{ConfigVersion, ResourceId, ResourceName, SingletonScope};
 
@@ -40,6 +37,7 @@ impl Acceptor {
             return Ok(());
         };
         match (kind, self.name_scope(&resource.name)) {
+            _ if self.closed_for(&resource.name).is_some() => Err(Refusal::ScopeNotChosen),
             (_, Some(name_scope)) if name_scope.kind != kind => {
                 Err(Refusal::ScopeConflict(name_scope.kind))
             }
@@ -105,7 +103,7 @@ impl Acceptor {
         }
     }
 
-    fn insert_name_scope(
+    pub(super) fn insert_name_scope(
         &mut self,
         name: &ResourceName,
         name_scope: NameScope,

@@ -95,9 +95,12 @@ impl Acceptor {
 
     /// Adds states of another region, where they are later than those of this one.
     pub(super) fn import_states(&mut self, states: &[(ResourceId, SavedState)]) {
-        if self.recovery.is_none() {
-            return;
+        if self.recovery.is_some() {
+            self.add_later_states(states);
         }
+    }
+
+    pub(super) fn add_later_states(&mut self, states: &[(ResourceId, SavedState)]) {
         for (resource, saved) in states {
             if self.label(resource) < Some(saved.label) {
                 self.replace(resource, saved.clone());

@@ -184,7 +184,7 @@ impl Acceptor {
         }
     }
 
-    fn clear(&mut self, resource: &ResourceId, grant: &Grant) {
+    pub(super) fn clear(&mut self, resource: &ResourceId, grant: &Grant) {
         if let Some(state) = self.resources.get_mut(resource) {
             state.grant = None;
         }

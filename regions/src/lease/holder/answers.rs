@@ -66,8 +66,19 @@ impl Holder {
             (SentKind::Accept(resource, epoch), Outcome::Refused(Refusal::ScopeConflict(_))) => {
                 self.send_learn_scope(now, region, &resource, epoch);
             }
+            (SentKind::Config, Outcome::ConfigActive) => {
+                if let Some(progress) = self.regions.get_mut(region) {
+                    progress.renew_at = now;
+                }
+                for lease in self.leases.values_mut() {
+                    lease.ask_from(now, region);
+                }
+            }
             (_, Outcome::Refused(Refusal::OutdatedConfig(newer_config))) => {
                 self.adopt_config(now, *newer_config);
+            }
+            (_, Outcome::Refused(Refusal::UnknownConfig(older))) => {
+                self.send_config(now, region, older);
             }
             _ => {}
         }

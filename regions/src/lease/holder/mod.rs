@@ -206,6 +206,7 @@ impl Holder {
                 );
             }
         }
+        self.forget_removed(&config);
         self.commands
             .push_back(HolderCommand::ConfigAdopted(config.clone()));
         self.config = config;
@@ -339,6 +340,20 @@ impl Holder {
     pub fn with_mutations(mut self, mutations: Mutations) -> Self {
         self.mutations = mutations;
         self
+    }
+
+    /// Forgets the regions that vote about no lease any more, and the Releases to them (L40).
+    fn forget_removed(&mut self, config: &RegionSet) {
+        let leases = &self.leases;
+        self.regions.retain(|region, _| {
+            let mut scopes = leases.keys().map(|it| it.scope.region());
+            config.regions.contains_key(region) || scopes.any(|it| it == Some(region))
+        });
+        let released = self.releases.retain(|it| self.regions.contains_key(it));
+        for (resource, epoch) in released {
+            self.commands
+                .push_back(HolderCommand::Released { resource, epoch });
+        }
     }
 
     fn expire_leases(&mut self, now: Time) {

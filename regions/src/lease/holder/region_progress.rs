@@ -27,6 +27,8 @@ pub(super) struct RegionProgress {
     pub(super) renew_at: Time,
     /// Whether the next one is a List, because an answer did not fit to `grants`.
     pub(super) is_list_due: bool,
+    /// The earliest time at which the region is told the configuration again.
+    pub(super) config_at: Time,
     /// When the region last answered any request.
     last_answer: Time,
 }
@@ -45,6 +47,7 @@ pub(super) enum SentKind {
     List,
     Accept(ResourceId, Epoch),
     Release(ResourceId, Epoch),
+    Config,
 }
 
 /// Result of comparing the store generation in an answer with the known one.
@@ -67,6 +70,7 @@ impl RegionProgress {
             outstanding: BTreeMap::new(),
             renew_at: now,
             is_list_due: false,
+            config_at: now,
             last_answer: now,
         }
     }

@@ -111,11 +111,33 @@ impl Releases {
             .filter(|pending| pending.seq == Some(seq))?;
         let epoch = pending.epoch;
         self.pending.remove(&key);
+        self.confirm(key.0, resource, epoch)
+    }
+
+    /// Drops the Releases to all other regions, as if those had answered. Returns the leases that a
+    /// quorum has now cleared.
+    pub(super) fn retain(
+        &mut self,
+        stays: impl Fn(&RegionName) -> bool,
+    ) -> Vec<(ResourceId, Epoch)> {
+        let dropped = self.pending.extract_if(.., |(region, _), _| !stays(region));
+        let dropped: Vec<_> = dropped.collect();
+        let cleared = dropped.into_iter();
+        let cleared = cleared.filter_map(|((region, of), it)| self.confirm(region, &of, it.epoch));
+        cleared.collect()
+    }
+
+    fn confirm(
+        &mut self,
+        region: RegionName,
+        resource: &ResourceId,
+        epoch: Epoch,
+    ) -> Option<(ResourceId, Epoch)> {
         let ending = self
             .quorums
             .get_mut(resource)
             .filter(|ending| ending.epoch <= epoch)?;
-        ending.confirmed.insert(region.clone());
+        ending.confirmed.insert(region);
         if ending.confirmed.len() < ending.quorum {
             return None;
         }

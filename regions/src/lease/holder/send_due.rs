@@ -1,9 +1,10 @@
 //! Requests that are due. Each region gets one Renew or List for all its grants, an Accept for
 //! each grant that it lacks, and the Releases (L7, L8, L12).
 
-use crate::id::RegionName;
+use crate::id::{ConfigVersion, RegionName};
 
 use super::super::message::{Request, RequestKind, Seq};
+use super::super::mutations::Mutation;
 use super::super::op::Binding;
 use super::super::time::Time;
 use super::region_progress::SentKind;
@@ -104,6 +105,17 @@ impl Holder {
                 sent_kind,
                 RequestKind::Accept { resource, terms },
             );
+        }
+    }
+
+    /// Tells the configuration to a region with an older common one (L40).
+    pub(super) fn send_config(&mut self, now: Time, region: &RegionName, theirs: ConfigVersion) {
+        let is_told = theirs >= ConfigVersion::FIRST && !self.mutations.has(Mutation::KeepsItsSet);
+        let progress = self.regions.get_mut(region);
+        if let Some(progress) = progress.filter(|it| is_told && it.config_at <= now) {
+            progress.config_at = now.after(self.timing.retry_interval());
+            let kind = RequestKind::ActivateConfig(self.config.clone());
+            self.send(now, region, SentKind::Config, kind);
         }
     }
 

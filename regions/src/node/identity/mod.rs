@@ -11,12 +11,11 @@ mod files;
 mod peers;
 mod secret;
 
-use std::collections::BTreeMap;
-
 use quorate::remote::{ConnectOptions, ListenOptions, PeerCheck, Tls};
 
 use crate::config::TlsConfig;
-use crate::id::{ClusterName, MemberName, RegionName};
+use crate::id::{ClusterName, MemberName};
+use crate::rpc::KnownRegions;
 
 pub use files::CertificatesError;
 use files::WatchedFiles;
@@ -31,16 +30,14 @@ pub(super) struct Credentials {
 
 impl Credentials {
     /// Reads the certificates that `[tls]` names. Their files are watched on the present runtime.
-    ///
-    /// `tls_names` has every region, with the names that the certificates of its nodes may have.
     pub(super) async fn load(
         cluster: ClusterName,
         name: MemberName,
         tls: Option<TlsConfig>,
-        tls_names: BTreeMap<RegionName, Vec<String>>,
+        regions: KnownRegions,
     ) -> Result<Self, CertificatesError> {
         let certificate_name = secret::node_name(&cluster, &name);
-        let peers = Peers::new(cluster, tls.as_ref(), tls_names);
+        let peers = Peers::new(cluster, tls.as_ref(), regions);
         let tls = match tls {
             None => None,
             Some(tls) => Some(files::load(tls, certificate_name).await?),

@@ -1,19 +1,17 @@
 //! Decides whether another node is who it says it is, and to which systems it may connect.
 
-use std::collections::BTreeMap;
-
 use quorate::remote::PeerInfo;
 
 use super::super::runtime::APP;
 use super::secret;
 use crate::config::TlsConfig;
-use crate::id::{ClusterName, MemberName, RegionName};
+use crate::id::{ClusterName, MemberName};
+use crate::rpc::KnownRegions;
 
-/// The names that the certificates of nodes may have. Pure.
+/// The names that the certificates of nodes may have.
 pub(super) struct Peers {
     cluster: ClusterName,
-    /// For each region the names in the certificates of its nodes.
-    regions: BTreeMap<RegionName, Vec<String>>,
+    regions: KnownRegions,
     proof: Proof,
 }
 
@@ -31,7 +29,7 @@ impl Peers {
     pub(super) fn new(
         cluster: ClusterName,
         tls: Option<&TlsConfig>,
-        regions: BTreeMap<RegionName, Vec<String>>,
+        regions: KnownRegions,
     ) -> Self {
         Self {
             cluster,
@@ -57,9 +55,10 @@ impl Peers {
                 ))
             };
         };
-        let Some(names) = self.regions.get(&member.region) else {
+        let regions = self.regions.borrow();
+        let Some(names) = regions.get(&member.region).map(|it| &it.section.tls_names) else {
             return Err(format!(
-                "the node {member} belongs to a region that is not in this node's file; give all nodes the same regions"
+                "the node {member} belongs to a region that is not in this node's file; give all nodes the same regions, or add it with `quorate add-region`"
             ));
         };
         let proved = &peer.certificate_names;

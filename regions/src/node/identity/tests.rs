@@ -28,8 +28,9 @@ impl Files {
         let name: MemberName = format!("east/{node}").parse().expect("a valid name");
         let secret_file = self.0.path().join(node);
         let tls = Some(TlsConfig::Secret { secret_file });
-        let tls_names = [(name.region.clone(), Vec::new())].into();
-        let loaded = Credentials::load(cluster, name, tls, tls_names).await;
+        let section = crate::config::RegionSection::fixed(Vec::new(), Vec::new());
+        let regions = crate::rpc::RegionBook::new([(name.region.clone(), section)].into());
+        let loaded = Credentials::load(cluster, name, tls, regions.watch()).await;
         loaded.expect("the secrets are valid")
     }
 }

@@ -132,7 +132,14 @@ impl ShardHolder {
             _ => None,
         });
         let is_source = |region| self.is_source(&self.rounds[&round], region, key);
-        if let Some((_, row)) = rows.clone().find(|(region, _)| is_source(*region)) {
+        // A source that settles may import a record that no majority has (L39).
+        let trusts_copies = self.mutations.has(Mutation::TrustsCopies)
+            || self.mutations.has(Mutation::IgnoresGenerations);
+        let is_own = |row: &Versioned| !row.head.is_copy || trusts_copies;
+        if let Some((_, row)) = rows
+            .clone()
+            .find(|(region, row)| is_source(*region) && is_own(row))
+        {
             return Some((row.record.clone(), true));
         }
         let rows: Vec<&Versioned> = rows.map(|(_, row)| row).collect();

@@ -9,9 +9,9 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-use crate::config::{HostPort, Overrun, SingletonConfig};
+use crate::config::{Config, HostPort, Overrun, SingletonConfig};
 use crate::hosting::{LeaseStore, START_MAX, SingletonHost, StoreRequest};
-use crate::id::{Epoch, ResourceId};
+use crate::id::{Epoch, ResourceId, unsharded};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
 use crate::rpc::Sessions;
@@ -67,10 +67,14 @@ impl HostedActors {
     /// Adds a singleton. Returns it as the manager must know it.
     pub(crate) fn add(
         &mut self,
+        file: &Config,
         (resource, config, host): (ResourceId, SingletonConfig, Arc<dyn SingletonHost>),
     ) -> (ResourceId, SingletonFacts) {
+        let name = unsharded(&resource.name);
         let facts = SingletonFacts {
+            filed_homes: (!file.has_default_home(name)).then(|| config.home.clone()),
             homes: config.home,
+            failback: file.failback_after(name),
             lock_delay: config.lock_delay,
             overrun: config.overrun,
             can_host: host.can_host(),

@@ -1,7 +1,6 @@
 //! Carries out the commands that reach regions and other nodes. Each runs in a task of its own,
 //! and its result comes back as an event.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -12,7 +11,7 @@ use crate::config::HostPort;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, MoveCause, metrics};
-use crate::rpc::{RegionClient, RemoteActors};
+use crate::rpc::{RegionClients, RemoteActors};
 use crate::singleton::message::{
     HandOffResult, LeaseEvent, ManagerInput, Notice, Responder, SearchId,
 };
@@ -30,7 +29,7 @@ pub(crate) const MOVE_TIMEOUT: Duration = Duration::from_hours(24);
 /// Time limit for the connection to a member that is notified.
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
-type Clients = BTreeMap<RegionName, Arc<RegionClient>>;
+type Clients = Arc<RegionClients>;
 type Endpoints = Arc<RemoteActors<ManagerEndpoint>>;
 
 pub(crate) struct NodeCalls {
@@ -67,12 +66,11 @@ impl NodeCalls {
     }
 
     /// Returns each region, with the reason if it and this node have lately rejected each other.
-    pub(super) fn rejections(
-        &self,
-        age_max: Duration,
-    ) -> impl Iterator<Item = (&RegionName, Option<String>)> {
-        let clients = self.clients.iter();
-        clients.map(move |(region, client)| (region, client.rejection(age_max)))
+    pub(super) fn rejections(&self, age_max: Duration) -> Vec<(RegionName, Option<String>)> {
+        let list = self.clients.regions().borrow().clone();
+        let rejection = |region| self.clients.get(region)?.rejection(age_max);
+        let regions = list.voting().map(|(region, _)| region);
+        regions.map(|it| (it.clone(), rejection(it))).collect()
     }
 
     /// Calls a region. If a request has no answer in time, its state machine makes it again.
@@ -82,7 +80,7 @@ impl NodeCalls {
         } else {
             &self.clients
         };
-        let (client, timeout) = (clients.get(call.receipt.region()).cloned(), self.timeout);
+        let (client, timeout) = (clients.get(call.receipt.region()), self.timeout);
         self.spawn(async move {
             let asked = Instant::now();
             let answers = match client {

@@ -4,7 +4,7 @@ use quorate::prelude::*;
 use tokio::sync::mpsc;
 
 use crate::config::HostPort;
-use crate::id::{NodeName, RegionName};
+use crate::id::{ConfigVersion, NodeName, RegionName};
 use crate::report::MemberStatus;
 
 use super::event::Event;
@@ -78,5 +78,14 @@ impl Directory {
                 && Some(&member.node) == holder.node.as_ref()
         });
         Some((holder.epoch.0, member?.address?.to_string()))
+    }
+
+    /// Returns whether this node's region votes in a cluster.
+    pub(crate) async fn votes(&mut self) -> bool {
+        let status = Event::ask(&self.manager, Event::Status).await;
+        status.is_some_and(|status| {
+            let is_listed = status.regions.iter().any(|it| it.region == status.region);
+            is_listed && status.config >= ConfigVersion::FIRST
+        })
     }
 }

@@ -236,6 +236,7 @@ mod tests {
             ("join", 7_258_147_267_507_374_555),
             ("view", 5_773_697_472_064_650_017),
             ("time", 10_659_834_724_913_350_516),
+            ("change", 11_209_098_526_632_056_110),
         ];
         let manager = [
             ("located", 10_684_502_679_101_070_891),
@@ -262,6 +263,7 @@ mod tests {
         let directory = [
             ("members", 565_925_862_983_932_129),
             ("locate", 12_467_392_496_489_948_571),
+            ("votes", 4_735_601_135_345_321_798),
         ];
         assert_eq!(messages::<Directory>(), directory);
         assert_eq!(messages::<ManagerEndpoint>(), manager);

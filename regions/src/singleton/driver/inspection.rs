@@ -1,19 +1,17 @@
 //! The facts that only the driver sees: replica, discovery, certificates and late timers. Also
 //! tells the program whether this node is ready, and which nodes it sees.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate::remote::Tls;
 use tokio::sync::watch;
 
 use crate::config::SurvivalGoal;
-use crate::discovery::Contacts;
 use crate::hosting::NamedRecords;
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::report::{ClusterView, Lateness, Status, Trust};
-use crate::rpc::Replica;
+use crate::rpc::{KnownRegions, Replica};
 use crate::singleton::answers::Answers;
 use crate::store::{RegionStore, Role};
 
@@ -23,8 +21,7 @@ use super::calls::NodeCalls;
 pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) replica: Replica,
-    /// The nodes of each region that discovery has found.
-    pub(crate) contacts: BTreeMap<RegionName, watch::Receiver<Contacts>>,
+    pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
     /// True while this node is a member, and its region belongs to the cluster.
     pub(crate) joined: watch::Sender<bool>,
@@ -66,6 +63,12 @@ impl Inspection {
     pub(super) fn region_set(&self) -> Option<RegionSet> {
         let replica = self.node.replica.borrow().clone()?;
         replica.read(|acceptor, _, _| acceptor.config().cloned())
+    }
+
+    /// Returns the regions that can run singletons, once this node's replica has a common set.
+    pub(super) fn hosts(&self) -> Option<Vec<RegionName>> {
+        let list = self.node.regions.borrow();
+        list.set.is_some().then(|| list.hosts())
     }
 
     pub(super) fn status(&self, answers: &Answers<'_>) -> Status {
@@ -131,15 +134,16 @@ impl Inspection {
             problems.push(starved.to_owned());
         }
         let regions = calls.rejections(2 * self.term);
-        let regions = regions.map(|(region, why)| (region, why.filter(|_| !answers.hears(region))));
+        let regions = regions.iter();
+        let regions = regions.map(|(it, why)| (it, why.clone().filter(|_| !answers.hears(it))));
         let regions: Vec<_> = regions.collect();
         let valid_for = self.node.tls.as_ref().and_then(Tls::valid_for);
         problems.extend(
             self.trust
                 .review(now, &regions, answers.hears_majority(), valid_for),
         );
-        for (region, contacts) in &self.node.contacts {
-            if let Some(error) = &contacts.borrow().last_error {
+        for (region, known) in self.node.regions.borrow().voting() {
+            if let Some(error) = &known.contacts.borrow().last_error {
                 problems.push(format!(
                     "not all nodes of the region {region} are found: {error}"
                 ));

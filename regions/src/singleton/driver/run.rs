@@ -116,6 +116,9 @@ impl ManagerDriver {
         if let Some(known) = self.inspection.region_set() {
             self.manager.handle(now, ManagerInput::RegionSet(known));
         }
+        if let Some(hosts) = self.inspection.hosts() {
+            self.manager.handle(now, ManagerInput::Hosts(hosts));
+        }
     }
 
     /// Handles an event. A reply is dropped if its requester has stopped waiting.

@@ -8,9 +8,10 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use crate::id::RegionName;
 use crate::lease::{Binding, OPS_MAX, Refusal, RegionSet, STATE_BYTES_MAX};
 use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
-use crate::rpc::RegionClient;
+use crate::rpc::RegionClients;
 
 /// The most requests of one kind that are under way. Fewer make larger batches, and longer waits.
 const REQUESTS_MAX: usize = 4;
@@ -22,7 +23,8 @@ pub(super) type OnAnswer = Box<dyn FnOnce(Option<OpAnswer>) + Send>;
 
 /// The way to one region.
 pub(super) struct RegionLink {
-    client: Arc<RegionClient>,
+    region: RegionName,
+    clients: Arc<RegionClients>,
     /// The time for which an operation may wait, and for which a request may be under way.
     timeout: Duration,
     /// The newest configuration that any region has named.
@@ -48,15 +50,18 @@ struct Waiting {
 
 impl RegionLink {
     pub(super) fn new(
-        client: Arc<RegionClient>,
+        runtime: Handle,
+        region: RegionName,
+        clients: Arc<RegionClients>,
         timeout: Duration,
         config: watch::Sender<Option<RegionSet>>,
     ) -> Self {
         Self {
-            client,
+            region,
+            clients,
             timeout,
             config,
-            runtime: Handle::current(),
+            runtime,
             queues: Default::default(),
         }
     }
@@ -99,8 +104,11 @@ impl RegionLink {
             if let Some(binding) = batch.first().map(|it| it.binding) {
                 let ops = batch.iter().map(|it| it.op.clone()).collect();
                 let request = RecordRequest { binding, ops };
-                let answer = self.client.records(&request, self.timeout).await;
-                self.pass_on(batch, answer.ok());
+                let answer = match self.clients.get(&self.region) {
+                    Some(client) => client.records(&request, self.timeout).await.ok(),
+                    None => None,
+                };
+                self.pass_on(batch, answer);
             }
         }
     }

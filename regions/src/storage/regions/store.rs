@@ -1,7 +1,7 @@
 //! The regions as one store of records, for all shards of a node.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
@@ -16,7 +16,7 @@ use crate::os::clock::HostClock;
 use crate::records::{
     OpAnswer, Record, RecordOp, RecordReply, ShardHolder, ShardRead, ShardUsage, WallTime,
 };
-use crate::rpc::RegionClient;
+use crate::rpc::RegionClients;
 use crate::storage::{RecordStore, ShardStore};
 
 use super::link::{RegionLink, adopt};
@@ -35,7 +35,9 @@ struct Shared {
     clock: HostClock,
     runtime: Handle,
     config: watch::Sender<Option<RegionSet>>,
-    links: BTreeMap<RegionName, Arc<RegionLink>>,
+    clients: Arc<RegionClients>,
+    /// A link to each region that has ever voted.
+    links: Mutex<BTreeMap<RegionName, Arc<RegionLink>>>,
     /// Set when the regions keep records: for regional names, then for global ones.
     ready: [OnceCell<()>; 2],
 }
@@ -46,19 +48,16 @@ impl RegionsStore {
         own: RegionName,
         timing: Timing,
         clock: HostClock,
-        clients: BTreeMap<RegionName, Arc<RegionClient>>,
+        clients: Arc<RegionClients>,
     ) -> Self {
-        let config = watch::Sender::default();
-        let link = |client| Arc::new(RegionLink::new(client, timing.term, config.clone()));
-        let links = clients.into_iter().map(|(name, it)| (name, link(it)));
-        let links = links.collect();
         Self(Arc::new(Shared {
             own,
             timing,
             clock,
             runtime: Handle::current(),
-            config,
-            links,
+            config: watch::Sender::default(),
+            clients,
+            links: Mutex::default(),
             ready: Default::default(),
         }))
     }
@@ -152,10 +151,24 @@ impl RegionsStore {
         op: RecordOp,
         on_answer: impl FnOnce(Option<OpAnswer>) + Send + 'static,
     ) {
-        match self.0.links.get(region) {
-            Some(link) => link.send(binding, op, Box::new(on_answer)),
-            None => on_answer(None),
-        }
+        self.link(region).send(binding, op, Box::new(on_answer));
+    }
+
+    fn link(&self, region: &RegionName) -> Arc<RegionLink> {
+        let shared = &*self.0;
+        let mut links = shared.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let link = links.entry(region.clone()).or_insert_with(|| {
+            let (runtime, clients) = (shared.runtime.clone(), Arc::clone(&shared.clients));
+            let (term, config) = (shared.timing.term, shared.config.clone());
+            Arc::new(RegionLink::new(
+                runtime,
+                region.clone(),
+                clients,
+                term,
+                config,
+            ))
+        });
+        Arc::clone(link)
     }
 
     pub(super) fn watch_config(&self) -> watch::Receiver<Option<RegionSet>> {

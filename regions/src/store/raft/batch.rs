@@ -1,7 +1,8 @@
 //! The contents of a log entry, and the results of applying it.
 //!
 //! Format 1 encodes a list of lease operations, which is never empty. Since format 2, an empty list
-//! is followed by a list of record requests. So an entry has the same bytes in both formats.
+//! is followed by a list of record requests. Since format 3, a second empty list is followed by a
+//! change. So an entry has the same bytes in all formats.
 
 use std::fmt;
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::SerializeTupleStruct as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::lease::{Op, Outcome};
+use crate::lease::{Binding, ChangeOp, Op, Outcome, Refusal};
 use crate::records::{RecordAnswer, RecordRequest};
 
 /// The contents of one log entry.
@@ -20,6 +21,8 @@ pub(crate) enum Batch {
     Leases(Vec<Op>),
     /// Requests that change records.
     Records(Arc<[RecordRequest]>),
+    /// One operation of a change of the regions.
+    Change(Binding, ChangeOp),
 }
 
 /// The results of applying one log entry, in the order of its contents.
@@ -27,6 +30,8 @@ pub(crate) enum Batch {
 pub(crate) struct Outcomes {
     pub(in super::super) leases: Vec<Outcome>,
     pub(in super::super) records: Vec<RecordAnswer>,
+    /// The reason why a change was refused.
+    pub(in super::super) refusal: Option<Refusal>,
 }
 
 impl fmt::Display for Batch {
@@ -34,20 +39,25 @@ impl fmt::Display for Batch {
         match self {
             Self::Leases(ops) => write!(f, "{} operations", ops.len()),
             Self::Records(requests) => write!(f, "{} record requests", requests.len()),
+            Self::Change(..) => f.write_str("a change of the regions"),
         }
     }
 }
 
 impl Serialize for Batch {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let requests: &[RecordRequest] = match self {
+        let (requests, change): (&[RecordRequest], _) = match self {
             Self::Leases(ops) if !ops.is_empty() => return ops.serialize(serializer),
-            Self::Leases(_) => &[],
-            Self::Records(requests) => requests,
+            Self::Leases(_) => (&[], None),
+            Self::Records(requests) => (requests, None),
+            Self::Change(binding, op) => (&[], Some((binding, op))),
         };
-        let mut lists = serializer.serialize_tuple_struct("Batch", 2)?;
+        let mut lists = serializer.serialize_tuple_struct("Batch", 3)?;
         lists.serialize_field::<[Op]>(&[])?;
         lists.serialize_field(requests)?;
+        if requests.is_empty() {
+            lists.serialize_field(&change)?;
+        }
         lists.end()
     }
 }
@@ -55,7 +65,7 @@ impl Serialize for Batch {
 impl<'de> Deserialize<'de> for Batch {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         // A tuple has no length in postcard, so the visitor may stop after the first list.
-        deserializer.deserialize_tuple_struct("Batch", 2, BatchVisitor)
+        deserializer.deserialize_tuple_struct("Batch", 3, BatchVisitor)
     }
 }
 
@@ -65,7 +75,7 @@ impl<'de> Visitor<'de> for BatchVisitor {
     type Value = Batch;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("lease operations, or none and record requests")
+        f.write_str("lease operations, record requests or a change")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut lists: A) -> Result<Batch, A::Error> {
@@ -75,6 +85,12 @@ impl<'de> Visitor<'de> for BatchVisitor {
             return Ok(Batch::Leases(ops));
         }
         let requests: Vec<RecordRequest> = lists.next_element()?.ok_or_else(|| missing(1))?;
-        Ok(Batch::Records(requests.into()))
+        if !requests.is_empty() {
+            return Ok(Batch::Records(requests.into()));
+        }
+        let change: Option<_> = lists.next_element()?.ok_or_else(|| missing(2))?;
+        Ok(change.map_or(Batch::Leases(ops), |(binding, op)| {
+            Batch::Change(binding, op)
+        }))
     }
 }

@@ -15,14 +15,15 @@ use super::followers::DiskLoad;
 use super::incoming::{SnapshotChunk, SnapshotPart};
 use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
 use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
+use crate::config::{RegionSection, StoredMethod};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
 use crate::id::{ConfigVersion, GroupId, RaftId, RaftNode, Scope, SingletonScope};
 use crate::lease::{
-    Acceptor, Answer, Binding, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
+    Acceptor, Answer, Binding, ChangeOp, ChangeReply, ChangeRequest, ChangeState, CopyCursor,
+    CopyPage, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
 };
 use crate::records::{
-    Agenda, Order, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead,
-    ShardRows,
+    Agenda, Order, RecordAnswer, RecordOp, RecordReply, ShardOp, ShardRead, ShardRows,
 };
 
 fn trace<'a, T: Deserialize<'a>>(tracer: &mut Tracer, samples: &'a Samples) {
@@ -75,18 +76,21 @@ fn encoded_types_are_those_of_the_golden_file() {
         CheckpointHeader,
         ShardRows,
     )>(&mut tracer, &samples);
-    // Only a value leads the tracer to the second list of a batch.
+
+    // Since format 3.
+    trace::<CopyCursor>(&mut tracer, &samples);
+    trace::<CopyPage>(&mut tracer, &samples);
+    trace::<ChangeOp>(&mut tracer, &samples);
+    trace::<ChangeRequest>(&mut tracer, &samples);
+    trace::<ChangeReply>(&mut tracer, &samples);
+    trace::<StoredMethod>(&mut tracer, &samples);
+    trace::<(ChangeState, RegionSection)>(&mut tracer, &samples);
+    // Only a value leads the tracer to the later parts of a batch.
     let binding = Binding {
         config: ConfigVersion::LOCAL,
         group: GroupId(7),
     };
-    let batch = Batch::Records(
-        [RecordRequest {
-            binding,
-            ops: Vec::new(),
-        }]
-        .into(),
-    );
+    let batch = Batch::Change(binding, ChangeOp::Settle);
     tracer
         .trace_value(&mut Samples::new(), &batch)
         .expect("a batch has an encoding");

@@ -3,10 +3,11 @@
 //! `cargo run --release --bin records` runs clusters with 1,000, 100,000 and 1,000,000 keys.
 //! `records SECONDS KEYS...` measures each rate for another time, with other numbers of keys.
 //! `records service ACTORS` measures planned stops, repeated requests and a group instead.
+//! `records grow CYCLES [SEED]` goes from one region to three and back, and kills nodes meanwhile.
 
 use std::time::Duration;
 
-use rigs::records::{Outcome, node, run, service};
+use rigs::records::{Outcome, grow, node, run, service};
 use rigs::three_regions::stdio::log_to_stderr;
 
 /// Fewer keys than callers would leave callers without work.
@@ -16,24 +17,27 @@ const KEYS_MIN: u64 = 512;
 async fn main() -> Outcome {
     log_to_stderr();
     let arguments: Vec<_> = std::env::args().skip(1).collect();
-    if let [command, file] = &arguments[..]
+    if let [command, file, rest @ ..] = &arguments[..]
         && command == "node"
     {
-        return node(file.as_ref()).await;
+        return node(file.as_ref(), !rest.is_empty()).await;
     }
-    let is_service = arguments.first().is_some_and(|it| it == "service");
-    let numbers = arguments.iter().skip(is_service.into());
+    let command = arguments.first().map(String::as_str);
+    let command = command.filter(|it| ["service", "grow"].contains(it));
+    let numbers = arguments.iter().skip(command.is_some().into());
     let numbers: Result<Vec<u64>, _> = numbers.map(|it| it.parse()).collect();
     let dir = tempfile::tempdir()?;
     let measure = |seconds, sizes| run(dir.path(), sizes, Duration::from_secs(seconds));
-    let outcome = match (is_service, numbers.as_deref()) {
-        (true, Ok(&[actors])) if actors >= KEYS_MIN => service(dir.path(), actors).await,
-        (false, Ok([])) => measure(8, &[1_000, 100_000, 1_000_000]).await,
-        (false, Ok([seconds, sizes @ ..])) if sizes.iter().min() >= Some(&KEYS_MIN) => {
+    let outcome = match (command, numbers.as_deref()) {
+        (Some("grow"), Ok(&[cycles])) => grow(dir.path(), cycles, std::process::id().into()).await,
+        (Some("grow"), Ok(&[cycles, seed])) => grow(dir.path(), cycles, seed).await,
+        (Some("service"), Ok(&[actors])) if actors >= KEYS_MIN => service(dir.path(), actors).await,
+        (None, Ok([])) => measure(8, &[1_000, 100_000, 1_000_000]).await,
+        (None, Ok([seconds, sizes @ ..])) if sizes.iter().min() >= Some(&KEYS_MIN) => {
             measure(*seconds, sizes).await
         }
         _ => {
-            let usage = "usage: records [SECONDS KEYS...], or records service ACTORS";
+            let usage = "usage: records [SECONDS KEYS...], records service ACTORS, or records grow CYCLES [SEED]";
             return Err(format!("{usage}; with {KEYS_MIN} keys or actors, or more").into());
         }
     };

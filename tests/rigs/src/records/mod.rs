@@ -4,13 +4,16 @@
 //! - `testbed`: the processes of one cluster, and the saves that were confirmed.
 //! - `run`: the measurements and the failures, in their order.
 //! - `service`: planned stops, repeated requests and a large group, on the same nodes.
+//! - `grow`: from one region to three and back, while nodes are killed.
 
+mod grow;
 mod node;
 mod protocol;
 mod run;
 mod service;
 mod testbed;
 
+pub use grow::grow;
 pub use node::node;
 pub use run::run;
 pub use service::service;

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Instant, SystemTime};
 
-use quorate_regions::Role;
 use quorate_regions::prelude::*;
+use quorate_regions::{ClusterSupervisor, Role};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 
@@ -26,6 +26,10 @@ const READERS: u64 = 256;
 const UNAPPLIED_MAX: u64 = 100;
 
 static CARTS: Name<Cart> = Name::new("carts");
+static TILL: Name<Cart> = Name::new("till");
+static IMPORTS: Name<ClusterSupervisor<Cart, u8>> = Name::new("imports");
+/// Whether the key 0 is the singleton, the key 1 a child, and all actors report when they act.
+static HAS_ALL_KINDS: AtomicBool = AtomicBool::new(false);
 static LISTENERS: GroupName<Listener> = GroupName::new("listeners");
 static STDOUT: LazyLock<Mutex<BufWriter<Stdout>>> =
     LazyLock::new(|| Mutex::new(BufWriter::new(std::io::stdout())));
@@ -57,6 +61,10 @@ impl Cart {
         cx: &mut Context<Self>,
     ) -> Result<u32, SaveError> {
         self.0.count += 1;
+        let at = now().as_micros() as u64;
+        if HAS_ALL_KINDS.load(Ordering::Relaxed) && cx.may_act() {
+            report(&Report::Acted(key, cx.epoch().unwrap_or_default(), at));
+        }
         let saving = cx.save_with_reply(&self.0);
         match remind_at.map(|it| SystemTime::UNIX_EPOCH + Duration::from_millis(it)) {
             Some(at) => saving.remind_at("nudge", |me| me.nudge(key), at).await?,
@@ -71,6 +79,10 @@ impl Cart {
     #[allow(clippy::unused_self, reason = "a reminder is a method")]
     pub fn nudge(&mut self, key: u64) {
         report(&Report::Reminded(key));
+        // A killed node must not take the report along, after the reminder is removed.
+        if HAS_ALL_KINDS.load(Ordering::Relaxed) {
+            drop(STDOUT.lock().map(|mut it| it.flush()));
+        }
     }
 }
 
@@ -95,7 +107,8 @@ impl Listener {
 }
 
 /// Runs a node until the driver ends.
-pub async fn node(file: &Path) -> Outcome {
+pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
+    HAS_ALL_KINDS.store(has_all_kinds, Ordering::Relaxed);
     die_with_the_parent()?;
     tokio::spawn(async {
         while STDOUT.lock().is_ok_and(|mut it| it.flush().is_ok()) {
@@ -103,8 +116,18 @@ pub async fn node(file: &Path) -> Outcome {
         }
     });
     let builder = Cluster::builder(Config::load(file)?);
-    let builder = builder.keyed(CARTS, |_| Cart::spec().stop_after_idle(IDLE));
+    let mut builder = builder.keyed(CARTS, |_| Cart::spec().stop_after_idle(IDLE));
+    if has_all_kinds {
+        builder = builder.singleton(TILL, Cart::spec());
+        builder = builder.supervisor(IMPORTS, |_, _| Cart::spec());
+    }
     let cluster = builder.join().await?;
+    let others = has_all_kinds.then(|| {
+        [
+            cluster.singleton(TILL),
+            cluster.supervisor(IMPORTS).get("1"),
+        ]
+    });
     let carts = cluster.keyed(CARTS);
     report(&Report::Done);
     let (mut orders, stops) = (BufReader::new(tokio::io::stdin()).lines(), Arc::default());
@@ -113,10 +136,13 @@ pub async fn node(file: &Path) -> Outcome {
         match serde_json::from_str(&order)? {
             Order::Call(calls) => {
                 for caller in 0..calls.callers {
-                    callers.spawn(call(carts.clone(), calls, caller, Arc::clone(&stops)));
+                    let actors = (carts.clone(), others.clone());
+                    callers.spawn(call(actors, calls, caller, Arc::clone(&stops)));
                 }
                 while !calls.repeats && callers.join_next().await.is_some() {}
             }
+            Order::StartChild => drop(cluster.supervisor(IMPORTS).start("1", 0).await?),
+            Order::Run => return Ok(cluster.run().await?),
             Order::Stop => {
                 stops.store(true, Ordering::Relaxed);
                 while callers.join_next().await.is_some() {}
@@ -158,12 +184,18 @@ pub async fn node(file: &Path) -> Outcome {
     Ok(())
 }
 
-async fn call(carts: KeyedActors<Cart>, calls: Calls, caller: u64, stops: Arc<AtomicBool>) {
+async fn call(
+    (carts, others): (KeyedActors<Cart>, Option<[ActorRef<Cart>; 2]>),
+    calls: Calls,
+    caller: u64,
+    stops: Arc<AtomicBool>,
+) {
     let own = (caller..calls.keys).step_by(calls.callers as usize);
     let rounds = if calls.repeats { usize::MAX } else { 1 };
     for index in std::iter::repeat_n(own, rounds).flatten() {
         let (key, begun) = (calls.first + index * calls.step, Instant::now());
-        let cart = carts.get(&name(key));
+        let other = others.as_ref().and_then(|it| it.get(key as usize)).cloned();
+        let cart = other.unwrap_or_else(|| carts.get(&name(key)));
         let count = loop {
             match cart.add(key, calls.sleeps, calls.remind_at).await {
                 Ok(Ok(count)) => break count,

@@ -13,6 +13,10 @@ pub(super) enum Order {
     Read(u64),
     /// Waits until this node votes, and has applied its log.
     Vote,
+    /// Starts the child of the cluster supervisor.
+    StartChild,
+    /// Takes no more orders, and ends when this node's region is removed.
+    Run,
     /// Leaves the cluster, and ends.
     Leave,
     /// Makes so many requests with a key to each of so many carts, one after another.
@@ -45,6 +49,8 @@ pub(super) enum Report {
     Done,
     /// A key, its count after a confirmed save, and the microseconds of the call with repetitions.
     Saved(u64, u64, u64),
+    /// A key, the epoch of its actor, and a time at which that might act, in µs since 1970.
+    Acted(u64, u64, u64),
     /// A key, and its saved count.
     Read(u64, u64),
     /// The number of keys in the list.

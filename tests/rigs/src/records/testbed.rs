@@ -1,6 +1,6 @@
 //! The processes of one cluster, and the saves that their callers have seen confirmed.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::net::SocketAddr;
@@ -28,7 +28,7 @@ pub(super) struct Testbed {
     /// The region of each node.
     regions: &'static [&'static str],
     dir: PathBuf,
-    addresses: Vec<SocketAddr>,
+    pub(super) addresses: Vec<SocketAddr>,
     nodes: Vec<Option<Node>>,
     /// The number of nodes that the files list.
     pub(super) listed: usize,
@@ -46,7 +46,9 @@ struct Node {
 #[derive(Default)]
 pub(super) struct Seen {
     /// The last confirmed count of each key.
-    counts: Vec<u64>,
+    pub(super) counts: Vec<u64>,
+    /// The first and the last time at which the actor of a key has acted under an epoch.
+    acted: BTreeMap<(u64, u64), (u64, u64)>,
     /// The microseconds of each confirmed call since this list was last taken.
     pub(super) calls: Vec<u64>,
     /// The errors of calls since this list was last taken.
@@ -98,8 +100,13 @@ impl Testbed {
     }
 
     pub(super) fn spawn(&mut self, node: usize) -> Outcome {
+        self.spawn_with(node, &self.config(node), &[])
+    }
+
+    /// Starts a node with this file, and these further arguments.
+    pub(super) fn spawn_with(&mut self, node: usize, config: &str, arguments: &[&str]) -> Outcome {
         let file = self.data(node).with_extension("toml");
-        fs::write(&file, self.config(node))?;
+        fs::write(&file, config)?;
         let log = File::options()
             .create(true)
             .append(true)
@@ -107,6 +114,7 @@ impl Testbed {
         let mut child = Command::new(std::env::current_exe()?)
             .arg("node")
             .arg(file)
+            .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)
@@ -154,7 +162,16 @@ impl Testbed {
         Ok(())
     }
 
-    async fn done(&mut self, node: usize) -> Outcome {
+    /// Waits until a node has ended by itself.
+    pub(super) async fn ended(&mut self, node: usize) -> Outcome {
+        let mut ending = self.nodes[node].take().ok_or("the node is down")?;
+        let ended = async { while ending.done.recv().await.is_some() {} };
+        tokio::time::timeout(PATIENCE, ended).await?;
+        Ok(ending.child.wait().await.map(drop)?)
+    }
+
+    /// Waits until a node has joined, or has carried out its order.
+    pub(super) async fn done(&mut self, node: usize) -> Outcome {
         let log = self.log(node);
         let running = self.nodes[node].as_mut().ok_or("the node is down")?;
         match tokio::time::timeout(PATIENCE, running.done.recv()).await {
@@ -260,6 +277,18 @@ async fn listen(stdout: ChildStdout, seen: Arc<Mutex<Seen>>, done: mpsc::Sender<
 }
 
 impl Seen {
+    /// Checks that all effects under an epoch come before those under the next one.
+    fn note_effect(&mut self, key: u64, epoch: u64, at: u64) {
+        let (first, last) = self.acted.entry((key, epoch)).or_insert((at, at));
+        (*first, *last) = (at.min(*first), at.max(*last));
+        let mut earlier = self.acted.range((key, 0)..(key, epoch));
+        let mut later = self.acted.range((key, epoch + 1)..(key + 1, 0));
+        if earlier.any(|(_, (_, last))| *last > at) || later.any(|(_, (first, _))| *first < at) {
+            let why = format!("two instances of the key {key} have acted, one under {epoch}");
+            self.broken.get_or_insert(why);
+        }
+    }
+
     fn note(&mut self, report: Report) {
         let (key, found, least) = match report {
             Report::Saved(key, count, micros) => {
@@ -279,6 +308,7 @@ impl Seen {
                 }
                 return;
             }
+            Report::Acted(key, epoch, at) => return self.note_effect(key, epoch, at),
             Report::Failed(error) => return self.errors.push(error),
             Report::Heard(micros) => return self.heard.push(micros),
             Report::Listed(keys) => return self.listed = keys,
@@ -309,5 +339,18 @@ mod tests {
         };
         assert!(!is_broken(Report::Saved(0, 3, 0)) && !is_broken(Report::Read(0, 2)));
         assert!(is_broken(Report::Saved(0, 2, 0)) && is_broken(Report::Read(0, 1)));
+    }
+
+    #[test]
+    fn an_effect_between_those_of_another_epoch_breaks_the_run() {
+        let is_broken = |epoch, at| {
+            let mut seen = Seen::default();
+            for (epoch, at) in [(5, 10), (5, 20), (epoch, at)] {
+                seen.note(Report::Acted(0, epoch, at));
+            }
+            seen.broken.is_some()
+        };
+        assert!(!is_broken(6, 21) && !is_broken(4, 9));
+        assert!(is_broken(6, 19) && is_broken(4, 11));
     }
 }

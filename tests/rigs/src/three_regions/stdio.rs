@@ -16,7 +16,7 @@ use super::protocol::{self, LINE_BYTES_MAX, Line, Order};
 const LINES_MAX: usize = 1024;
 
 /// The log filter unless `RUST_LOG` sets one.
-const LOG_DEFAULT: &str = "info";
+const LOG_DEFAULT: &str = "info,hickory_server=warn";
 
 /// Logs to stderr, filtered by `RUST_LOG` or by `LOG_DEFAULT`. A filter names targets and levels,
 /// like `info,quorate=debug`.

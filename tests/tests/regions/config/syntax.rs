@@ -16,7 +16,7 @@ fn an_unknown_key_is_shown_with_the_keys_that_there_are() {
     assert_eq!(
         problems_with("lock_delay = \"10s\"", "colour = \"red\""),
         "regions.toml:28:1: singletons.billing.colour: no such key; write instead: \
-         one of scope, home, failback, lock_delay, overrun, store"
+         one of scope, home, failback, lock_delay, overrun, store, failback_after"
     );
     assert_eq!(
         problems_with("[cluster]", "[clutser]\nx = 1\n[cluster]"),
@@ -147,7 +147,7 @@ fn all_problems_are_shown_at_once_in_the_order_of_the_file() {
          regions.toml:26:20: singletons.billing.home[1]: \"eu-central\" is a witness, which votes but runs no singletons; \
          write instead: \"us-east\" or \"us-west\"\n\
          regions.toml:27:12: singletons.billing.failback: \"always\" is not allowed here; \
-         write instead: \"manual\""
+         write instead: \"manual\" or \"auto\""
     );
 }
 

@@ -401,9 +401,14 @@ fn problems_tell_an_operator_what_to_do() {
         },
         ClusterProblem::NotListed {
             by: name("west"),
-            instead: None,
+            instead: Some(GroupId(2)),
         },
     ];
+    let lacking = ClusterProblem::NotListed {
+        by: name("west"),
+        instead: None,
+    };
+    assert!(lacking.to_string().contains("quorate add-region"));
     assert!(
         problems
             .iter()

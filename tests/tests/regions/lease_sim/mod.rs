@@ -7,6 +7,9 @@
 //!
 //! `LEASE_SEEDS=17..18` replaces the default seeds, to repeat a failed one or to run many more.
 
+mod change_schedules;
+mod change_stage;
+mod change_walks;
 mod check;
 pub(crate) mod dice;
 mod forgotten_votes;
@@ -70,6 +73,7 @@ fn run_with(
         nodes,
         scopes_differ,
         replaced,
+        changes: None,
         faults,
         calm,
     });
@@ -210,9 +214,10 @@ fn a_new_group_of_a_region_never_makes_a_second_holder_though_the_old_one_answer
 
 #[test]
 fn a_new_group_that_votes_at_once_breaks_i13() {
-    let broken =
-        (0..SEEDS).find_map(|seed| run_replaced(seed, Some(Mutation::NeverRecovers)).1.err());
-    assert_eq!(broken.map(|violation| violation.invariant), Some("I13"));
+    // Some seeds break I1 first.
+    let mut broken =
+        (0..SEEDS).filter_map(|seed| run_replaced(seed, Some(Mutation::NeverRecovers)).1.err());
+    assert!(broken.any(|violation| violation.invariant == "I13"));
 }
 
 #[test]

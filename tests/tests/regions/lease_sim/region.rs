@@ -2,7 +2,9 @@
 //! that may be outdated.
 
 use quorate_regions::id::RegionName;
-use quorate_regions::lease::{Acceptor, ApplyTimes, Op, Request};
+use quorate_regions::lease::{
+    Acceptor, ApplyTimes, Binding, ChangeOp, Op, Recovery, Request, Settling,
+};
 
 use super::dice::HostClock;
 use super::world::Caller;
@@ -18,12 +20,16 @@ pub(crate) struct Region {
     pub(crate) leader: usize,
     /// Proposals that will be committed together.
     pub(crate) batch: Vec<Proposal>,
+    /// Whether the region is lost for good, or has ended after its removal.
+    pub(crate) is_gone: bool,
+    pub(crate) recovery: Recovery,
 }
 
 pub(crate) struct Replica {
     pub(crate) clock: HostClock,
     pub(crate) acceptor: Acceptor,
     pub(crate) apply_times: ApplyTimes,
+    pub(crate) settling: Settling,
     /// Number of applied entries.
     pub(crate) applied: usize,
     pub(crate) up: bool,
@@ -34,6 +40,7 @@ pub(crate) struct Replica {
 pub(crate) struct Entry {
     pub(crate) ops: Vec<Op>,
     pub(crate) proposals: Vec<Proposal>,
+    pub(crate) change: Option<(Binding, ChangeOp)>,
 }
 
 #[derive(Clone)]

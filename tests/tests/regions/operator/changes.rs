@@ -10,7 +10,7 @@ use tests::counter::Counter;
 use tests::three_regions::{ONE_NODE_EACH, until};
 use tokio::sync::Notify;
 
-use super::{COUNTER, COUNTERS, ask, quorate_at, start, until_it_says};
+use super::{COUNTER, COUNTERS, ask, holders, quorate_at, start, until_it_says};
 use crate::admin::get;
 
 /// Only the first node of `east` can run the singleton. `west` does not know it.
@@ -161,4 +161,34 @@ async fn a_hand_off_waits_for_a_slow_actor_and_shows_that_it_waits() {
         text.contains("waiting") && text.contains("west/n0"),
         "{text}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_singleton_goes_back_to_its_preferred_region_only_if_its_file_says_so() {
+    static STAYS: Name<Counter> = Name::new("stays");
+    let configure = |config: quorate_regions::config::ConfigBuilder| {
+        config
+            .set("singletons.counter.failback", "auto")
+            .set("singletons.counter.failback_after", "2s")
+    };
+    let program = |node: ClusterBuilder| {
+        node.singleton(COUNTER, Counter::spec())
+            .singleton(STAYS, Counter::spec())
+    };
+    let cluster = TestCluster::start_with(&ONE_NODE_EACH, configure, program).await;
+    let cluster = cluster.expect("it starts");
+    cluster.kill("east").await;
+    cluster.settle().await.expect("both run elsewhere");
+    let west = cluster.node("west", 0);
+    let begun = std::time::Instant::now();
+    cluster.restart("east").await.expect("it starts");
+    until_it_says(west, "history counter", "went back to a preferred region").await;
+    assert!(begun.elapsed() >= Duration::from_secs(2));
+    let places = until("both holders", async || holders(west.config_file()).await).await;
+    let is_home = |(name, place): &(String, String)| (name.clone(), place == "east/n0");
+    let expected = [
+        ("global/counter".to_owned(), true),
+        ("global/stays".to_owned(), false),
+    ];
+    assert_eq!(places.iter().map(is_home).collect::<Vec<_>>(), expected);
 }

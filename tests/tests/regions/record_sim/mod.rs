@@ -3,10 +3,12 @@
 //!
 //! - `world`: holders and the network; `region`: one region; `history`: checks the invariants.
 //! - `schedules`: directed runs, each with its deliberate fault; `walk`: random ones.
+//! - `changes`: both kinds of runs, while regions are added and removed.
 //! - `costs`: the messages that requests take, and work that needs several pages.
 //!
 //! `RECORD_SEEDS=17..18` replaces the default seeds, to repeat a failed one or to run many more.
 
+mod changes;
 mod costs;
 mod history;
 mod region;

@@ -1,9 +1,10 @@
 //! One region: the real acceptor and table, the replicas that lag behind, and its recovery.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use quorate_regions::id::{Ballot, GroupId, ProcessId, RegionName, StartId, StoreGeneration};
-use quorate_regions::lease::{Acceptor, Binding, Mutations, Op, OpKind, RegionSet, Time};
+use quorate_regions::lease::{Acceptor, Binding, ChangeOp, Mutations, Op, OpKind, RegionSet, Time};
 use quorate_regions::records::{
     ImportRequest, MemoryTable, RecordAnswer, RecordImport, RecordRegion, RecordRequest,
 };
@@ -25,6 +26,7 @@ pub(super) struct Region {
     /// A replica that believes that it leads, and answers all reads.
     pub(super) lagging: Option<Replica>,
     pub(super) import: RecordImport,
+    pub(super) settling: RecordImport,
     /// Whether the region has lost its memory, and has not recovered yet.
     pub(super) is_lost: bool,
     pub(super) lacks_room: bool,
@@ -40,6 +42,24 @@ impl Region {
         is_first: bool,
         mutations: Mutations,
     ) -> Self {
+        let mut region = Self::formed(name, config, mutations);
+        (region.is_lost, region.recovery_began) = (!is_first, now);
+        if is_first {
+            region.apply(OpKind::AcceptConfig(config.clone()));
+        }
+        region.activate(config);
+        region.empty = region.leader.clone();
+        region
+    }
+
+    /// Forms the group that `config` adds, and lets it enter.
+    pub(super) fn entering(name: &RegionName, config: &RegionSet, mutations: Mutations) -> Self {
+        let mut region = Self::formed(name, config, mutations);
+        region.apply_change(&ChangeOp::Enter(config.clone()));
+        region
+    }
+
+    fn formed(name: &RegionName, config: &RegionSet, mutations: Mutations) -> Self {
         let group = config.regions[name];
         let mut region = Self {
             name: name.clone(),
@@ -51,20 +71,16 @@ impl Region {
             empty: Replica::default(),
             lagging: None,
             import: RecordImport::default(),
-            is_lost: !is_first,
+            settling: RecordImport::for_settling(),
+            is_lost: false,
             lacks_room: false,
-            recovery_began: now,
+            recovery_began: Time(0),
         };
         region.apply(OpKind::Form {
             region: name.clone(),
             config: RegionSet::local(name.clone(), group, config.drift, config.term_max),
             generation: StoreGeneration(1),
         });
-        if is_first {
-            region.apply(OpKind::AcceptConfig(config.clone()));
-        }
-        region.activate(config);
-        region.empty = region.leader.clone();
         region
     }
 
@@ -119,6 +135,26 @@ impl Region {
             self.apply(OpKind::EndRecovery { began, floor });
         }
         self.is_lost = false;
+    }
+
+    /// Returns the next requests of the settling, and ends it when the region has all records.
+    pub(super) fn settle(&mut self, now: Time) -> Vec<ImportRequest> {
+        let acceptor = &self.leader.acceptor;
+        let requests = self.settling.advance(now, acceptor, Duration::ZERO);
+        if self.settling.is_complete(acceptor) {
+            self.apply_change(&ChangeOp::Settle);
+        }
+        requests
+    }
+
+    pub(super) fn has_settled(&self) -> bool {
+        self.leader.acceptor.settling().is_none()
+    }
+
+    fn apply_change(&mut self, op: &ChangeOp) {
+        let binding = self.binding();
+        let applied = self.leader.acceptor.apply_change(&binding, op);
+        applied.expect("the region takes it");
     }
 
     pub(super) fn binding(&self) -> Binding {

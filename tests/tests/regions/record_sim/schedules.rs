@@ -9,15 +9,15 @@ use quorate_regions::records::{RecordOp, RecordRequest, ShardOp};
 
 use super::world::{TERM, TICK, World, neighbour};
 
-const A: usize = 0;
-const B: usize = 1;
-const C: usize = 2;
-const D: usize = 3;
-const E: usize = 4;
-const ALL: &[usize] = &[A, B, C, D, E];
-const K: &str = "k";
+pub(super) const A: usize = 0;
+pub(super) const B: usize = 1;
+pub(super) const C: usize = 2;
+pub(super) const D: usize = 3;
+pub(super) const E: usize = 4;
+pub(super) const ALL: &[usize] = &[A, B, C, D, E];
+pub(super) const K: &str = "k";
 
-fn play(regions: usize, faults: &[Mutation], schedule: impl Fn(&mut World)) {
+pub(super) fn play(regions: usize, faults: &[Mutation], schedule: impl Fn(&mut World)) {
     let mut world = World::new(regions, None);
     schedule(&mut world);
     world.calm();
@@ -31,7 +31,7 @@ fn play(regions: usize, faults: &[Mutation], schedule: impl Fn(&mut World)) {
 
 impl World {
     /// Lets a first holder in `near` save 10 in these regions only. Returns the holder.
-    fn begin(&mut self, near: usize, regions: &[usize]) -> usize {
+    pub(super) fn begin(&mut self, near: usize, regions: &[usize]) -> usize {
         let holder = self.take_over(near);
         self.start(K);
         self.run(ALL);
@@ -40,14 +40,14 @@ impl World {
     }
 
     /// Saves the next state. The requests to other regions fail.
-    fn save_in(&mut self, key: &str, regions: &[usize]) {
+    pub(super) fn save_in(&mut self, key: &str, regions: &[usize]) {
         self.save(key);
         self.run(regions);
         self.fail_saves();
     }
 
     /// Deletes a key in these regions, and lets the holder sweep there.
-    fn sweep_in(&mut self, key: &str, regions: &[usize]) {
+    pub(super) fn sweep_in(&mut self, key: &str, regions: &[usize]) {
         self.delete(key);
         self.run(regions);
         self.fail_saves();

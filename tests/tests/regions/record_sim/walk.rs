@@ -199,13 +199,13 @@ fn pick(dice: &mut Dice, count: usize) -> Option<usize> {
     (count > 0).then(|| count - 1 - dice.below(among))
 }
 
-fn seeds() -> Range<u64> {
+pub(super) fn seeds(usual: u64) -> Range<u64> {
     let parse = |text: String| {
         let (from, to) = text.split_once("..")?;
         Some(from.parse().ok()?..to.parse().ok()?)
     };
     let asked = std::env::var("RECORD_SEEDS");
-    asked.map_or(0..SEEDS, |text| {
+    asked.map_or(0..usual, |text| {
         parse(text).expect("RECORD_SEEDS is FROM..TO")
     })
 }
@@ -213,13 +213,13 @@ fn seeds() -> Range<u64> {
 #[test]
 fn no_walk_loses_forks_or_revives_a_state_and_each_one_settles() {
     let (mut successes, mut recoveries) = (0, 0);
-    for seed in seeds() {
+    for seed in seeds(SEEDS) {
         let walk = Walk::run(seed, None);
         assert_eq!(walk.world.violation, None, "seed {seed}");
         successes += walk.world.successes;
         recoveries += walk.recoveries;
     }
-    let count = seeds().count();
+    let count = seeds(SEEDS).count();
     println!("{count} walks: {successes} requests succeeded, {recoveries} imports ended");
     assert!(
         count < 100 || (successes > 30 * count && recoveries > count / 2),

@@ -44,7 +44,7 @@ pub(super) struct World {
     last_number: u64,
     pub(super) successes: usize,
     pub(super) violation: Option<String>,
-    mutations: Mutations,
+    pub(super) mutations: Mutations,
 }
 
 /// An operation of a holder on its way to a region.
@@ -303,7 +303,11 @@ impl World {
         // The next holder finds the tombstones whose sweep was lost.
         self.take_over(0);
         self.load_all();
-        let summaries: Vec<_> = (0..self.regions.len()).map(|it| self.summary(it)).collect();
+        let summaries: Vec<_> = self
+            .voting()
+            .into_iter()
+            .map(|it| self.summary(it))
+            .collect();
         let digests = |summary: &ShardSummary| {
             let buckets = summary.buckets.values().filter(|it| it.digest != 0);
             buckets.map(|it| it.digest).collect::<Vec<_>>()
@@ -343,6 +347,12 @@ impl World {
         }
         let holder = format!("the holder does not settle: {:#?}", self.newest());
         self.check(Err(holder));
+    }
+
+    /// Returns the regions of the newest configuration.
+    pub(super) fn voting(&self) -> Vec<usize> {
+        let names = self.config.regions.keys();
+        names.map(|it| self.index_of(it)).collect()
     }
 
     pub(super) fn summary(&mut self, region: usize) -> ShardSummary {

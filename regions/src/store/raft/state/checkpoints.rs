@@ -14,7 +14,6 @@ use openraft::type_config::alias::SnapshotOf;
 use tokio::sync::OwnedMutexGuard;
 use tokio::task::spawn_blocking;
 
-use crate::format;
 use crate::store::disk::{DiskKey, Write};
 use crate::store::region_state::RegionState;
 use crate::store::rows::{Checkpoint, NewRecordsFile, RowView, StoredRows};
@@ -110,7 +109,7 @@ impl StateMachine {
             Arc::clone(self.writer.records()),
         );
         let written = self.checkpoint_thread.run(move || {
-            let acceptor = format::encode(version, &acceptor).map_err(io::Error::other)?;
+            let acceptor = RegionState::snapshot(version, &acceptor)?;
             let rows = (!view.is_unused()).then(|| file.write(&view, &meta, &acceptor));
             let (acceptor, rows) = (acceptor.into(), rows.transpose()?);
             io::Result::Ok((

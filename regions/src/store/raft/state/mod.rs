@@ -230,6 +230,10 @@ impl RaftStateMachine<Types> for StateMachine {
                         self.note_recoveries(&ops, &outcomes.leases);
                         self.note_freed(&ops, &outcomes.leases);
                     }
+                    EntryPayload::Normal(Batch::Change(binding, op)) => {
+                        let acceptor = &mut applied.region_state.acceptor;
+                        outcomes.refusal = acceptor.apply_change(&binding, &op).err();
+                    }
                     EntryPayload::Membership(membership) => {
                         applied.membership = StoredMembership::new(Some(entry.log_id), membership);
                     }

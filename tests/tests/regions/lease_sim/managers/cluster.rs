@@ -134,6 +134,8 @@ impl Cluster {
         let regions: Vec<_> = set.regions.keys().cloned().collect();
         let facts = |resource: &ResourceId| SingletonFacts {
             homes: regions.clone(),
+            filed_homes: None,
+            failback: None,
             lock_delay: Duration::ZERO,
             overrun: Overrun::Alarm,
             can_host: !shapes.is_empty(),

@@ -11,7 +11,7 @@ impl World {
         let delay = self.dice.within(20, 600) * MS;
         self.after(delay, Event::Fault);
         let node = self.dice.below(self.plan.nodes);
-        let region = self.dice.below(self.plan.regions);
+        let region = self.some_region();
         let span = self.dice.within(50, 2_500) * MS;
         match self.dice.below(12) {
             0 => {
@@ -38,14 +38,14 @@ impl World {
             6 => self.cut(node, region, span, (true, false)),
             7 => self.cut(node, region, span, (false, true)),
             8 => {
-                (0..self.plan.regions)
+                (0..self.faulty_regions())
                     .for_each(|region| self.cut(node, region, span, (true, true)));
             }
             9 => {
                 // Cuts a whole region off: its nodes from the other regions, and the nodes of other
                 // regions from it.
                 for node in 0..self.plan.nodes {
-                    for other in 0..self.plan.regions {
+                    for other in 0..self.faulty_regions() {
                         if (self.nodes[node].region == region) != (other == region) {
                             self.cut(node, other, span, (true, true));
                         }
@@ -55,6 +55,21 @@ impl World {
             10 => self.hand_off(node),
             _ => (0..self.plan.nodes).for_each(|node| self.cut(node, region, span, (true, true))),
         }
+    }
+
+    /// Returns the number of regions that have faults. A group that replaces another has none.
+    fn faulty_regions(&self) -> usize {
+        match self.plan.changes {
+            Some(_) => self.regions.len(),
+            None => self.plan.regions,
+        }
+    }
+
+    fn some_region(&mut self) -> usize {
+        let mut regions: Vec<_> = (0..self.faulty_regions()).collect();
+        regions.retain(|at| !self.regions[*at].is_gone);
+        let at = self.dice.below(regions.len().max(1));
+        regions.get(at).copied().unwrap_or_default()
     }
 
     pub(super) fn cut(&mut self, node: usize, region: usize, span: u64, (to, from): (bool, bool)) {

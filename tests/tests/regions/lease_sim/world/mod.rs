@@ -5,6 +5,7 @@
 //! from an outdated state, and its proposal may be committed seconds later. The world knows no rule
 //! of the protocol: nodes and regions run the state machines under test.
 
+mod changes;
 mod faults;
 mod invariants;
 mod links;
@@ -12,7 +13,9 @@ mod nodes;
 mod regions;
 mod replacement;
 mod saves;
+mod settling;
 
+pub(crate) use changes::ChangePlan;
 pub(crate) use replacement::states_after;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,9 +26,10 @@ use quorate_regions::id::{
 };
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, Recovery,
-    RegionSet, Request, Time, Timing,
+    RegionSet, Request, Settling, Time, Timing,
 };
 
+use self::changes::{ChangeEvent, Changes};
 use super::check::{Checker, Violation};
 use super::dice::{Dice, HostClock};
 use super::node::{Machine, Node, Process};
@@ -109,6 +113,7 @@ enum Event {
     Replace,
     /// Next step of the new group.
     TakePlace,
+    Change(Box<ChangeEvent>),
     Restart {
         node: usize,
     },
@@ -137,6 +142,8 @@ pub(crate) struct Plan {
     pub(crate) scopes_differ: bool,
     /// Region whose group is replaced.
     pub(crate) replaced: Option<usize>,
+    /// How operators add and remove regions.
+    pub(crate) changes: Option<ChangePlan>,
     /// Length of the part with faults, then of the part without them.
     pub(crate) faults: Duration,
     pub(crate) calm: Duration,
@@ -149,14 +156,17 @@ pub(crate) struct World {
     events: BTreeMap<(u64, u64), Event>,
     scheduled: u64,
     pub(crate) steps: u64,
+    /// The newest set of regions.
     config: RegionSet,
+    /// The first set, in a run in which operators change it.
+    first: Option<RegionSet>,
+    pub(crate) changes: Changes,
     regions: Vec<Region>,
     nodes: Vec<Node>,
     to_cut: BTreeSet<(usize, usize)>,
     from_cut: BTreeSet<(usize, usize)>,
     has_faults: bool,
     processes: u128,
-    recovery: Recovery,
     /// Whether an instance has begun, or got more time, since I1 was checked last.
     has_longer_instance: bool,
     pub(crate) checker: Checker,
@@ -197,15 +207,16 @@ impl World {
             events: BTreeMap::new(),
             scheduled: 0,
             steps: 0,
+            first: plan.changes.map(|_| config.clone()),
+            changes: Changes::default(),
             config,
             regions,
             nodes,
             to_cut: BTreeSet::new(),
             from_cut: BTreeSet::new(),
-            has_faults: true,
+            has_faults: !plan.changes.is_some_and(|it| it.is_quiet),
             has_longer_instance: false,
             processes: 0,
-            recovery: Recovery::default(),
             checker: Checker::default(),
             plan,
         };
@@ -221,6 +232,7 @@ impl World {
             let at = world.dice.within(2_000, 8_000) * MS;
             world.at(at, Event::Replace);
         }
+        world.plan_changes();
         world.at(500 * MS, Event::Fault);
         let calm = world.plan.faults.as_nanos() as u64;
         world.at(calm, Event::Heal);
@@ -240,8 +252,11 @@ impl World {
                 self.check_one_holder()?;
             }
         }
-        self.check_every_singleton_has_a_holder()?;
-        self.check_every_state_is_loaded()?;
+        if !self.is_beyond_help() {
+            self.check_every_singleton_has_a_holder()?;
+            self.check_every_state_is_loaded()?;
+            self.check_every_region_has_settled()?;
+        }
         self.check_replicas()
     }
 
@@ -303,6 +318,7 @@ impl World {
             Event::Activate { region } => return self.activate(region),
             Event::Replace => self.replace(),
             Event::TakePlace => return self.take_place(),
+            Event::Change(event) => return self.change(*event),
             Event::Restart { node } => self.restart(node),
             Event::Resume { node } => return self.resume(node),
             Event::Revive { region, replica } => self.revive(region, replica),
@@ -376,6 +392,7 @@ fn form(
         clock: clock(dice),
         acceptor: truth.clone(),
         apply_times: ApplyTimes::default(),
+        settling: Settling::default(),
         applied: 1,
         up: true,
         restarts: 0,
@@ -386,10 +403,13 @@ fn form(
         log: vec![Entry {
             ops,
             proposals: Vec::new(),
+            change: None,
         }],
         truth,
         leader: 0,
         batch: Vec::new(),
+        is_gone: false,
+        recovery: Recovery::default(),
     }
 }
 

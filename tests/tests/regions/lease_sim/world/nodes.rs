@@ -20,7 +20,9 @@ impl World {
         // Some nodes start with only their region's own configuration, and get the common one from
         // it.
         let region = self.nodes[at].region;
-        let config = if self.dice.percent(30) {
+        let config = if let Some(first) = self.first.as_ref() {
+            first.clone()
+        } else if self.dice.percent(30) {
             let name = self.regions[region].name.clone();
             let group = self.config.regions[&name];
             RegionSet::local(name, group, self.config.drift, self.config.term_max)
@@ -66,14 +68,17 @@ impl World {
             // twice.
             return wanted;
         }
-        wanted.push(ResourceId::membership(
-            region.clone(),
-            &self.nodes[node].name,
-        ));
-        wanted.push(ResourceId::regional(
-            region.clone(),
-            ResourceName::new("local").unwrap(),
-        ));
+        // A region's own leases end with its removal.
+        if self.plan.changes.is_none() {
+            wanted.push(ResourceId::membership(
+                region.clone(),
+                &self.nodes[node].name,
+            ));
+            wanted.push(ResourceId::regional(
+                region.clone(),
+                ResourceName::new("local").unwrap(),
+            ));
+        }
         if self.plan.scopes_differ {
             wanted.push(match node % 2 {
                 0 => ResourceId::global(disputed_name()),
@@ -301,7 +306,8 @@ impl World {
                 self.send(node, &Machine::Holder, &region, &request)
             }
             HolderCommand::Acquired { resource, validity } => {
-                let quorum = self.config.quorum(&resource);
+                let won = &self.running(node).expect("it runs").won[&resource];
+                let quorum = won.config.quorum(&resource);
                 self.checker
                     .acquired(self.now, &resource, (validity.epoch, process), quorum)?;
                 let actor = Actor {
@@ -320,6 +326,9 @@ impl World {
                 Ok(())
             }
             HolderCommand::Expired { resource, epoch } => {
+                if self.plan.changes.is_some_and(|it| it.is_quiet) {
+                    return self.fail("I20", format!("{resource} has expired at node {node}"));
+                }
                 // Aborting the actor takes a part of the stop budget.
                 let clock = self.nodes[node].clock;
                 let spent =

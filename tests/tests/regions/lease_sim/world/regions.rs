@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use quorate_regions::id::{ConfigVersion, Epoch, ProcessId, ResourceId};
 use quorate_regions::lease::{
-    Answer, Binding, Decision, OPS_MAX, Op, OpKind, Outcome, Reply, Request,
+    Answer, Binding, ChangeOp, Decision, OPS_MAX, Op, OpKind, Outcome, Reply, Request, Settling,
 };
 
-use super::super::check::Heard;
+use super::super::check::{Heard, Violation};
 use super::super::region::{Entry, Proposal, REPLICAS, Region};
 use super::{Caller, Event, MS, Step, World};
 
@@ -81,12 +81,13 @@ impl World {
     /// Makes the first common configuration current. Before that, the region votes only about its
     /// own resources.
     pub(super) fn activate(&mut self, region: usize) -> Step {
-        let group = self.config.regions[&self.regions[region].name];
+        let config = self.first.as_ref().unwrap_or(&self.config).clone();
+        let group = config.regions[&self.regions[region].name];
         let binding = Binding {
             config: ConfigVersion::LOCAL,
             group,
         };
-        let kind = OpKind::ActivateConfig(self.config.clone());
+        let kind = OpKind::ActivateConfig(config);
         self.append(
             region,
             vec![Op {
@@ -102,7 +103,36 @@ impl World {
     pub(super) fn append(&mut self, region: usize, ops: Vec<Op>, proposals: Vec<Proposal>) -> Step {
         let upto = self.regions[region].log.len() + 1;
         self.commit(region, upto as u64, &ops, &proposals)?;
-        self.regions[region].log.push(Entry { ops, proposals });
+        let change = None;
+        self.replicate(
+            region,
+            Entry {
+                ops,
+                proposals,
+                change,
+            },
+        )
+    }
+
+    /// Commits the entry of a change. Returns whether it was applied.
+    pub(super) fn append_change(
+        &mut self,
+        region: usize,
+        binding: Binding,
+        op: ChangeOp,
+    ) -> Result<bool, Violation> {
+        let applied = self.regions[region].truth.apply_change(&binding, &op);
+        let entry = Entry {
+            ops: Vec::new(),
+            proposals: Vec::new(),
+            change: Some((binding, op)),
+        };
+        self.replicate(region, entry).map(|()| applied.is_ok())
+    }
+
+    fn replicate(&mut self, region: usize, entry: Entry) -> Step {
+        self.regions[region].log.push(entry);
+        let upto = self.regions[region].log.len();
         for replica in 0..REPLICAS {
             let lags = self.has_faults && self.dice.percent(10);
             let delay = if lags {
@@ -119,7 +149,7 @@ impl World {
                 },
             );
         }
-        Ok(())
+        self.note_set(region)
     }
 
     /// Applies an entry, and compares each outcome with what the holders rely on.
@@ -277,6 +307,9 @@ impl World {
             replica.applied += 1;
             let log_index = replica.applied as u64;
             let outcomes = replica.acceptor.apply(log_index, &entry.ops);
+            if let Some((binding, op)) = &entry.change {
+                let _ = replica.acceptor.apply_change(binding, op);
+            }
             replica
                 .apply_times
                 .record(now, &replica.acceptor, log_index, &entry.ops, &outcomes);
@@ -313,7 +346,8 @@ impl World {
 
     /// Restarts a replica, either with its own state or with another replica's snapshot.
     pub(super) fn revive(&mut self, region: usize, at: usize) {
-        if self.plan.replaced == Some(region) && !self.has_faults {
+        if self.regions[region].is_gone || (self.plan.replaced == Some(region) && !self.has_faults)
+        {
             return;
         }
         let snapshot = self.dice.percent(50);
@@ -329,6 +363,7 @@ impl World {
             replica.applied = log.len();
         }
         replica.up = true;
+        replica.settling = Settling::default();
         replica
             .apply_times
             .reset(replica.clock.shows(self.now), &replica.acceptor);

@@ -70,6 +70,11 @@ impl World {
             let is_ready = using.count() >= majority(new);
             return if is_ready { self.activate(new) } else { Ok(()) };
         }
+        self.recover(new)
+    }
+
+    /// Takes the next step of a region's recovery.
+    pub(super) fn recover(&mut self, new: usize) -> Step {
         let region = &mut self.regions[new];
         let replica = &mut region.replicas[region.leader];
         if !replica.up {
@@ -77,24 +82,28 @@ impl World {
         }
         let now = replica.clock.shows(self.now);
         let elapsed = replica.apply_times.recovery_elapsed(&replica.acceptor, now);
-        let commands = self
+        let commands = region
             .recovery
             .advance(now, &replica.acceptor, elapsed, BTreeSet::new());
         for command in commands {
             match command {
                 RecoveryCommand::Propose(kind) => self.append_op(new, kind)?,
                 RecoveryCommand::Note(name, ballot) => {
-                    let other = self.regions.iter().position(|region| region.name == name);
-                    let other = other.expect("a region of the configuration");
+                    let Some(other) = self.live_group(&name) else {
+                        continue;
+                    };
                     self.append_op(other, OpKind::NoteBallot(ballot))?;
                     let highest = self.regions[other].truth.highest_ballot();
-                    self.recovery.handle_noted(name, highest);
+                    self.regions[new].recovery.handle_noted(name, highest);
                 }
                 RecoveryCommand::ListStates(name, after) => {
-                    let other = self.regions.iter().find(|region| region.name == name);
-                    let truth = &other.expect("a region of the configuration").truth;
-                    let states = states_after(truth, after.clone());
-                    self.recovery.handle_states(&name, after.as_ref(), states);
+                    let Some(other) = self.live_group(&name) else {
+                        continue;
+                    };
+                    let states = states_after(&self.regions[other].truth, after.clone());
+                    self.regions[new]
+                        .recovery
+                        .handle_states(&name, after.as_ref(), states);
                 }
             }
         }
@@ -103,6 +112,9 @@ impl World {
 
     /// Returns the group that a node reaches under this name: one of the two while both answer.
     pub(super) fn find_group(&mut self, name: &RegionName) -> Option<usize> {
+        if self.plan.changes.is_some() {
+            return self.live_group(name);
+        }
         let first = self
             .regions
             .iter()
@@ -113,7 +125,13 @@ impl World {
         Some(if is_new { self.plan.regions } else { first })
     }
 
-    fn append_op(&mut self, region: usize, kind: OpKind) -> Step {
+    /// Returns the newest group with this name, unless it is gone.
+    pub(super) fn live_group(&self, name: &RegionName) -> Option<usize> {
+        let found = self.regions.iter().rposition(|it| it.name == *name);
+        found.filter(|at| !self.regions[*at].is_gone)
+    }
+
+    pub(super) fn append_op(&mut self, region: usize, kind: OpKind) -> Step {
         let binding = self.regions[region].truth.binding().expect("it has formed");
         let op = Op {
             binding,

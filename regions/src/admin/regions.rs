@@ -1,0 +1,359 @@
+//! Drives a [`RegionChange`] for an operator, and says how far the regions have settled.
+//!
+//! Each request takes the steps that are possible now. The command repeats it, at any node.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::formation::{
+    ChangeObstacle, ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports, newest,
+};
+use crate::id::{ProcessId, RegionName, Scope, unsharded};
+use crate::lease::{ChangeRequest, RegionReport, RegionSet, Request, Seq};
+use crate::report::Status;
+use crate::rpc::{RegionClients, RegionError};
+
+use super::json::JsonSettling;
+use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, CONFLICT, json, not_ready};
+
+/// Time limit for one request to a region.
+pub(super) const REGION_TIMEOUT: Duration = Duration::from_secs(1);
+/// The most steps for one request. A change takes about five.
+const STEPS_MAX: usize = 12;
+
+/// The request of an operator.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ChangeOrder {
+    pub(crate) goal: RegionGoal,
+    /// Whether singletons may end with a region.
+    pub(crate) ends_regional: bool,
+    /// The regions of the goal that the operator's file lacks. They may be misspelt.
+    pub(crate) unlisted: Vec<RegionName>,
+}
+
+/// The answer to a [`ChangeOrder`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ChangeProgress {
+    pub(crate) version: u32,
+    pub(crate) voting: BTreeSet<RegionName>,
+    pub(crate) stage: ChangeStage,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum ChangeStage {
+    /// Further steps can be taken at once.
+    Voting,
+    /// The change goes on by itself, as this text says.
+    Waiting(String),
+    /// This obstacle may pass by itself.
+    Blocked(String),
+    /// This obstacle needs an operator.
+    Refused(String),
+    /// The goal is reached. The sentences say what is left to do.
+    Done(Vec<String>),
+}
+
+/// The answers of some regions.
+#[derive(Default)]
+pub(super) struct Survey {
+    pub(super) reports: RegionReports,
+    pub(super) silent: BTreeSet<RegionName>,
+    /// The regions that write an older format.
+    pub(super) old: BTreeSet<RegionName>,
+}
+
+impl Survey {
+    /// Asks the known regions for new reports, except those that were silent before.
+    pub(super) async fn ask(&mut self, clients: &RegionClients) {
+        let mut asked = Vec::new();
+        for (name, _) in clients.regions().borrow().all() {
+            if !self.silent.contains(name) {
+                let name = name.clone();
+                asked.push(async move { (report(clients, &name).await, name) });
+            }
+        }
+        self.reports.clear();
+        for (report, name) in join_all(asked).await {
+            match report {
+                Ok(report) => drop(self.reports.insert(name, report)),
+                Err(RegionError::OldFormat) => drop(self.old.insert(name)),
+                Err(RegionError::NoAnswer) => drop(self.silent.insert(name)),
+            }
+        }
+    }
+}
+
+impl AdminNode {
+    /// Takes the next steps of a change, up to the next version.
+    pub(super) async fn change_regions(&self, order: &str) -> AdminReply {
+        let order: ChangeOrder = serde_json::from_str(order).map_err(|error| {
+            (
+                CONFLICT,
+                format!("the node cannot read the request: {error}"),
+            )
+        })?;
+        let (clients, known) = self.regions()?;
+        let process = self.parts()?.process;
+        let mut proposer = self.proposer.lock().await;
+        let proposer = proposer.get_or_insert_with(|| RegionChange::new(process));
+        let (mut survey, mut cleared, mut first) = (Survey::default(), None, None);
+        let (mut set, mut stage) = (known.clone(), ChangeStage::Voting);
+        for _ in 0..STEPS_MAX {
+            survey.ask(&clients).await;
+            set = newest(&set, &survey.reports).clone();
+            let is_known = |region: &&RegionName| {
+                let mut reports = survey.reports.values();
+                set.regions.contains_key(*region)
+                    || clients.get(region).is_some()
+                    || reports.any(|it| it.introduced.contains_key(*region))
+            };
+            let unknown = order.unlisted.iter().find(|it| !is_known(it));
+            if let Some(region) = unknown.filter(|_| first.is_none()) {
+                let regions = list(set.regions.keys());
+                stage = ChangeStage::Refused(format!(
+                    "{region} is not in the file, and not in the cluster, which has {regions}"
+                ));
+                break;
+            }
+            let is_named = |region: &RegionName| order.goal.regions().any(|it| it == region);
+            let mut old = survey.old.iter();
+            if let Some(region) = old.find(|it| set.regions.contains_key(*it) || is_named(it)) {
+                stage = ChangeStage::Blocked(old_release(region));
+                break;
+            }
+            let is_next = *first.get_or_insert(set.version) != set.version;
+            stage = match proposer.advance(&order.goal, (&set, &survey.reports), cleared.as_ref()) {
+                ChangeStep::Send(sends) => {
+                    join_all(sends.into_iter().map(|it| send(&clients, process, it))).await;
+                    continue;
+                }
+                // The operator is told of each version.
+                ChangeStep::Ready(_) if is_next => ChangeStage::Voting,
+                ChangeStep::Ready(next) => {
+                    let Some(obstacle) = self.check(&order, &set, &survey).await? else {
+                        cleared = Some(next);
+                        continue;
+                    };
+                    obstacle
+                }
+                ChangeStep::Settling => settling(&order.goal, &set, &survey.reports),
+                ChangeStep::Ending(region) => {
+                    ChangeStage::Waiting(format!("the nodes of {region} are stopping"))
+                }
+                ChangeStep::Blocked(obstacle) => stage_of(&obstacle),
+                ChangeStep::Done => ChangeStage::Done(self.advice(&order.goal).await?),
+            };
+            break;
+        }
+        json(&ChangeProgress {
+            version: set.version.0,
+            voting: set.regions.into_keys().collect(),
+            stage,
+        })
+    }
+
+    /// Returns those of these regions whose leaders this node does not reach.
+    pub(super) async fn unreached(&self, regions: Vec<String>) -> Vec<String> {
+        let mut unreached = Vec::new();
+        for region in regions {
+            let reached = async {
+                let (clients, _) = self.regions().ok()?;
+                report(&clients, &region.parse().ok()?).await.ok()
+            };
+            if reached.await.is_none() {
+                unreached.push(region);
+            }
+        }
+        unreached
+    }
+
+    /// Returns the progress of a region that answers and has not settled.
+    pub(super) async fn settling_of(&self, region: &RegionName) -> Option<JsonSettling> {
+        let (clients, _) = self.regions().ok()?;
+        JsonSettling::of(region, &report(&clients, region).await.ok()?)
+    }
+
+    /// Returns this node's clients, and the set that its replica uses.
+    pub(super) fn regions(&self) -> Result<(Arc<RegionClients>, RegionSet), (u16, String)> {
+        let clients = self.parts()?.regions.upgrade().ok_or_else(not_ready)?;
+        let set = clients.regions().borrow().set.clone();
+        Ok((clients, set.ok_or_else(not_ready)?))
+    }
+
+    /// Returns an obstacle that only the nodes know of. Checks all regions of the goal, so that the
+    /// cluster does not stay at two.
+    async fn check(
+        &self,
+        order: &ChangeOrder,
+        set: &RegionSet,
+        survey: &Survey,
+    ) -> Result<Option<ChangeStage>, (u16, String)> {
+        let status = self.shared_status().await?;
+        let (voting, others): (Vec<_>, Vec<_>) =
+            (order.goal.regions().cloned()).partition(|it| set.regions.contains_key(it));
+        if matches!(order.goal, RegionGoal::Add { .. }) {
+            let new = others.iter().map(ToString::to_string).collect();
+            return Ok(self.check_reach(&status, new).await);
+        }
+        let (clients, _) = self.regions()?;
+        for region in &voting {
+            if order.goal.is_lost(region)
+                && let Some(client) = clients.get(region)
+                && client.has_live_node(REGION_TIMEOUT).await
+            {
+                return Ok(Some(stage_of(&ChangeObstacle::NotLost(region.clone()))));
+            }
+        }
+        let ending = self.ending_names(&status, &voting, survey);
+        let ending = Vec::from_iter(ending).join(", ");
+        Ok((!ending.is_empty() && !order.ends_regional).then(|| {
+            ChangeStage::Refused(format!(
+                "what runs only there would end, and regional states would be lost: {ending}. Give a global singleton another `home`, or accept this with --end-regional"
+            ))
+        }))
+    }
+
+    /// A node that does not reach a new region would lose its leases when that region votes.
+    async fn check_reach(&self, status: &Status, new: Vec<String>) -> Option<ChangeStage> {
+        let nodes: Vec<_> = status.members.iter().map(super::survey::name).collect();
+        let new = &new;
+        let asked = nodes.into_iter().map(|node| async move {
+            // A program without the feature `admin` cannot be asked.
+            let unreached = match self.inspector_of(&node).await.ok()? {
+                None => self.unreached(new.clone()).await,
+                Some(other) => {
+                    let timeout = ASK_TIMEOUT + REGION_TIMEOUT * new.len() as u32;
+                    other.unreached(new.clone()).timeout(timeout).await.ok()?
+                }
+            };
+            (!unreached.is_empty())
+                .then(|| format!("{node} does not reach {}", unreached.join(", ")))
+        });
+        let lines: Vec<_> = join_all(asked).await.into_iter().flatten().collect();
+        (!lines.is_empty()).then(|| {
+            let lines = lines.join("; ");
+            ChangeStage::Blocked(format!(
+                "{lines}. Check the network and the discovery there"
+            ))
+        })
+    }
+
+    /// Returns the names that would end with these regions.
+    fn ending_names(
+        &self,
+        status: &Status,
+        removed: &[RegionName],
+        survey: &Survey,
+    ) -> BTreeSet<String> {
+        let bound = status.singletons.iter().filter(|it| {
+            let is_bound = !it.home.is_empty() && it.home.iter().all(|it| removed.contains(it));
+            is_bound && it.resource.scope == Scope::Global
+        });
+        let mut names: BTreeSet<_> = bound
+            .map(|it| unsharded(&it.resource.name).into())
+            .collect();
+        for region in removed {
+            // A silent region may have a state of any regional name.
+            let possible = || Some(self.replica()?.read(|it, _, _| it.regional_names()));
+            let reported = survey.reports.get(region).map(|it| it.regional.clone());
+            names.extend(reported.or_else(possible).unwrap_or_default());
+        }
+        names
+    }
+
+    /// Names the singletons that do not use an added region.
+    async fn advice(&self, goal: &RegionGoal) -> Result<Vec<String>, (u16, String)> {
+        let (status, (clients, _)) = (self.shared_status().await?, self.regions()?);
+        let hosts = clients.regions().borrow().hosts();
+        let added: Vec<_> = goal.regions().filter(|it| hosts.contains(it)).collect();
+        let mut lines = BTreeSet::new();
+        for singleton in &status.singletons {
+            let lacking = added
+                .iter()
+                .copied()
+                .filter(|it| !singleton.home.contains(it));
+            let lacking = list(lacking);
+            if singleton.resource.scope == Scope::Global && !lacking.is_empty() {
+                let (name, home) = (unsharded(&singleton.resource.name), &singleton.home);
+                let home = list(home.iter());
+                lines.insert(format!(
+                    "{name} still runs in {home} only; add {lacking} to its `home`"
+                ));
+            }
+        }
+        Ok(lines.into_iter().collect())
+    }
+}
+
+async fn report(clients: &RegionClients, region: &RegionName) -> Result<RegionReport, RegionError> {
+    let client = clients.get(region).ok_or(RegionError::NoAnswer)?;
+    client.report(REGION_TIMEOUT).await
+}
+
+/// Sends a request. The next reports show its effect.
+async fn send(clients: &RegionClients, process: ProcessId, send: ChangeSend) {
+    let (ChangeSend::Lease(region, ..) | ChangeSend::Write(region, ..)) = &send;
+    let Some(client) = clients.get(region) else {
+        return;
+    };
+    match send {
+        ChangeSend::Lease(_, binding, kind) => {
+            let request = Request {
+                binding,
+                process,
+                seq: Seq::default(),
+                kind,
+            };
+            client.call(request, REGION_TIMEOUT).await;
+        }
+        ChangeSend::Write(_, binding, op) => {
+            let request = ChangeRequest::Write(binding, op);
+            drop(client.change(&request, REGION_TIMEOUT).await);
+        }
+    }
+}
+
+/// Returns the progress of the region that will need longest, with a remedy if it may never end.
+fn settling(goal: &RegionGoal, set: &RegionSet, reports: &RegionReports) -> ChangeStage {
+    let voting = reports.iter().filter(|(name, it)| it.uses(name, set));
+    let all = voting.filter_map(|(name, it)| Some((name, JsonSettling::of(name, it)?)));
+    let Some((region, slowest)) = all.max_by_key(|(_, it)| it.remaining_ms.unwrap_or(u64::MAX))
+    else {
+        return ChangeStage::Waiting(String::new());
+    };
+    let is_pair = set.regions.len() == 2;
+    let lost = set.regions.keys().find(|it| is_pair && goal.is_lost(it));
+    let is_removed = matches!(goal, RegionGoal::Remove { regions, .. } if regions.contains(region));
+    match (lost, slowest.text) {
+        (Some(lost), _) if slowest.remaining_ms.is_none() => ChangeStage::Blocked(format!(
+            "{region} has not copied the states of {lost}, so it cannot go on alone. Start the nodes of {lost} with their data"
+        )),
+        (_, text) if is_pair && is_removed => ChangeStage::Waiting(format!(
+            "{text}. If that does not end, stop its nodes and remove it with --lost"
+        )),
+        (_, text) => ChangeStage::Waiting(text),
+    }
+}
+
+fn stage_of(obstacle: &ChangeObstacle) -> ChangeStage {
+    if obstacle.may_pass() {
+        ChangeStage::Blocked(obstacle.to_string())
+    } else {
+        ChangeStage::Refused(obstacle.to_string())
+    }
+}
+
+pub(super) fn old_release(region: &RegionName) -> String {
+    format!(
+        "{region} has nodes of an earlier release, or a voter that has not answered since the upgrade. Finish the upgrade, and start all voters"
+    )
+}
+
+pub(super) fn list<'a>(regions: impl Iterator<Item = &'a RegionName>) -> String {
+    let names: Vec<_> = regions.map(RegionName::as_str).collect();
+    names.join(", ")
+}

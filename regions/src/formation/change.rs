@@ -1,0 +1,393 @@
+//! Adds and removes regions, one at a time (L37, L38, L41).
+//!
+//! ```text
+//!  introduce --> wait until settled --> Ready --> promises --> votes --> the new region enters
+//!                       ^                                                       |
+//!                       +---------------- the others adopt the set <------------+
+//! ```
+//!
+//! Any node can run a [`RegionChange`]. Each step follows from the reports of the regions, so
+//! another node can go on at any point.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::id::{ConfigVersion, ProcessId, RegionName};
+use crate::lease::{
+    ChangeOp, ConfigBallot, Introduction, Mutation, Mutations, RegionReport, RegionSet,
+    RequestKind, majority,
+};
+
+use super::change_steps::{ChangeObstacle, ChangeSend, ChangeStep, RegionGoal};
+
+/// The reports of the regions that have answered.
+pub type RegionReports = BTreeMap<RegionName, RegionReport>;
+
+/// The proposer of the next sets.
+#[derive(Debug)]
+pub struct RegionChange {
+    process: ProcessId,
+    proposal: Option<Proposal>,
+    mutations: Mutations,
+}
+
+#[derive(Debug)]
+struct Proposal {
+    /// The version that the proposed set follows.
+    current: ConfigVersion,
+    ballot: ConfigBallot,
+    /// The proposed set, once enough regions have promised. A ballot never gets another one.
+    next: Option<RegionSet>,
+}
+
+/// The goal, beside the newest set and the reports.
+struct Situation<'a> {
+    goal: &'a RegionGoal,
+    set: &'a RegionSet,
+    reports: &'a RegionReports,
+    mutations: Mutations,
+}
+
+impl RegionChange {
+    /// Creates a proposer. No other one may use `process`.
+    pub fn new(process: ProcessId) -> Self {
+        Self {
+            process,
+            proposal: None,
+            mutations: Mutations::default(),
+        }
+    }
+
+    /// Returns a proposer with these mutations, for mutation tests.
+    #[cfg(any(test, feature = "mutations"))]
+    #[must_use]
+    pub fn with_mutations(self, mutations: Mutations) -> Self {
+        Self { mutations, ..self }
+    }
+
+    /// Returns the next step towards `goal`. `known` is any common set of this cluster. `cleared`
+    /// is the set that the last [`ChangeStep::Ready`] has named, if the driver's checks allow it.
+    pub fn advance(
+        &mut self,
+        goal: &RegionGoal,
+        (known, reports): (&RegionSet, &RegionReports),
+        cleared: Option<&RegionSet>,
+    ) -> ChangeStep {
+        let now = Situation {
+            goal,
+            set: newest(known, reports),
+            reports,
+            mutations: self.mutations,
+        };
+        self.step(&now, cleared).unwrap_or_else(ChangeStep::Blocked)
+    }
+
+    fn step(
+        &mut self,
+        now: &Situation<'_>,
+        cleared: Option<&RegionSet>,
+    ) -> Result<ChangeStep, ChangeObstacle> {
+        let behind = now.sends_to_lagging();
+        if !behind.is_empty() {
+            return Ok(ChangeStep::Send(behind));
+        }
+        now.check_goal()?;
+        let introductions = now.introductions();
+        if !introductions.is_empty() {
+            return Ok(ChangeStep::Send(introductions));
+        }
+        if let Some(decided) = now.decided() {
+            return now.finish(decided);
+        }
+        // A set that any region has accepted may be decided, so its vote is finished first.
+        if now.voters().any(|(_, it)| it.vote.accepted.is_some()) {
+            now.check_quorum(None)?;
+            return Ok(self.vote(now, None));
+        }
+        let Some(next) = now.next()? else {
+            return now.end();
+        };
+        now.check_quorum(Some(&next))?;
+        Ok(if !now.has_settled_for(&next) {
+            ChangeStep::Settling
+        } else if cleared == Some(&next) {
+            self.vote(now, Some(next))
+        } else {
+            ChangeStep::Ready(next)
+        })
+    }
+
+    /// Takes the next step of Paxos. `fresh` is proposed unless another set may be decided.
+    fn vote(&mut self, now: &Situation<'_>, fresh: Option<RegionSet>) -> ChangeStep {
+        let highest = now.voters().filter_map(|(_, it)| it.vote.promised).max();
+        let own = self.proposal.take();
+        let last_round = own.as_ref().map_or(0, |it| it.ballot.round);
+        let own = own.filter(|it| it.current == now.set.version && highest <= Some(it.ballot));
+        // The set of an abandoned command, which nobody has accepted, must not replace `fresh`.
+        let own = own.filter(|it| fresh.is_none() || it.next.is_none() || it.next == fresh);
+        let round = highest.map_or(0, |it| it.round).max(last_round);
+        let proposal = self.proposal.insert(own.unwrap_or(Proposal {
+            current: now.set.version,
+            ballot: ConfigBallot {
+                round: round.saturating_add(1),
+                proposer: self.process,
+            },
+            next: None,
+        }));
+        let ballot = proposal.ballot;
+        let promised = now.voters().map(|(_, it)| &it.vote);
+        let promised = promised.filter(|it| it.promised == Some(ballot));
+        if proposal.next.is_none() && promised.clone().count() >= now.quorum() {
+            let accepted = promised.filter_map(|it| it.accepted.as_ref());
+            let latest = accepted.max_by_key(|(ballot, _)| *ballot);
+            proposal.next = latest.map(|(_, set)| set.clone()).or(fresh);
+        }
+        let config = proposal.next.clone();
+        let kind = RequestKind::ProposeConfig { ballot, config };
+        ChangeStep::Send(now.voters().map(|it| lease(it, kind.clone())).collect())
+    }
+}
+
+/// Returns the newest set of the cluster that `known` belongs to.
+pub fn newest<'a>(known: &'a RegionSet, reports: &'a RegionReports) -> &'a RegionSet {
+    let sets = reports.values().map(|it| &it.current);
+    let later = sets.filter(|it| it.supersedes(known));
+    later.max_by_key(|it| it.version).unwrap_or(known)
+}
+
+impl<'a> Situation<'a> {
+    /// Returns the regions whose votes count. One that recovers may have forgotten its vote (L36).
+    fn voters(&self) -> impl Iterator<Item = (&'a RegionName, &'a RegionReport)> + Clone {
+        let (set, is_alone) = (self.set, self.is_alone());
+        let all = self.reports.iter();
+        all.filter(move |(name, it)| it.uses(name, set) && (is_alone || !it.is_recovering))
+    }
+
+    /// Returns whether an operator has confirmed the loss of one of two regions (L41).
+    fn is_alone(&self) -> bool {
+        let mut regions = self.set.regions.keys();
+        regions.len() == 2 && regions.any(|it| self.goal.is_lost(it))
+    }
+
+    fn quorum(&self) -> usize {
+        if self.is_alone() {
+            1
+        } else {
+            majority(self.set.regions.len())
+        }
+    }
+
+    /// Returns the report of the group that the set has for a region.
+    fn listed(&self, region: &RegionName) -> Option<&'a RegionReport> {
+        let report = self.reports.get(region);
+        report.filter(|it| self.set.regions.get(region) == Some(&it.group))
+    }
+
+    /// Tells the newest set to the regions with an older one, the removed ones included.
+    fn sends_to_lagging(&self) -> Vec<ChangeSend> {
+        let lagging = self.reports.iter().filter(|(name, it)| {
+            let is_replaced = self.set.regions.contains_key(*name) && self.listed(name).is_none();
+            it.current.version >= ConfigVersion::FIRST
+                && self.set.supersedes(&it.current)
+                && !is_replaced
+        });
+        let kind = RequestKind::ActivateConfig(self.set.clone());
+        lagging.map(|it| lease(it, kind.clone())).collect()
+    }
+
+    fn check_goal(&self) -> Result<(), ChangeObstacle> {
+        let before: BTreeSet<_> = self.set.regions.keys().collect();
+        let named: BTreeSet<_> = self.goal.regions().collect();
+        let after = match self.goal {
+            RegionGoal::Add { .. } => &before | &named,
+            RegionGoal::Remove { .. } => &before - &named,
+        };
+        let mut lost = named.into_iter().filter(|it| self.goal.is_lost(it));
+        if let Some(region) = lost.find(|it| self.listed(it).is_some()) {
+            Err(ChangeObstacle::NotLost(region.clone()))
+        } else if after.is_empty() {
+            Err(ChangeObstacle::NoRegionLeft)
+        } else if after.len() == 2 && after != before && !self.goal.allows_two() {
+            Err(ChangeObstacle::TwoRegions)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Returns the regions that are still to be added, with their sections.
+    fn newcomers(&self) -> impl Iterator<Item = &'a (RegionName, Vec<u8>)> {
+        let all = match self.goal {
+            RegionGoal::Add { sections, .. } => &sections[..],
+            RegionGoal::Remove { .. } => &[],
+        };
+        let listed = &self.set.regions;
+        all.iter().filter(|(name, _)| !listed.contains_key(name))
+    }
+
+    /// Gives the sections of all added regions to the regions that lack some.
+    fn introductions(&self) -> Vec<ChangeSend> {
+        if self.newcomers().next().is_none() {
+            return Vec::new();
+        }
+        let stored = self.voters().flat_map(|(_, it)| it.introduced.clone());
+        let stored = stored.filter(|(name, _)| self.set.regions.contains_key(name));
+        let mut all: BTreeMap<_, _> = stored.collect();
+        for (order, (name, section)) in (self.set.version.0..).zip(self.newcomers()) {
+            let section = section.clone();
+            all.insert(name.clone(), Introduction { order, section });
+        }
+        let lacking = self.reports.iter().filter(|(name, it)| {
+            let is_new = all.contains_key(*name) && !it.has_joined;
+            let has_all = all
+                .iter()
+                .all(|(of, new)| it.introduced.get(of) == Some(new));
+            (is_new || self.listed(name).is_some()) && !has_all
+        });
+        let op = ChangeOp::Introduce(all.clone());
+        lacking.map(|it| write(it, op.clone())).collect()
+    }
+
+    /// Returns the next set, if enough regions have accepted it under one ballot.
+    fn decided(&self) -> Option<&'a RegionSet> {
+        let mut accepted = self.voters().filter_map(|it| it.1.vote.accepted.as_ref());
+        let is_decided = |proposal: &&(ConfigBallot, RegionSet)| {
+            // A lost group has no vote about its successor (L28).
+            let agrees = |(name, it): &(&RegionName, &RegionReport)| {
+                let successor = proposal.1.regions.get(*name);
+                it.vote.accepted.as_ref() == Some(*proposal)
+                    && successor.is_none_or(|group| *group == it.group)
+            };
+            self.voters().filter(agrees).count() >= self.quorum()
+        };
+        accepted.find(is_decided).map(|(_, set)| set)
+    }
+
+    /// Lets the regions use a decided set. A new region is first.
+    fn finish(&self, next: &RegionSet) -> Result<ChangeStep, ChangeObstacle> {
+        if next.regions.keys().all(|it| self.goal.is_lost(it)) {
+            return Err(ChangeObstacle::OnlyLostStay);
+        }
+        let mut regions = next.regions.iter();
+        let added = regions.find(|(name, _)| !self.set.regions.contains_key(*name));
+        if let Some((name, group)) = added
+            && !self.mutations.has(Mutation::OldRegionsAreFirst)
+        {
+            let report = self.reports.get(name).filter(|it| it.group == *group);
+            let is_given_up = matches!(self.goal, RegionGoal::Remove { .. })
+                && self.goal.regions().any(|it| it == name);
+            match report {
+                Some(report) if self.mutations.has(Mutation::NewRegionRecovers) => {
+                    let kind = RequestKind::ActivateConfig(next.clone());
+                    return Ok(ChangeStep::Send(vec![lease((name, report), kind)]));
+                }
+                Some(report) => {
+                    let op = ChangeOp::Enter(next.clone());
+                    return Ok(ChangeStep::Send(vec![write((name, report), op)]));
+                }
+                None if !is_given_up => return Err(ChangeObstacle::HalfAdded(name.clone())),
+                None if next.regions.len() == 2 && !self.goal.is_lost(name) => {
+                    return Err(ChangeObstacle::OneOfTwo(name.clone()));
+                }
+                None => {}
+            }
+        }
+        let kind = RequestKind::ActivateConfig(next.clone());
+        let sends = self.voters().map(|it| lease(it, kind.clone()));
+        Ok(ChangeStep::Send(sends.collect()))
+    }
+
+    /// Returns the next set on the way to the goal; `None` at the goal.
+    fn next(&self) -> Result<Option<RegionSet>, ChangeObstacle> {
+        if let RegionGoal::Remove { regions, .. } = self.goal {
+            // A silent region goes first: without it, the others are a majority more easily.
+            let listed = regions.iter();
+            let listed = listed.filter(|it| self.set.regions.contains_key(*it));
+            let first = listed.min_by_key(|it| self.listed(it).is_some());
+            return Ok(first.map(|it| self.set.removing(it)));
+        }
+        // All are checked before the first one, so that the cluster does not stay at two.
+        let mut next = None;
+        for (name, _) in self.newcomers() {
+            let report = self.reports.get(name);
+            let report = report.ok_or_else(|| ChangeObstacle::NotFormed(name.clone()))?;
+            let bounds = |set: &RegionSet| (set.drift, set.term_max);
+            if report.has_joined {
+                return Err(ChangeObstacle::NotEmpty(name.clone()));
+            } else if bounds(&report.current) != bounds(self.set) {
+                return Err(ChangeObstacle::OtherBounds(name.clone()));
+            }
+            next.get_or_insert_with(|| self.set.replacing(name, report.group));
+        }
+        Ok(next)
+    }
+
+    /// Checks that a majority answers, and a majority of the regions that stay in `next`.
+    fn check_quorum(&self, next: Option<&RegionSet>) -> Result<(), ChangeObstacle> {
+        let answers = |region: &RegionName| self.voters().any(|(it, _)| it == region);
+        let is_enough = match next {
+            Some(next) => self.is_enough_for(next, answers),
+            None => self.voters().count() >= self.quorum(),
+        };
+        let silent = self.set.regions.keys().filter(|it| !answers(it));
+        let silent: Vec<_> = silent.cloned().collect();
+        let is_removed = |it| next.is_some_and(|next| !next.regions.contains_key(it));
+        let recovering = silent.iter().find(|it| self.listed(it).is_some());
+        match (&silent[..], recovering) {
+            _ if is_enough => Ok(()),
+            (_, Some(region)) => Err(ChangeObstacle::Recovering(region.clone())),
+            ([only], _) if self.set.regions.len() == 2 && is_removed(only) => {
+                Err(ChangeObstacle::OneOfTwo(only.clone()))
+            }
+            _ => Err(ChangeObstacle::Silent(silent)),
+        }
+    }
+
+    fn has_settled_for(&self, next: &RegionSet) -> bool {
+        let is_settled = |region: &RegionName| {
+            let mut voters = self.voters();
+            voters.any(|(name, it)| name == region && it.is_settled)
+        };
+        self.mutations.has(Mutation::ChangesUnsettled) || self.is_enough_for(next, is_settled)
+    }
+
+    /// Returns whether these regions are a quorum, and also a majority of those that stay.
+    fn is_enough_for(&self, next: &RegionSet, counts: impl Fn(&RegionName) -> bool) -> bool {
+        let is_removal = next.regions.len() < self.set.regions.len()
+            && !self.mutations.has(Mutation::OldMajorityRemoves);
+        let count = self.set.regions.keys().filter(|it| counts(it)).count();
+        count >= self.quorum() && (!is_removal || next.has_majority(counts))
+    }
+
+    /// Waits for the last settling, and then lets the regions forget the removed ones.
+    fn end(&self) -> Result<ChangeStep, ChangeObstacle> {
+        self.check_quorum(None)?;
+        if self.voters().any(|(_, it)| !it.is_settled) {
+            return Ok(ChangeStep::Settling);
+        }
+        let RegionGoal::Remove { regions, .. } = self.goal else {
+            return Ok(ChangeStep::Done);
+        };
+        let mut sends = Vec::new();
+        for removed in regions {
+            // Its nodes must be able to ask the others whether they have settled.
+            if self.reports.get(removed).is_some_and(|it| it.has_joined) {
+                return Ok(ChangeStep::Ending(removed.clone()));
+            }
+            let knowing = self.voters();
+            let knowing = knowing.filter(|(_, it)| it.introduced.contains_key(removed));
+            sends.extend(knowing.map(|it| write(it, ChangeOp::Forget(removed.clone()))));
+        }
+        Ok(if sends.is_empty() {
+            ChangeStep::Done
+        } else {
+            ChangeStep::Send(sends)
+        })
+    }
+}
+
+fn lease((region, report): (&RegionName, &RegionReport), kind: RequestKind) -> ChangeSend {
+    ChangeSend::Lease(region.clone(), report.binding(), kind)
+}
+
+fn write((region, report): (&RegionName, &RegionReport), op: ChangeOp) -> ChangeSend {
+    ChangeSend::Write(region.clone(), report.binding(), op)
+}

@@ -1,0 +1,303 @@
+//! How a region enters a set, settles in it, and changes the scope of a name (L37 to L42).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::{
+    Ballot, ConfigVersion, RegionName, ResourceId, ResourceName, Scope, SingletonScope, unsharded,
+};
+
+use super::super::change::{
+    ChangeOp, CopyCursor, CopyPage, INTRODUCED_MAX, Introductions, RegionReport, SECTION_BYTES_MAX,
+};
+use super::super::mutations::Mutation;
+use super::super::op::{Binding, ExpiryEvidence, NameScope, OpIndex, Refusal};
+use super::super::region_set::RegionSet;
+use super::Acceptor;
+
+/// The most scopes in one page.
+const PAGE_SCOPES: usize = 1_024;
+/// The most regional names in a report.
+const REPORTED_NAMES_MAX: usize = 32;
+/// The most names that are closed at once.
+const CLOSED_MAX: usize = 64;
+
+/// The part of a region's state that format 3 has brought. A snapshot has it after the rest.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ChangeState {
+    /// The last version in which the region has settled.
+    settled: Option<ConfigVersion>,
+    /// The set just before the current one, if a region was added or removed between them.
+    previous: Option<RegionSet>,
+    introduced: Introductions,
+    /// The names whose scope changes, each with its next scope.
+    closed: BTreeMap<ResourceName, SingletonScope>,
+}
+
+/// One attempt of a region to settle. Copies count only for the attempt that made them, because a
+/// region that recovers may have lost them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SettleAttempt {
+    /// The region's group, and the version in which it settles.
+    pub binding: Binding,
+    recovery: Option<OpIndex>,
+    /// Each recovery raises the floor.
+    floor: Ballot,
+}
+
+impl Acceptor {
+    /// Applies the log entry of a change.
+    ///
+    /// # Errors
+    ///
+    /// The reason why nothing has changed.
+    pub fn apply_change(&mut self, binding: &Binding, op: &ChangeOp) -> Result<(), Refusal> {
+        match op {
+            ChangeOp::Introduce(_) | ChangeOp::Enter(_) => drop(self.check_group(binding)?),
+            _ => self.check_binding(binding, None)?,
+        }
+        match op {
+            ChangeOp::Introduce(regions) => self.introduce(regions.clone())?,
+            ChangeOp::Forget(region) if self.lists(region) => {}
+            ChangeOp::Forget(region) => drop(self.changes.introduced.remove(region)),
+            ChangeOp::Enter(config) => self.enter(config)?,
+            ChangeOp::Import(_) if self.settling().is_none() => {}
+            ChangeOp::Import(page) => self.import(page)?,
+            ChangeOp::Settle => self.changes.settled = Some(binding.config),
+            ChangeOp::CloseName {
+                name,
+                scope,
+                expired,
+            } => self.close_name(name, *scope, expired)?,
+            ChangeOp::OpenName(name, scope) => self.open_name(name, *scope),
+        }
+        Ok(())
+    }
+
+    /// Returns the attempt in progress, if the region votes and has not settled in its set.
+    pub fn settling(&self) -> Option<SettleAttempt> {
+        let binding = self.binding()?;
+        let is_due = binding.config > ConfigVersion::FIRST
+            && self.changes.settled != Some(binding.config)
+            && !self.is_removed();
+        is_due.then_some(SettleAttempt {
+            binding,
+            recovery: self.recovery,
+            floor: self.floor,
+        })
+    }
+
+    /// Returns the sets of which a majority, this region included, has all that it must copy.
+    pub fn source_sets(&self) -> impl Iterator<Item = &RegionSet> {
+        let has_previous = !self.mutations.has(Mutation::NeedsTheNewMajority);
+        let previous = self.changes.previous.iter().filter(move |_| has_previous);
+        self.config().into_iter().chain(previous)
+    }
+
+    /// Returns whether the region uses a set that lacks it (L40).
+    pub fn is_removed(&self) -> bool {
+        self.region().is_some_and(|own| !self.lists(own))
+    }
+
+    /// Returns the sections that an operator has given to this region.
+    pub fn introduced(&self) -> &Introductions {
+        &self.changes.introduced
+    }
+
+    /// Returns the region's report, or `None` before the region has formed.
+    pub fn report(&self) -> Option<RegionReport> {
+        let granted = self.resources.iter().filter(|(_, it)| it.grant.is_some());
+        let saved = self.saved.iter().filter(|(_, it)| it.state.is_some());
+        let used = granted.map(|(id, _)| id).chain(saved.map(|(id, _)| id));
+        let own = Scope::Region(self.region()?.clone());
+        let names = used.filter(|it| it.scope == own);
+        let names: BTreeSet<_> = names.map(|it| unsharded(&it.name)).collect();
+        let regional = names.into_iter().take(REPORTED_NAMES_MAX);
+        Some(RegionReport {
+            group: self.binding()?.group,
+            current: self.config()?.clone(),
+            has_joined: self.joined_config.is_some(),
+            vote: self.config_vote.clone(),
+            is_settled: self.settling().is_none(),
+            is_recovering: self.recovery.is_some(),
+            introduced: self.changes.introduced.clone(),
+            regional: regional.map(str::to_owned).collect(),
+            progress: None,
+        })
+    }
+
+    /// Returns the names of which this region has recorded the scope `region`.
+    pub fn regional_names(&self) -> BTreeSet<String> {
+        let all = self.name_scopes.iter();
+        let regional = all.filter(|(_, it)| it.kind == SingletonScope::Regional);
+        regional.map(|(it, _)| unsharded(it).to_owned()).collect()
+    }
+
+    pub(crate) fn change_state(&self) -> &ChangeState {
+        &self.changes
+    }
+
+    pub(crate) fn with_change_state(self, changes: ChangeState) -> Self {
+        Self { changes, ..self }
+    }
+
+    /// Returns a page for a region that settles, and the start of the next one.
+    pub(in super::super) fn page(
+        &self,
+        binding: &Binding,
+        from: &CopyCursor,
+    ) -> Result<(CopyPage, Option<CopyCursor>), Refusal> {
+        if !self.mutations.has(Mutation::CopiesFromOldSets) {
+            self.check_binding(binding, None)?;
+        }
+        if self.recovery.is_some() {
+            let remaining = Duration::ZERO;
+            return Err(Refusal::Recovering { remaining });
+        }
+        Ok(match from {
+            CopyCursor::States(after) => {
+                let mut states = self.states_after(after.as_ref());
+                let next = match states.last() {
+                    Some((last, _)) => CopyCursor::States(Some(last.clone())),
+                    None => CopyCursor::Scopes(None),
+                };
+                states.retain(|(resource, _)| resource.scope == Scope::Global);
+                (CopyPage::States(states), Some(next))
+            }
+            CopyCursor::Scopes(after) => {
+                let after = after.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
+                let later = self
+                    .name_scopes
+                    .range::<ResourceName, _>((after, Bound::Unbounded));
+                let scopes = later.take(PAGE_SCOPES).map(|(it, of)| (it.clone(), *of));
+                let scopes: Vec<_> = scopes.collect();
+                let last = scopes.get(PAGE_SCOPES - 1);
+                let next = last.map(|(name, _)| CopyCursor::Scopes(Some(name.clone())));
+                let mut introduced = self.changes.introduced.clone();
+                introduced.retain(|region, _| self.lists(region));
+                (CopyPage::Scopes(scopes, introduced), next)
+            }
+        })
+    }
+
+    /// Returns the recorded scopes of a name or of its shards.
+    pub(in super::super) fn scopes_of(&self, name: &ResourceName) -> BTreeSet<SingletonScope> {
+        let all = self.name_scopes.iter();
+        let own = all.filter(|(it, _)| unsharded(it) == name.as_str());
+        own.map(|(_, it)| it.kind).collect()
+    }
+
+    /// Returns the resources of a name that have a grant, under either scope.
+    pub(in super::super) fn granted_of(&self, name: &ResourceName) -> Vec<ResourceId> {
+        let granted = self.resources.iter().filter(|(id, it)| {
+            it.grant.is_some() && id.scope.kind().is_some() && unsharded(&id.name) == name.as_str()
+        });
+        granted.map(|(id, _)| id.clone()).collect()
+    }
+
+    /// Returns the next scope of a name or a shard, while it is closed.
+    pub(in super::super) fn closed_for(&self, name: &ResourceName) -> Option<SingletonScope> {
+        let mut closed = self.changes.closed.iter();
+        closed.find_map(|(it, scope)| (it.as_str() == unsharded(name)).then_some(*scope))
+    }
+
+    /// Notes the set that the region has just left for its current one.
+    pub(super) fn note_previous(&mut self, left: RegionSet) {
+        let is_previous = |next: &RegionSet| {
+            next.version.0 == left.version.0 + 1 && next.regions.len() != left.regions.len()
+        };
+        let is_common = left.version >= ConfigVersion::FIRST;
+        let is_previous = is_common && self.config().is_some_and(is_previous);
+        self.changes.previous = is_previous.then_some(left);
+    }
+
+    fn lists(&self, region: &RegionName) -> bool {
+        let config = self.config();
+        config.is_some_and(|it| it.regions.contains_key(region))
+    }
+
+    fn introduce(&mut self, regions: Introductions) -> Result<(), Refusal> {
+        let mut all = self.changes.introduced.clone();
+        all.extend(regions);
+        if all.len() > INTRODUCED_MAX || all.values().any(|it| it.section.len() > SECTION_BYTES_MAX)
+        {
+            return Err(Refusal::LimitReached);
+        }
+        self.changes.introduced = all;
+        Ok(())
+    }
+
+    /// Lets a group that was never in a set vote at once. Each majority with this region has a
+    /// region of every majority before.
+    fn enter(&mut self, config: &RegionSet) -> Result<(), Refusal> {
+        let formed = self.formed.as_ref().ok_or(Refusal::NotFormed)?;
+        let is_listed = config.regions.get(&formed.region) == Some(&formed.group);
+        if self.joined_config.is_some() || !is_listed || config.version <= ConfigVersion::FIRST {
+            return Err(Refusal::ConfigNotAccepted);
+        }
+        let mut previous = config.removing(&formed.region);
+        previous.version = ConfigVersion(config.version.0 - 1);
+        self.joined_config = Some(config.clone());
+        self.adopt(config);
+        self.changes.previous = Some(previous);
+        Ok(())
+    }
+
+    fn import(&mut self, page: &CopyPage) -> Result<(), Refusal> {
+        match page {
+            CopyPage::States(_) if self.mutations.has(Mutation::CopiesNoStates) => {}
+            CopyPage::States(states) => self.add_later_states(states),
+            CopyPage::Scopes(..) if self.mutations.has(Mutation::CopiesNoScopes) => {}
+            CopyPage::Scopes(scopes, introduced) => {
+                for (name, scope) in scopes {
+                    let known = self.name_scope(name);
+                    if known.is_none_or(|known| scope.chosen && !known.chosen) {
+                        self.insert_name_scope(name, *scope)?;
+                    }
+                }
+                let mut new = introduced.clone();
+                new.retain(|region, _| !self.changes.introduced.contains_key(region));
+                self.introduce(new)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn close_name(
+        &mut self,
+        name: &ResourceName,
+        scope: SingletonScope,
+        expired: &BTreeMap<ResourceId, ExpiryEvidence>,
+    ) -> Result<(), Refusal> {
+        if let Some(other) = self.closed_for(name).filter(|other| *other != scope) {
+            return Err(Refusal::ScopeConflict(other));
+        }
+        if self.changes.closed.len() >= CLOSED_MAX {
+            return Err(Refusal::LimitReached);
+        }
+        let mut grants = Vec::new();
+        for resource in self.granted_of(name) {
+            let grant = self.grant(&resource).copied();
+            let grant = grant.filter(|it| expired.get(&resource) == Some(&self.evidence(it)));
+            grants.push((resource, grant.ok_or(Refusal::StaleEvidence)?));
+        }
+        for (resource, grant) in grants {
+            self.clear(&resource, &grant);
+        }
+        self.changes.closed.insert(name.clone(), scope);
+        Ok(())
+    }
+
+    fn open_name(&mut self, name: &ResourceName, kind: SingletonScope) {
+        if self.closed_for(name) == Some(kind) {
+            self.changes.closed.remove(name);
+            let all = self.name_scopes.iter_mut();
+            for (_, scope) in all.filter(|(it, _)| unsharded(it) == name.as_str()) {
+                *scope = NameScope { kind, chosen: true };
+            }
+        }
+    }
+}

@@ -1,0 +1,198 @@
+//! The steps by which a region settles in a new set of regions (L39).
+//!
+//! The leader of the region runs a [`Settling`]. It waits until every lease of the earlier sets has
+//! ended, and meanwhile copies the saved states and the scopes of names from the other regions. The
+//! driver imports the records beside it, and holds [`SettleCommand::Settle`] back until then.
+//!
+//! The progress is kept in memory only: another leader copies again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::id::{ConfigVersion, RegionName};
+
+use super::acceptor::{Acceptor, SettleAttempt};
+use super::change::CopyCursor;
+use super::mutations::Mutation;
+use super::op::Binding;
+use super::recovery::INTERVAL;
+use super::time::Time;
+
+/// The settling of one region.
+#[derive(Debug, Default)]
+pub struct Settling {
+    /// The current version, and the time at which this replica was first seen to have it.
+    adopted: Option<(ConfigVersion, Time)>,
+    /// The time at which this leader had copied enough regions.
+    copied: Option<Time>,
+    attempt: Option<SettleAttempt>,
+    sources: BTreeMap<RegionName, Source>,
+    /// The number of the last copy.
+    last_copy: u64,
+    states: u64,
+    next_step: Time,
+}
+
+#[derive(Debug)]
+struct Source {
+    binding: Binding,
+    /// The start of the next page; `None` after the last one.
+    next: Option<CopyCursor>,
+    /// The number of the copy that is under way.
+    copy: Option<u64>,
+    due: Time,
+}
+
+/// A command to the driver.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SettleCommand {
+    /// Copy a page, and tell [`Settling::handle_copied`] or [`Settling::handle_failed`].
+    Copy(PageCopy),
+    /// Propose [`ChangeOp::Settle`](super::ChangeOp::Settle) with this binding.
+    Settle(Binding),
+}
+
+/// A page to read from another region, and to import into the own log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PageCopy {
+    /// The number that leads the result back.
+    pub number: u64,
+    /// The other region.
+    pub source: RegionName,
+    /// The binding of the read.
+    pub source_binding: Binding,
+    /// The start of the page.
+    pub from: CopyCursor,
+    /// The binding of the import.
+    pub own_binding: Binding,
+}
+
+impl Settling {
+    /// Notes when the region has adopted its set. Followers call this too, so that a new leader
+    /// need not wait again.
+    pub fn observe(&mut self, now: Time, acceptor: &Acceptor) {
+        let version = acceptor.config().map(|it| it.version);
+        if self.adopted.map(|(known, _)| known) != version {
+            self.adopted = version.zip(Some(now));
+        }
+    }
+
+    /// Returns the next commands of a leader.
+    pub fn advance(&mut self, now: Time, acceptor: &Acceptor) -> Vec<SettleCommand> {
+        self.observe(now, acceptor);
+        if self.attempt != acceptor.settling() {
+            self.begin(now, acceptor);
+        }
+        let Some(attempt) = self.attempt else {
+            return Vec::new();
+        };
+        let mut commands = Vec::new();
+        for (name, source) in &mut self.sources {
+            let is_due = source.copy.is_none() && source.due <= now;
+            if let Some(from) = source.next.clone().filter(|_| is_due) {
+                self.last_copy += 1;
+                source.copy = Some(self.last_copy);
+                commands.push(SettleCommand::Copy(PageCopy {
+                    number: self.last_copy,
+                    source: name.clone(),
+                    source_binding: source.binding,
+                    from,
+                    own_binding: attempt.binding,
+                }));
+            }
+        }
+        if self.copied.is_none() && self.has_copied(acceptor) {
+            self.copied = Some(now);
+        }
+        if self.next_step <= now {
+            self.next_step = now.after(INTERVAL);
+            if self.copied.is_some() && self.wait_left(now, acceptor).is_zero() {
+                commands.push(SettleCommand::Settle(attempt.binding));
+            }
+        }
+        commands
+    }
+
+    /// Handles a page with so many states that is in the own log now.
+    pub fn handle_copied(&mut self, number: u64, states: usize, next: Option<CopyCursor>) {
+        if let Some(source) = self.end_copy(number) {
+            source.next = next;
+            self.states += states as u64;
+        }
+    }
+
+    /// Handles a copy that was refused, or has no known result.
+    pub fn handle_failed(&mut self, now: Time, number: u64) {
+        if let Some(source) = self.end_copy(number) {
+            source.due = now.after(INTERVAL);
+        }
+    }
+
+    /// Forgets the copies, because this replica does not lead.
+    pub fn reset(&mut self) {
+        (self.attempt, self.copied) = (None, None);
+        self.sources.clear();
+    }
+
+    /// Returns when [`Self::advance`] must be called again; `None` if the region has settled.
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.attempt.map(|_| self.next_step)
+    }
+
+    /// Returns the number of states that were read from other regions.
+    pub fn states(&self) -> u64 {
+        self.states
+    }
+
+    /// Returns whether enough regions were copied.
+    pub fn has_copied(&self, acceptor: &Acceptor) -> bool {
+        let is_copied = |region: &RegionName| {
+            let source = self.sources.get(region);
+            acceptor.region() == Some(region) || source.is_some_and(|it| it.next.is_none())
+        };
+        let mut sets = acceptor.source_sets();
+        sets.any(|set| set.has_majority(is_copied))
+    }
+
+    /// Returns the time until every lease of the earlier sets has ended.
+    pub fn wait_left(&self, now: Time, acceptor: &Acceptor) -> Duration {
+        let config = acceptor.config();
+        let config = config.filter(|_| !acceptor.mutations().has(Mutation::SettlesWithoutWaiting));
+        let wait = config.map_or(Duration::ZERO, |it| it.drift.stretch(it.term_max));
+        // One of two regions may decide alone (L41), so its wait must cover the other one too. A
+        // copy proves that its source has adopted the set.
+        let is_one_of_two = config.is_some_and(|it| it.regions.len() == 2);
+        let since = if is_one_of_two && !acceptor.mutations().has(Mutation::OneOfTwoWaitsAlone) {
+            self.copied
+        } else {
+            self.adopted.map(|(_, at)| at)
+        };
+        wait.saturating_sub(since.map_or(Duration::ZERO, |at| now.since(at)))
+    }
+
+    fn begin(&mut self, now: Time, acceptor: &Acceptor) {
+        self.reset();
+        (self.attempt, self.states, self.next_step) = (acceptor.settling(), 0, now);
+        let Some(attempt) = self.attempt else { return };
+        let others = acceptor.source_sets().flat_map(|set| &set.regions);
+        for (name, group) in others.filter(|(name, _)| acceptor.region() != Some(name)) {
+            let source = Source {
+                binding: Binding {
+                    group: *group,
+                    ..attempt.binding
+                },
+                next: Some(CopyCursor::States(None)),
+                copy: None,
+                due: now,
+            };
+            self.sources.insert(name.clone(), source);
+        }
+    }
+
+    fn end_copy(&mut self, number: u64) -> Option<&mut Source> {
+        let mut sources = self.sources.values_mut();
+        let source = sources.find(|it| it.copy == Some(number))?;
+        source.copy = None;
+        Some(source)
+    }
+}

@@ -1,0 +1,60 @@
+//! Tells the parts of a node which regions its replica knows.
+
+use std::time::Duration;
+
+use crate::id::ConfigVersion;
+use crate::lease::{Introductions, RegionSet};
+use crate::rpc::{RegionBook, Replica};
+use crate::storage::RegionsStore;
+use crate::store::RegionStore;
+
+/// The shortest time between two looks at the replica, which applies thousands of entries a second.
+const LOOK_EVERY: Duration = Duration::from_millis(20);
+
+/// Follows each replica that this node starts, until the node stops.
+pub(super) async fn follow_regions(
+    mut book: RegionBook,
+    mut replica: Replica,
+    store: RegionsStore,
+) {
+    loop {
+        let current = replica.borrow_and_update().clone();
+        let following = async {
+            if let Some(current) = current {
+                follow_replica(&mut book, &current, &store).await;
+            }
+            std::future::pending::<()>().await;
+        };
+        tokio::select! {
+            () = following => {}
+            changed = replica.changed() => if changed.is_err() {
+                // Clients still need the discoveries, which end with the book.
+                return std::future::pending().await;
+            }
+        }
+    }
+}
+
+async fn follow_replica(book: &mut RegionBook, replica: &RegionStore, store: &RegionsStore) {
+    let mut applied = replica.watch_applied();
+    let mut known: (Option<RegionSet>, Introductions) = Default::default();
+    loop {
+        let news = replica.read(|acceptor, _, _| {
+            let set = acceptor.config();
+            let set = set.filter(|it| it.version >= ConfigVersion::FIRST);
+            let is_known = (set, acceptor.introduced()) == (known.0.as_ref(), &known.1);
+            (!is_known).then(|| (set.cloned(), acceptor.introduced().clone()))
+        });
+        if let Some((set, introduced)) = news {
+            book.update(set.clone(), &introduced);
+            if let Some(set) = &set {
+                store.adopt(set);
+            }
+            known = (set, introduced);
+        }
+        if applied.changed().await.is_err() {
+            return;
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}

@@ -1,0 +1,158 @@
+//! The regions that a node knows: those of its file, and those that an operator has added since.
+//!
+//! A section in the file counts before a stored one, because discovery may differ between nodes.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use tokio::sync::watch;
+
+use crate::config::{Config, RegionSection};
+use crate::discovery::{Contacts, Discovery};
+use crate::id::RegionName;
+use crate::lease::{Introductions, RegionSet};
+
+use super::client::RegionClient;
+use super::lock;
+use super::remote_actors::RemoteActors;
+use super::voter::Voter;
+
+/// The regions as they are known now. The receiver is notified of each change.
+pub(crate) type KnownRegions = watch::Receiver<RegionList>;
+
+/// Runs the discovery of each known region, until it is dropped.
+pub(crate) struct RegionBook {
+    file: BTreeMap<RegionName, RegionSection>,
+    discoveries: BTreeMap<RegionName, (RegionSection, Discovery)>,
+    list: watch::Sender<RegionList>,
+}
+
+/// The known regions at one moment.
+#[derive(Clone, Default)]
+pub(crate) struct RegionList {
+    regions: BTreeMap<RegionName, KnownRegion>,
+    /// The common set that this node's replica uses.
+    pub(crate) set: Option<RegionSet>,
+}
+
+#[derive(Clone)]
+pub(crate) struct KnownRegion {
+    pub(crate) section: RegionSection,
+    pub(crate) contacts: watch::Receiver<Contacts>,
+    /// The place in a default `home`.
+    order: u32,
+}
+
+impl RegionBook {
+    /// Starts the discovery of the regions of a file, on the present runtime.
+    pub(crate) fn of(config: &Config) -> Self {
+        let regions = config.regions.iter();
+        Self::new(
+            regions
+                .map(|(name, it)| (name.clone(), it.into()))
+                .collect(),
+        )
+    }
+
+    /// Starts the discovery of these regions, on the present runtime.
+    pub(crate) fn new(file: BTreeMap<RegionName, RegionSection>) -> Self {
+        let mut book = Self {
+            file,
+            discoveries: BTreeMap::new(),
+            list: watch::Sender::default(),
+        };
+        book.update(None, &Introductions::new());
+        book
+    }
+
+    pub(crate) fn watch(&self) -> KnownRegions {
+        self.list.subscribe()
+    }
+
+    /// Follows the state of the replica. Starts discoveries on the present runtime.
+    pub(crate) fn update(&mut self, set: Option<RegionSet>, introduced: &Introductions) {
+        let stored = introduced
+            .iter()
+            .filter_map(|(name, it)| Some((name.clone(), RegionSection::decode(&it.section)?)));
+        let sections: BTreeMap<_, _> = stored.chain(self.file.clone()).collect();
+        self.discoveries
+            .retain(|name, (section, _)| sections.get(name) == Some(section));
+        let regions = sections.into_iter().map(|(name, section)| {
+            let spawn = || {
+                (
+                    section.clone(),
+                    Discovery::spawn(&name, &section.discovery()),
+                )
+            };
+            let (_, discovery) = self.discoveries.entry(name.clone()).or_insert_with(spawn);
+            let region = KnownRegion {
+                section,
+                contacts: discovery.contacts(),
+                order: introduced.get(&name).map_or(0, |it| it.order),
+            };
+            (name, region)
+        });
+        let regions = regions.collect();
+        self.list.send_replace(RegionList { regions, set });
+    }
+}
+
+impl RegionList {
+    pub(crate) fn get(&self, region: &RegionName) -> Option<&KnownRegion> {
+        self.regions.get(region)
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&RegionName, &KnownRegion)> {
+        self.regions.iter()
+    }
+
+    /// Returns the known regions that vote. Before the cluster has formed, these are all.
+    pub(crate) fn voting(&self) -> impl Iterator<Item = (&RegionName, &KnownRegion)> {
+        let set = self.set.as_ref();
+        self.all()
+            .filter(move |(name, _)| set.is_none_or(|set| set.regions.contains_key(*name)))
+    }
+
+    /// Returns the default `home`: the regions that vote and are no witnesses, the added ones last.
+    pub(crate) fn hosts(&self) -> Vec<RegionName> {
+        let hosts = self.voting().filter(|(_, it)| !it.section.witness);
+        let mut hosts: Vec<_> = hosts.map(|(name, it)| (it.order, name.clone())).collect();
+        hosts.sort();
+        hosts.into_iter().map(|(_, name)| name).collect()
+    }
+}
+
+/// A client of each known region, over one set of sessions.
+pub(crate) struct RegionClients {
+    regions: KnownRegions,
+    actors: Arc<RemoteActors<Voter>>,
+    clients: Mutex<BTreeMap<RegionName, Arc<RegionClient>>>,
+}
+
+impl RegionClients {
+    pub(crate) fn new(regions: KnownRegions, actors: Arc<RemoteActors<Voter>>) -> Arc<Self> {
+        Arc::new(Self {
+            regions,
+            actors,
+            clients: Mutex::default(),
+        })
+    }
+
+    pub(crate) fn regions(&self) -> &KnownRegions {
+        &self.regions
+    }
+
+    /// Returns the client of a region; `None` if this node does not know how to find the region.
+    pub(crate) fn get(&self, region: &RegionName) -> Option<Arc<RegionClient>> {
+        let (list, mut clients) = (self.regions.borrow(), lock(&self.clients));
+        let contacts = &list.get(region)?.contacts;
+        if let Some(client) = clients.get(region).filter(|it| it.follows(contacts)) {
+            return Some(Arc::clone(client));
+        }
+        clients.retain(|name, _| list.get(name).is_some());
+        let client = RegionClient::new(region.clone(), contacts.clone(), Arc::clone(&self.actors));
+        let client = Arc::new(client);
+        clients.insert(region.clone(), Arc::clone(&client));
+        Some(client)
+    }
+}
