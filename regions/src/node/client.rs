@@ -190,7 +190,13 @@ impl Connection {
             return Vec::new();
         };
         let members = directory.members().timeout(NODE_TIMEOUT).await;
-        let members = members.into_iter().flatten();
+        let members = members.unwrap_or_default();
+        if members.is_empty() {
+            // Its region may have been removed since it was chosen.
+            let last = self.directory.lock();
+            *last.unwrap_or_else(PoisonError::into_inner) = None;
+        }
+        let members = members.into_iter();
         members.filter_map(ListedMember::into_status).collect()
     }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::formation::{ClusterCommand, ClusterSettings, RegionView};
+use crate::formation::{ClusterCommand, ClusterProblem, ClusterSettings, RegionView};
 use crate::id::{GroupId, StoreGeneration};
 use crate::lease::{Binding, Op, OpKind, RegionSet, Time};
 use crate::os::random;
@@ -59,6 +59,10 @@ impl RaftGroup {
                     kind,
                 } => self.ask_region(region, binding, kind),
                 ClusterCommand::Discard => self.is_replaced = true,
+                // Every region that is added begins so.
+                ClusterCommand::Report(
+                    problem @ ClusterProblem::NotListed { instead: None, .. },
+                ) => tracing::warn!("{problem}"),
                 ClusterCommand::Report(problem) => tracing::error!("{problem}"),
             }
         }

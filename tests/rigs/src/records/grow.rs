@@ -50,8 +50,8 @@ struct Growth {
     testbed: Testbed,
     dir: PathBuf,
     dns: DnsServer,
-    /// The region that stays in this cycle.
-    stays: &'static str,
+    /// The region with which this cycle has begun.
+    first: &'static str,
     /// The node with the callers.
     caller: usize,
     /// Whether each node is known to have joined since its start.
@@ -78,7 +78,7 @@ pub async fn grow(dir: &Path, cycles: u64, seed: u64) -> Outcome {
     growth.order(growth.caller, Order::Stop).await?;
     let saves: u64 = growth.testbed.seen().counts.iter().sum();
     println!("{saves} saves; none that was confirmed is lost, and never did two instances act");
-    growth.testbed.kill(&nodes_of(growth.stays)).await
+    growth.testbed.kill(&nodes_of(growth.first)).await
 }
 
 impl Growth {
@@ -107,7 +107,7 @@ impl Growth {
             testbed,
             dir: dir.to_owned(),
             dns,
-            stays: "east",
+            first: "east",
             caller: 0,
             has_joined: [false; NODES.len()],
             killed: Vec::new(),
@@ -117,20 +117,20 @@ impl Growth {
 
     /// Adds the two missing regions, loses one of the three for a while, and removes all but one.
     async fn cycle(&mut self, stays: &'static str) -> Outcome<String> {
-        let added = others(self.stays);
+        let added = others(self.first);
         let may_form = self.choose(2) == 0;
         for node in added.iter().flat_map(|it| nodes_of(it)) {
             self.spawn(node, &REGIONS, may_form)?;
         }
         let grown = self.change("add-region", &added).await?;
         let lost = self.lose_a_region().await?;
-        self.stays = stays;
         self.move_callers(nodes_of(stays)[0]).await?;
         let removed = others(stays);
         let shrunk = self.change("remove-region", &removed).await?;
         for node in removed.iter().flat_map(|it| nodes_of(it)) {
             self.end(node).await?;
         }
+        self.first = stays;
         Ok(format!("{grown} | {lost} | {shrunk}"))
     }
 
@@ -195,7 +195,7 @@ impl Growth {
         let has_old_file = self.choose(2) == 0;
         for node in &nodes {
             let own = [NODES[*node]];
-            let is_old = has_old_file && own == [self.stays];
+            let is_old = has_old_file && own == [self.first];
             self.spawn(*node, if is_old { &own } else { &REGIONS }, true)?;
         }
         if nodes.contains(&self.caller) {
