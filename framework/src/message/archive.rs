@@ -31,7 +31,8 @@ impl<T: Message> Archive<T> {
     /// # Panics
     /// If a hand-written rkyv impl of `T` fails, or writes bytes that its own validation refuses.
     pub fn of(value: &T) -> Self {
-        let mut bytes = AlignedVec::new();
+        // Also keeps rkyv from padding at a dangling address, which some processors do very slowly.
+        let mut bytes = AlignedVec::with_capacity(size_of::<Archived<T>>().max(BODY_ALIGN));
         Form::Saved
             .scope(|| encode(value, &mut FrameBuf::new(&mut bytes, usize::MAX)))
             .expect("an archive in memory fails only by a hand-written rkyv impl");

@@ -25,6 +25,7 @@ pub struct FrameBuf<'b> {
 
 impl<'b> FrameBuf<'b> {
     /// Appends to `bytes` an archive of at most `length_max` bytes.
+    #[inline]
     pub fn new(bytes: &'b mut AlignedVec<BODY_ALIGN>, length_max: usize) -> Self {
         Self {
             start: bytes.len(),
@@ -41,6 +42,7 @@ impl<'b> FrameBuf<'b> {
     }
 
     /// Runs `write` on this buffer. Takes back what was appended when `write` fails.
+    #[inline]
     pub(super) fn append(
         &mut self,
         write: impl FnOnce(FrameBuf<'_>) -> Result<(), BoxedError>,
@@ -76,7 +78,10 @@ impl<E: Source> Writer<E> for FrameBuf<'_> {
                 length_max: self.length_max,
             }));
         }
-        self.bytes.extend_from_slice(bytes);
+        // Most padding is empty.
+        if !bytes.is_empty() {
+            self.bytes.extend_from_slice(bytes);
+        }
         Ok(())
     }
 }
@@ -96,6 +101,7 @@ pub struct Body(Bytes);
 
 impl Body {
     /// Wraps bytes. Copies them if they are not aligned; those of a receive buffer are.
+    #[inline]
     pub fn new(bytes: Bytes) -> Self {
         if bytes.as_ptr().align_offset(BODY_ALIGN) == 0 {
             Self(bytes)
@@ -112,12 +118,18 @@ impl Body {
     }
 
     /// Returns the bytes.
+    #[inline]
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
     }
 
+    pub(crate) fn into_bytes(self) -> Bytes {
+        self.0
+    }
+
     /// Returns the body of a nested archive. `part` must be a slice of this body. Shares the memory
     /// if the part is aligned, else copies it.
+    #[inline]
     pub(crate) fn part(&self, part: &[u8]) -> Self {
         Self::new(self.0.slice_ref(part))
     }

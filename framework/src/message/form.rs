@@ -28,6 +28,7 @@ impl Form {
     }
 
     /// Writes or reads an archive in this form.
+    #[inline]
     pub(crate) fn scope<T>(self, work: impl FnOnce() -> T) -> T {
         /// Restores the outer form, after a panic too.
         struct Restore(Form);

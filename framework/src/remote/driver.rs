@@ -43,9 +43,9 @@ use crate::runtime::log_limiter::LogLimiter;
 /// How long a message waits for room in a full mailbox. Its session reads nothing meanwhile.
 pub const FULL_MAILBOX_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The reader yields after a read of so many frames. So the actors handle their messages while
+/// The reader yields after a read of so many bytes. So the actors handle their messages while
 /// these are in the processor's cache.
-const YIELD_AFTER: usize = 64;
+const YIELD_AFTER: usize = 16 << 10;
 /// How often the reader yields to let a full mailbox drain, before it sleeps.
 const YIELDS: usize = 8;
 /// The length of each sleep, after which the reader tries again.
@@ -198,29 +198,26 @@ impl Reader {
                     return reading;
                 }
                 read = reading.read(self.incoming.space()) => {
-                    match read {
-                        Ok(count) if count > 0 => {
-                            self.incoming.advance(count);
-                            self.session.metrics.received.increment(count as u64);
-                        }
-                        Ok(_) | Err(_) => {
-                            let reason = match self.incoming.finish() {
-                                Ok(()) => CloseReason::Disconnected,
-                                Err(error) => CloseReason::Garbage(error),
-                            };
-                            self.session.close(reason);
-                            return reading;
-                        }
-                    }
+                    let Ok(count @ 1..) = read else {
+                        let reason = match self.incoming.finish() {
+                            Ok(()) => CloseReason::Disconnected,
+                            Err(error) => CloseReason::Garbage(error),
+                        };
+                        self.session.close(reason);
+                        return reading;
+                    };
+                    self.incoming.advance(count);
+                    self.session.metrics.received.increment(count as u64);
                     self.session.session().handle_bytes(Instant::now());
                     let frames = self.handle_frames().await;
+                    self.session.writer.note_read(frames);
                     let sign_of_life = self.session.session().sign_of_life(Instant::now());
                     if let Some(frame) = &sign_of_life {
                         self.session.send_frame(frame);
                     }
                     // The writer too may be queued on this thread. Without a yield it would wait
                     // until the whole backlog is read.
-                    if frames >= YIELD_AFTER || sign_of_life.is_some() {
+                    if (count >= YIELD_AFTER && frames > 0) || sign_of_life.is_some() {
                         tokio::task::yield_now().await;
                     }
                     // An answered ping brings the next one forward. A timer that is much too early
@@ -242,32 +239,37 @@ impl Reader {
     /// Handles the whole frames that have arrived, and returns their number.
     async fn handle_frames(&mut self) -> usize {
         let mut frames = 0;
-        loop {
-            match self.incoming.poll() {
-                Ok(Some(frame)) => self.handle_frame(frame).await,
-                Ok(None) => return frames,
-                Err(error) => {
-                    self.session.close(CloseReason::Garbage(error));
-                    return frames;
-                }
-            }
-            frames += 1;
+        while let Some(frame) = self.deliver_to_last_target(&mut frames) {
+            self.last_target = None;
+            let action = self.session.session().handle_frame(frame);
+            self.act(action).await;
         }
+        frames
     }
 
-    async fn handle_frame(&mut self, frame: Frame) {
-        if let Frame::Request { head, .. } = &frame {
+    /// Delivers requests while they are for the last target, and it takes them. Returns the first
+    /// other frame, if one has arrived.
+    fn deliver_to_last_target(&mut self, frames: &mut usize) -> Option<Frame> {
+        loop {
+            let (head, archive) = match self.incoming.poll() {
+                Ok(Some(Frame::Request { head, archive })) => (head, archive),
+                Ok(other) => return other.inspect(|_| *frames += 1),
+                Err(error) => {
+                    self.session.close(CloseReason::Garbage(error));
+                    return None;
+                }
+            };
+            *frames += 1;
             self.last_call = self.last_call.max(head.request);
-        }
-        match (frame, self.last_target.take()) {
-            (Frame::Request { head, archive }, Some((target, to)))
-                if target == head.target && self.session.is_open() =>
-            {
-                self.deliver(to, head, archive).await;
-            }
-            (frame, _) => {
-                let action = self.session.session().handle_frame(frame);
-                self.act(action).await;
+            let body = Body::new(archive);
+            let is_delivered = self.last_target.as_ref().is_some_and(|(target, to)| {
+                *target == head.target
+                    && self.session.is_open()
+                    && self.try_deliver(&**to, &head, head.timeout, &body).is_ok()
+            });
+            if !is_delivered {
+                let archive = body.into_bytes();
+                return Some(Frame::Request { head, archive });
             }
         }
     }

@@ -63,6 +63,7 @@ impl std::ops::Deref for RequestHeadBytes {
 
 impl RequestHead {
     /// Returns the bytes before the archive.
+    #[inline]
     pub fn to_bytes(&self) -> RequestHeadBytes {
         // 0 means "no deadline", so a deadline that has nearly passed is sent as one microsecond.
         let timeout_us = self.timeout.map_or(0, |left| {
@@ -192,6 +193,7 @@ impl Frame {
     ///
     /// # Errors
     /// [`FrameError::Text`], [`FrameError::TooShort`].
+    #[inline]
     pub fn parse(kind: Kind, body: &[u8], buffer: &Bytes) -> Result<Self, FrameError> {
         if body.len() < kind.body_bytes_min() {
             return Err(FrameError::TooShort {

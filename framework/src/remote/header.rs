@@ -244,6 +244,7 @@ impl FrameHeader {
     }
 
     /// The same for a body whose checksum is known, or does not count.
+    #[inline]
     pub(super) fn with_checksum(kind: Kind, length: usize, checksum: u32) -> [u8; HEADER_BYTES] {
         assert!(
             length <= kind.body_bytes_max(),
@@ -265,6 +266,7 @@ impl FrameHeader {
     /// # Errors
     /// Every [`FrameError`] but those about the body's content. The magic is checked first, so that
     /// another protocol is named as such.
+    #[inline]
     pub fn parse(bytes: &[u8; HEADER_BYTES]) -> Result<Self, FrameError> {
         if bytes[0..2] != MAGIC {
             return Err(FrameError::Magic {

@@ -6,19 +6,27 @@
 //! new one begins. When they fill less, they are copied out of it, because a message of 100 bytes
 //! must not keep 64 KiB alive.
 //!
-//! The buffer grows with the bytes that arrive, to at most twice as many. So a peer that announces
-//! a long body and sends nothing costs no memory. A body beyond the bound of its kind is refused at
-//! its header.
+//! The buffer grows with the bytes that arrive, to at most twice as many. So a quiet session has a
+//! small one, and a peer that announces a long body and sends nothing costs no memory. A body
+//! beyond the bound of its kind is refused at its header. A buffer whose frames are all dropped is
+//! used again.
 //!
 //! Pure: reads no socket. Never panics, whatever the bytes.
+
+use std::sync::{Arc, Mutex, Weak};
 
 use bytes::{Buf, Bytes};
 use rkyv::util::AlignedVec;
 
 use super::frame::{Frame, FrameError, FrameHeader, HEADER_BYTES};
 
-/// Bytes of a fresh receive buffer.
+/// The most bytes of one read, unless a frame is longer.
 pub const RECEIVE_BYTES: usize = 64 << 10;
+
+/// Bytes of the first buffer of a session.
+const FIRST_BYTES: usize = 4 << 10;
+/// The longest buffer that is used again.
+const SPARE_BYTES_MAX: usize = 4 * RECEIVE_BYTES;
 
 /// Bytes that fill less than one part in so many of the buffer are copied out of it.
 const COPY_BELOW: usize = 4;
@@ -34,17 +42,45 @@ pub struct Incoming {
     /// The error at which the stream stopped to consist of frames.
     failed: Option<FrameError>,
     is_protected: bool,
+    spare: Arc<Spare>,
+}
+
+/// A buffer whose frames are all dropped.
+type Spare = Mutex<Option<AlignedVec<16>>>;
+
+/// A buffer that frames refer to. It becomes the spare one when the last of them is dropped.
+struct Lent {
+    buffer: AlignedVec<16>,
+    spare: Weak<Spare>,
+}
+
+impl AsRef<[u8]> for Lent {
+    fn as_ref(&self) -> &[u8] {
+        &self.buffer
+    }
+}
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        if self.buffer.len() <= SPARE_BYTES_MAX
+            && let Some(spare) = self.spare.upgrade()
+            && let Ok(mut spare) = spare.lock()
+        {
+            *spare = Some(std::mem::take(&mut self.buffer));
+        }
+    }
 }
 
 impl Incoming {
     /// Creates an empty buffer.
     pub fn new() -> Self {
         Self {
-            buffer: fresh(RECEIVE_BYTES),
+            buffer: fresh(FIRST_BYTES),
             filled: 0,
             chunk: Bytes::new(),
             failed: None,
             is_protected: false,
+            spare: Arc::default(),
         }
     }
 
@@ -64,7 +100,13 @@ impl Incoming {
             let length = self.buffer.len();
             self.buffer.resize(length * 2, 0);
         }
-        &mut self.buffer[self.filled..]
+        // A read ends just behind a long frame, so that the next one need not be moved.
+        let announced = first_header(&self.buffer[..self.filled]).ok().flatten();
+        let long = announced.map(|it| it.frame_bytes() + HEADER_BYTES);
+        let wanted = long.filter(|it| *it > RECEIVE_BYTES / 2);
+        let end = Some(wanted.unwrap_or(RECEIVE_BYTES)).filter(|it| *it > self.filled);
+        let end = end.unwrap_or(usize::MAX).min(self.buffer.len());
+        &mut self.buffer[self.filled..end]
     }
 
     /// Notes that `count` bytes were put into [`Incoming::space`].
@@ -84,6 +126,7 @@ impl Incoming {
     /// # Errors
     /// The bytes are not a frame. All frames before them have been returned. Every later call
     /// returns the same error.
+    #[inline]
     pub fn poll(&mut self) -> Result<Option<Frame>, FrameError> {
         if let Some(error) = &self.failed {
             return Err(error.clone());
@@ -113,6 +156,7 @@ impl Incoming {
         self.buffer.capacity()
     }
 
+    #[inline]
     fn parse_first(&mut self) -> Result<Option<Frame>, FrameError> {
         if self.chunk.is_empty() && whole_frame(&self.buffer[..self.filled])?.is_some() {
             self.take_buffer();
@@ -131,15 +175,23 @@ impl Incoming {
 
     /// Moves the bytes that have arrived to `chunk`.
     fn take_buffer(&mut self) {
-        let chunk = if self.filled < self.buffer.len() / COPY_BELOW {
-            let mut copy = AlignedVec::<16>::with_capacity(self.filled);
-            copy.extend_from_slice(&self.buffer[..self.filled]);
-            copy
-        } else {
-            std::mem::replace(&mut self.buffer, fresh(RECEIVE_BYTES))
+        let (filled, length) = (std::mem::take(&mut self.filled), self.buffer.len());
+        if filled < length / COPY_BELOW {
+            let mut copy = AlignedVec::<16>::with_capacity(filled);
+            copy.extend_from_slice(&self.buffer[..filled]);
+            self.chunk = Bytes::from_owner(copy);
+            return;
+        }
+        // A buffer that a read has filled was too short.
+        let wanted = if filled == length { length * 2 } else { length };
+        let wanted = wanted.min(RECEIVE_BYTES);
+        let spare = self.spare.lock().ok().and_then(|mut it| it.take());
+        let spare = spare.filter(|it| it.len() >= wanted);
+        let lent = Lent {
+            buffer: std::mem::replace(&mut self.buffer, spare.unwrap_or_else(|| fresh(wanted))),
+            spare: Arc::downgrade(&self.spare),
         };
-        self.chunk = Bytes::from_owner(chunk).slice(..self.filled);
-        self.filled = 0;
+        self.chunk = Bytes::from_owner(lent).slice(..filled);
     }
 
     /// Moves the rest of `chunk` back to the buffer, where the end of its frame will arrive.
@@ -166,10 +218,12 @@ fn fresh(length: usize) -> AlignedVec<16> {
 }
 
 /// Returns the header of the first frame, or `None` when the frame has not arrived whole.
+#[inline]
 fn whole_frame(bytes: &[u8]) -> Result<Option<FrameHeader>, FrameError> {
-    let Some(header) = bytes.first_chunk::<HEADER_BYTES>() else {
-        return Ok(None);
-    };
-    let header = FrameHeader::parse(header)?;
-    Ok((header.frame_bytes() <= bytes.len()).then_some(header))
+    Ok(first_header(bytes)?.filter(|it| it.frame_bytes() <= bytes.len()))
+}
+
+#[inline]
+fn first_header(bytes: &[u8]) -> Result<Option<FrameHeader>, FrameError> {
+    bytes.first_chunk().map(FrameHeader::parse).transpose()
 }

@@ -35,6 +35,9 @@ use crate::trace;
 /// The longest time for writing the last frames of a session.
 pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The longest archive that is written straight into the batch. That takes some microseconds.
+const IN_BATCH_BYTES_MAX: usize = 4 * BATCH_BYTES;
+
 /// The values that the driver keeps in a [`Session`].
 #[derive(Debug)]
 pub(crate) struct DriverHandles;
@@ -224,7 +227,7 @@ impl OpenSession {
     fn send_archive(&self, head: &Head, encode: Encode<'_>) -> Result<(), SendError> {
         // Before the handshake a long archive is written under the lock too, once in each form.
         let form = self.ref_form.get();
-        let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| BATCH_BYTES);
+        let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| IN_BATCH_BYTES_MAX);
         let mut in_batch =
             |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, length_max));
         let appended = self.append(|outgoing| head.append(outgoing, &mut in_batch));
@@ -267,7 +270,8 @@ impl OpenSession {
         drop(outgoing);
         if was_empty {
             self.writer.wake();
-        } else if is_batch {
+        }
+        if is_batch {
             self.writer.write_full_batch(self);
         }
         Ok(())

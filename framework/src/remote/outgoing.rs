@@ -20,7 +20,7 @@ pub const OUTGOING_BYTES_MAX: usize = 16 << 20;
 /// Room for answers beyond [`OUTGOING_BYTES_MAX`]: 1 MiB.
 pub const ANSWER_BYTES_MAX: usize = 1 << 20;
 /// The usual size of a write: 64 KiB. A buffer that grew to more than four times as much is freed
-/// after its write.
+/// after a write that has used less than a quarter of it.
 pub const BATCH_BYTES: usize = 64 << 10;
 
 /// A frame was not appended. The batch is as it was.
@@ -100,10 +100,10 @@ impl Outgoing {
 
     /// Gives the batch to the writer, and goes on with `spare` after clearing it.
     pub fn take(&mut self, mut spare: AlignedVec<16>) -> AlignedVec<16> {
-        spare.clear();
-        if spare.capacity() > BATCH_BYTES * 4 {
+        if spare.capacity() > spare.len().max(BATCH_BYTES) * 4 {
             spare = AlignedVec::new();
         }
+        spare.clear();
         let batch = std::mem::replace(&mut self.batch, spare);
         self.in_flight += batch.len();
         batch
@@ -128,6 +128,7 @@ impl Outgoing {
         self.batch.len() >= BATCH_BYTES
     }
 
+    #[inline]
     fn append<E>(
         &mut self,
         kind: Kind,
@@ -152,6 +153,8 @@ impl Outgoing {
             return Err(AppendError::TooLong { length });
         }
         let padded_end = slot.batch.len().next_multiple_of(FRAME_ALIGN);
+        // A copy of a fixed length is a single instruction.
+        slot.batch.extend_from_slice(&[0; FRAME_ALIGN]);
         slot.batch.resize(padded_end, 0);
         let header = if self.is_protected {
             FrameHeader::with_checksum(kind, length, 0)

@@ -6,8 +6,9 @@
 //!
 //! Both wait in the same way for a connection that takes no more bytes: it wakes the task.
 
+use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::task::{Context, Poll, Wake, Waker, ready};
@@ -16,6 +17,7 @@ use std::time::Instant;
 use rkyv::util::AlignedVec;
 use tokio::io::{AsyncWrite, WriteHalf};
 use tokio::sync::Notify;
+use tokio::task::coop;
 
 #[cfg(doc)]
 use super::open_session::FLUSH_TIMEOUT;
@@ -29,6 +31,8 @@ pub(super) struct Writer {
     half: Mutex<Option<Half>>,
     /// Whether senders may write: the connection has taken all bytes so far.
     may_write: AtomicBool,
+    /// Whether the last read had several frames, so that several tasks are about to send.
+    expects_many: AtomicBool,
     work: Arc<Work>,
     waker: Waker,
 }
@@ -60,6 +64,7 @@ impl Writer {
         Self {
             half: Mutex::new(None),
             may_write: AtomicBool::new(false),
+            expects_many: AtomicBool::new(false),
             waker: Waker::from(Arc::clone(&work)),
             work,
         }
@@ -68,6 +73,12 @@ impl Writer {
     /// Tells the task that there are frames to write.
     pub(super) fn wake(&self) {
         self.work.0.notify_one();
+    }
+
+    /// Notes the number of frames in the last read.
+    pub(super) fn note_read(&self, frames: usize) {
+        // Relaxed: an old value costs a write or a turn.
+        self.expects_many.store(frames > 1, Ordering::Relaxed);
     }
 
     /// Writes one batch, as far as the connection takes it now, on behalf of a sender. Does nothing
@@ -83,9 +94,11 @@ impl Writer {
             Err(TryLockError::Poisoned(half)) => half.into_inner(),
             Err(TryLockError::WouldBlock) => return,
         };
-        if let Some(half) = &mut *half
-            && !matches!(self.poll(half, session, 1), Poll::Ready(Ok(())))
-        {
+        let Some(half) = &mut *half else { return };
+        // A sender that does not await has soon spent the budget of its task.
+        let write = coop::unconstrained(poll_fn(|_| self.poll(half, session, 1)));
+        let written = pin!(write).poll(&mut Context::from_waker(&self.waker));
+        if !matches!(written, Poll::Ready(Ok(()))) {
             // The task goes on, or sees the error.
             self.may_write.store(false, Ordering::Relaxed);
             self.wake();
@@ -112,7 +125,7 @@ impl Writer {
     }
 
     async fn write_until_closed(&self, session: &OpenSession) {
-        let mut closed = std::pin::pin!(session.until_closed());
+        let mut closed = pin!(session.until_closed());
         let mut is_closed = false;
         loop {
             let written = match &mut *self.half() {
@@ -134,8 +147,11 @@ impl Writer {
                 () = &mut closed, if !is_closed => is_closed = true,
                 () = self.work.0.notified() => {}
             }
+            if self.expects_many.load(Ordering::Relaxed) {
+                queue_again().await;
+            }
         }
-        let _ = std::future::poll_fn(|cx| match &mut *self.half() {
+        let _ = poll_fn(|cx| match &mut *self.half() {
             Some(half) => Pin::new(&mut half.connection).poll_shutdown(cx),
             None => Poll::Ready(Ok(())),
         })
@@ -186,4 +202,18 @@ impl Writer {
     fn half(&self) -> std::sync::MutexGuard<'_, Option<Half>> {
         self.half.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Lets the tasks run that are ready on this thread. Tokio runs a woken task next, so each sender
+/// would else cause a write of its own. Unlike `yield_now`, this does not poll the sockets.
+async fn queue_again() {
+    let mut is_queued = false;
+    poll_fn(|cx| {
+        if std::mem::replace(&mut is_queued, true) {
+            return Poll::Ready(());
+        }
+        cx.waker().wake_by_ref();
+        Poll::Pending
+    })
+    .await;
 }

@@ -81,12 +81,15 @@ pub(crate) fn is_on() -> bool {
 ///
 /// The span of an incarnation is in no trace. It lasts as long as the actor, and would join all
 /// that the actor ever does.
-#[cold]
+#[inline]
 pub(crate) fn current() -> Option<TraceParent> {
-    let span = Span::current();
-    let target = span.metadata().map(tracing::Metadata::target);
-    let tracer = TRACER.get().filter(|_| target != Some(ACTOR_SPANS))?;
-    tracer.current()
+    #[cold]
+    fn ask(tracer: &dyn Tracer) -> Option<TraceParent> {
+        let target = Span::current().metadata().map(tracing::Metadata::target);
+        (target != Some(ACTOR_SPANS)).then(|| tracer.current())?
+    }
+
+    ask(&**TRACER.get()?)
 }
 
 /// Returns the header `tracestate` for a message that is sent now, within a trace.
