@@ -1,4 +1,4 @@
-//! Benchmarks of messages within a process.
+//! Benchmarks of messages within a process, and [between two systems](remote).
 //!
 //! A [group](groups) measures one thing, for each of the [frameworks]: Quorate, its peers (feature
 //! `peers`), and a bare task with a channel. The latter is the lower bound for a framework on
@@ -22,6 +22,7 @@ pub mod framework;
 pub mod frameworks;
 pub mod groups;
 pub mod host;
+pub mod remote;
 pub mod runner;
 pub mod tally;
 

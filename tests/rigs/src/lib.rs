@@ -6,6 +6,7 @@
 //! live_page       the same nodes, seen in a browser
 //! fencing         three nodes for the examples with a database, of which one is paused
 //! records         clusters with few and with many keys, side by side
+//! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
 //! ```
 
@@ -13,5 +14,6 @@ pub mod cut_regions;
 pub mod dns;
 pub mod fencing;
 pub mod live_page;
+pub mod many_nodes;
 pub mod records;
 pub mod three_regions;

@@ -1,7 +1,8 @@
-//! Measures what the regions cost, on loopback addresses and with all nodes in this process.
+//! Measures what the regions cost, on loopback addresses.
 //!
 //! `cargo run --release --bin placement saves` counts saves a second, `take-over` measures the time
 //! until the shards of a lost node run elsewhere, and `rest` the writes to disk of 10,000 leases.
+//! These have three nodes in this process. `nodes 100` starts so many processes instead.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -12,6 +13,7 @@ use std::time::Instant;
 
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
+use rigs::many_nodes;
 use rigs::three_regions::layout::Ports;
 use rigs::three_regions::stdio::log_to_stderr;
 use tempfile::TempDir;
@@ -192,13 +194,28 @@ async fn rest() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
+async fn nodes(count: usize) -> Result<(), Box<dyn Error>> {
+    if count <= many_nodes::VOTERS {
+        return Err(format!("name more than {} nodes", many_nodes::VOTERS).into());
+    }
+    let dir = tempfile::tempdir()?;
+    let measured = many_nodes::measure(dir.path(), count).await;
+    if measured.is_err() {
+        eprintln!("the logs stay in {}", dir.keep().display());
+    }
+    measured
+}
+
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     log_to_stderr();
-    match std::env::args().nth(1).as_deref() {
-        Some("saves") => saves().await,
-        Some("take-over") => take_over().await,
-        Some("rest") => rest().await,
-        _ => Err("usage: placement saves|take-over|rest".into()),
+    let arguments: Vec<_> = std::env::args().skip(1).collect();
+    match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
+        ["saves"] => saves().await,
+        ["take-over"] => take_over().await,
+        ["rest"] => rest().await,
+        ["nodes", count] => nodes(count.parse()?).await,
+        ["node", file, count] => many_nodes::node(file.as_ref(), count.parse()?).await,
+        _ => Err("usage: placement saves|take-over|rest|nodes COUNT".into()),
     }
 }

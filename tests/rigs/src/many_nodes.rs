@@ -1,0 +1,143 @@
+//! Many nodes in three regions, each a process: the time until all see each other, and their cost
+//! at rest. Each region has three voters, and all nodes can run the keyed actors of one name.
+
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::net::SocketAddr;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Instant;
+
+use quorate_regions::prelude::*;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
+
+use crate::records::Outcome;
+use crate::three_regions::layout::Ports;
+use crate::three_regions::process::die_with_the_parent;
+
+/// The voters of all regions, which are the first nodes.
+pub const VOTERS: usize = 9;
+
+const REGIONS: [&str; 3] = ["east", "south", "west"];
+/// The time in which the shards spread, before the measurement.
+const SETTLING: Duration = Duration::from_secs(20);
+const MEASURED: Duration = Duration::from_secs(20);
+const ASK_EVERY: Duration = Duration::from_millis(250);
+/// Far longer than a cluster needs to form.
+const PATIENCE: Duration = Duration::from_mins(5);
+
+static IDLERS: Name<Idler> = Name::new("idlers");
+
+#[actor]
+#[derive(Default)]
+struct Idler;
+
+#[actor]
+impl Idler {}
+
+/// Runs a node until the driver ends. Prints a line when it sees this many members.
+pub async fn node(file: &Path, nodes: usize) -> Outcome {
+    die_with_the_parent()?;
+    let builder = Cluster::builder(Config::load(file)?).keyed(IDLERS, |_| Idler::spec());
+    let cluster = builder.join().await?;
+    while cluster.members().await.len() < nodes {
+        tokio::time::sleep(ASK_EVERY).await;
+    }
+    println!("complete");
+    Ok(cluster.run().await?)
+}
+
+/// Starts the nodes with their files in `dir`, and prints what they cost.
+pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
+    let mut ports = Ports::new();
+    let addresses: Vec<_> = (0..nodes).map(|_| ports.take()).collect::<Result<_, _>>()?;
+    let begun = Instant::now();
+    let children = (0..nodes).map(|node| spawn(dir, node, &addresses));
+    let mut children: Vec<_> = children.collect::<Outcome<_>>()?;
+    for child in &mut children {
+        let mut lines = BufReader::new(child.stdout.as_mut().ok_or("no stdout")?).lines();
+        let line = tokio::time::timeout(PATIENCE, lines.next_line()).await??;
+        line.ok_or("a node has ended")?;
+    }
+    let formed = begun.elapsed().as_secs_f64();
+    println!("each of {nodes} nodes has seen all others {formed:.1} s after the first start");
+
+    tokio::time::sleep(SETTLING).await;
+    let before: Vec<_> = children.iter().map(busy_time).collect::<Outcome<_>>()?;
+    tokio::time::sleep(MEASURED).await;
+    let mut costs = Vec::new();
+    for (child, before) in children.iter().zip(before) {
+        let busy = busy_time(child)?.saturating_sub(before);
+        costs.push([100.0 * busy.div_duration_f64(MEASURED), megabytes(child)?]);
+    }
+    let (voters, others) = costs.split_at(VOTERS);
+    for (name, costs) in [("voter", voters), ("node without a vote", others)] {
+        let [(cpu, cpu_max), (memory, memory_max)] =
+            [0, 1].map(|at| mean_and_max(costs.iter().map(|it| it[at])));
+        println!(
+            "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.0} MB (at most {memory_max:.0})"
+        );
+    }
+    Ok(())
+}
+
+fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
+    let data = dir.join(format!("n{node}"));
+    let mut text = format!(
+        "cluster.name = 'many'\n\
+         node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n",
+        REGIONS[node % REGIONS.len()],
+        addresses[node],
+        data.display(),
+    );
+    for (first, region) in REGIONS.iter().enumerate() {
+        let voters = (first..VOTERS).step_by(REGIONS.len());
+        let named = voters.map(|it| (format!("n{it}"), addresses[it].to_string()));
+        let (names, contacts): (Vec<_>, Vec<_>) = named.unzip();
+        writeln!(
+            text,
+            "[regions.{region}]\nvoters = {}\ninitial_voters = {names:?}\n\
+             discovery = {{ method = 'fixed', nodes = {contacts:?} }}",
+            names.len(),
+        )?;
+    }
+    let file = data.with_extension("toml");
+    fs::write(&file, text)?;
+    Ok(Command::new(std::env::current_exe()?)
+        .arg("node")
+        .arg(file)
+        .arg(addresses.len().to_string())
+        .stdout(Stdio::piped())
+        .stderr(File::create(data.with_extension("log"))?)
+        .kill_on_drop(true)
+        .spawn()?)
+}
+
+/// Returns the time for which the present threads of a node have run.
+fn busy_time(child: &Child) -> Outcome<Duration> {
+    let id = child.id().ok_or("a node has ended")?;
+    let threads = fs::read_dir(format!("/proc/{id}/task"))?.flatten();
+    let nanos = threads.filter_map(|it| {
+        let counts = fs::read_to_string(it.path().join("schedstat")).ok()?;
+        counts.split(' ').next()?.parse::<u64>().ok()
+    });
+    let nanos = nanos.reduce(|sum, it| sum + it);
+    Ok(Duration::from_nanos(
+        nanos.ok_or("the kernel has no schedstat")?,
+    ))
+}
+
+/// Returns the resident memory of a node, with the code that all nodes share.
+fn megabytes(child: &Child) -> Outcome<f64> {
+    let id = child.id().ok_or("a node has ended")?;
+    let status = fs::read_to_string(format!("/proc/{id}/status"))?;
+    let line = status.lines().find_map(|it| it.strip_prefix("VmRSS:"));
+    let kibibytes = line.and_then(|it| it.split_whitespace().next());
+    Ok(kibibytes.ok_or("a node has ended")?.parse::<f64>()? * 1024.0 / 1e6)
+}
+
+fn mean_and_max(values: impl ExactSizeIterator<Item = f64> + Clone) -> (f64, f64) {
+    let mean = values.clone().sum::<f64>() / values.len() as f64;
+    (mean, values.fold(0.0, f64::max))
+}
