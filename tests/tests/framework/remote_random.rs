@@ -97,7 +97,8 @@ fn a_frame_that_is_kept_stays_whole_while_later_ones_reuse_buffers() {
         }
     };
     let sent: Vec<_> = (0..1000).map(request).collect();
-    let (bytes, mut incoming) = (encode(&sent), Incoming::new());
+    let bytes = sent.chunks(10).map(encode).collect::<Vec<_>>().concat();
+    let mut incoming = Incoming::new();
     let (mut rest, mut expected, mut kept) = (&bytes[..], sent.iter(), Vec::new());
     while !rest.is_empty() {
         let piece = [1 + dice.below(RECEIVE_BYTES), usize::MAX][dice.below(2)];
