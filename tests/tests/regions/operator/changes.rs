@@ -184,8 +184,13 @@ async fn a_singleton_goes_back_to_its_preferred_region_only_if_its_file_says_so(
     cluster.restart("east").await.expect("it starts");
     until_it_says(west, "history counter", "went back to a preferred region").await;
     assert!(begun.elapsed() >= Duration::from_secs(2));
-    let places = until("both holders", async || holders(west.config_file()).await).await;
+    // The command may ask a node that has not heard of the move yet.
     let is_home = |(name, place): &(String, String)| (name.clone(), place == "east/n0");
+    let has_moved = async || {
+        let places = holders(west.config_file()).await?;
+        places.iter().any(|it| is_home(it).1).then_some(places)
+    };
+    let places = until("a holder in east", has_moved).await;
     let expected = [
         ("global/counter".to_owned(), true),
         ("global/stays".to_owned(), false),

@@ -33,7 +33,7 @@ impl Till {
 
     pub async fn add(&mut self, more: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0 += more;
-        cx.save(&self.0).await?;
+        cx.save_with_reply(&self.0).await?;
         Ok(self.0)
     }
 }
@@ -148,7 +148,10 @@ async fn add(node: &Cluster, more: u64) -> [u64; 2] {
         .iter_mut()
         .zip([node.singleton(TILL), node.keyed(TILLS).get("a")])
     {
-        let adds = async || till.add(more).once(key.clone()).await.ok()?.ok();
+        let adds = async || {
+            let reply = till.add(more).once(key.clone()).await;
+            reply.inspect_err(|it| println!("{it}")).ok()?.ok()
+        };
         *count = until("a saved count", adds).await;
     }
     counts
