@@ -28,6 +28,7 @@ use super::raft::rpc_server::RpcServer;
 use super::raft::state::StateMachine;
 use super::raft::{Freed, Raft, Types, Vote, quietly};
 use super::record_requests::RecordQueue;
+use super::seats;
 use super::settings::RaftTiming;
 use super::status::{self, ReplicaStatus, Role};
 use super::transport::{RaftTransport, RpcKind};
@@ -148,6 +149,8 @@ impl RegionStore {
             Arc::clone(&rpc_server),
             timing,
         )));
+        let changes = seats::finish_changes(raft.clone(), timing.election_max);
+        tasks.spawn(quietly(changes));
         let inner = StoreInner {
             group,
             id,

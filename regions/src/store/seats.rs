@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
-use openraft::{ChangeMembers, Instant};
+use openraft::metrics::RaftServerMetrics;
+use openraft::{ChangeMembers, Instant, ServerState};
 
 use crate::id::{RaftId, RaftNode};
 use crate::lease::VoterRow;
 
 use super::error::GroupError;
-use super::raft::{Types, quietly};
+use super::raft::{Raft, Types, quietly};
 use super::region_store::{RegionStore, StoreInner, stop_cause};
 use super::status::Role;
 use super::voters::{self, VoterChange};
@@ -174,16 +175,22 @@ impl RegionStore {
         is_long.then(|| self.answered_within(replace_after))
     }
 
-    /// Returns the voters, as this leader sees them.
+    /// Returns the voters, as this leader sees them. During a change these are the former voters:
+    /// the group needs a majority of them until the change has ended.
     pub(super) fn voters(&self) -> Vec<VoterRow> {
         let answering = self.answering();
-        let voters = self.status().voters.into_iter();
-        let voter = |(id, node): (RaftId, RaftNode)| VoterRow {
-            node: node.name,
-            leads: id == self.inner.id,
-            answers: answering.contains(&id),
+        let metrics = self.inner.raft.server_metrics();
+        let metrics = metrics.borrow_watched();
+        let committed = metrics.committed_membership_config.membership();
+        let voter = |id: &RaftId| {
+            Some(VoterRow {
+                node: committed.get_node(id)?.name.clone(),
+                leads: *id == self.inner.id,
+                answers: answering.contains(id),
+            })
         };
-        voters.map(voter).collect()
+        let former = committed.get_joint_config().first();
+        former.into_iter().flatten().filter_map(voter).collect()
     }
 
     /// Makes another voter the leader, if this replica leads and another one answers. Call it
@@ -215,6 +222,31 @@ impl RegionStore {
             });
             // If the other voter does not take over in time, the region elects a leader as usual.
             drop(tokio::time::timeout(self.inner.timing.election_min, follows).await);
+        }
+    }
+}
+
+/// Ends each change of the voters that has stayed half done for `patience`, while this replica
+/// leads. A change takes two entries, and a timeout or a new leader can come between them. The
+/// group would then need a majority of the former voters for ever.
+pub(super) async fn finish_changes(raft: Raft, patience: Duration) {
+    let mut metrics = raft.server_metrics();
+    let half_done = |metrics: &RaftServerMetrics<Types>| {
+        let voters = &metrics.membership_config;
+        let is_joint = voters.membership().get_joint_config().len() > 1;
+        (is_joint && metrics.state == ServerState::Leader).then(|| *voters.log_id())
+    };
+    loop {
+        let change = half_done(&metrics.borrow_watched());
+        if change.is_some() {
+            tokio::time::sleep(patience).await;
+            if change == half_done(&metrics.borrow_watched()) {
+                let nothing_more = ChangeMembers::AddVoterIds(BTreeSet::new());
+                // After an error the change is still half done, and the loop tries again.
+                drop(raft.change_membership(nothing_more, false).await);
+            }
+        } else if metrics.changed().await.is_err() {
+            return;
         }
     }
 }

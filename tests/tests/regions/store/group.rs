@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate_regions::formation::FormedGroup;
 use quorate_regions::id::NodeName;
-use quorate_regions::lease::{Outcome, Reply};
+use quorate_regions::lease::{Outcome, Reply, Request, RequestKind};
 use quorate_regions::store::{Admission, GroupError, RaftId, RaftTiming, RegionStore, Role};
 
 use super::region::{
@@ -168,6 +168,62 @@ async fn a_node_takes_the_seat_of_a_voter_that_stays_silent() {
     let back = region.start(&name).await;
     assert_eq!(ask(lost.id(), name).await, Ok(Admission::Learner));
     wait_until_caught_up(&back, &leader).await;
+}
+
+/// Asks for a seat, and gives up as soon as the leader has begun to change the voters.
+async fn ask_and_give_up(leader: &RegionStore, id: RaftId, name: &NodeName, voters_max: usize) {
+    let asks = async {
+        loop {
+            drop(leader.admit(id, raft_node(name), voters_max, TIMEOUT).await);
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::select! {
+        biased;
+        _ = wait_for_status(leader, "the change", |it| it.voters.contains_key(&id)) => {}
+        () = asks => {}
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_change_of_the_voters_ends_also_when_nobody_waits_for_it() {
+    let mut region = Region::of_three(fast_timing()).await;
+    let leader = region.leader().await;
+    let former = region.others(&leader).remove(0);
+    let name = region.name_of(&former);
+    region.wipe(&name).await;
+    let (id, _back) = join(&mut region, &leader, &name).await;
+    ask_and_give_up(&leader, id, &name, 3).await;
+    wait_for_status(&leader, "the end of the change", |status| {
+        !status.voters.contains_key(&former.id())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_voter_is_not_reported_while_the_old_ones_are_needed() {
+    let mut region = Region::of_three(fast_timing()).await;
+    let (leader, name) = (region.leader().await, node("d"));
+    let (id, extra) = join(&mut region, &leader, &name).await;
+    let admitted = leader.admit(id, raft_node(&name), 3, TIMEOUT).await;
+    assert_eq!(admitted, Ok(Admission::Learner));
+    wait_until_caught_up(&extra, &leader).await;
+    // Without these two the change cannot commit.
+    for other in region.others(&leader).iter().filter(|it| it.id() != id) {
+        let other = region.name_of(other);
+        region.stop(&other).await;
+    }
+    ask_and_give_up(&leader, id, &name, 5).await;
+    let request = Request {
+        kind: RequestKind::Members,
+        ..claim_request(1, "x")
+    };
+    let answer = leader.handle_request(&request, TIMEOUT).await.unwrap();
+    let Reply::Members { voters, .. } = answer.reply else {
+        panic!("{answer:?}");
+    };
+    let voters: Vec<_> = voters.iter().map(|it| it.node.as_str()).collect();
+    assert_eq!(voters, ["a", "b", "c"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
