@@ -7,6 +7,7 @@ pub mod crash_storm;
 pub mod event_counter;
 pub mod frames;
 pub mod log_capture;
+pub mod ports;
 pub mod processor_share;
 pub mod test_process;
 #[cfg(feature = "regions")]

@@ -1,12 +1,13 @@
 //! A cluster of three regions on this machine, for tests that start its nodes.
 
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use quorate_regions::Config;
 use tempfile::TempDir;
 
 use crate::PATIENCE;
+use crate::ports::free_address;
 
 /// The names of the regions. Node `n` is in region `n % 3`.
 pub const REGIONS: [&str; 3] = ["east", "south", "west"];
@@ -28,11 +29,8 @@ pub struct ThreeRegions {
 impl ThreeRegions {
     /// Prepares a cluster of up to this many nodes, and starts none.
     pub fn new(nodes: usize) -> Self {
-        let bind = |_| TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let held: Vec<_> = (0..nodes).map(bind).collect();
-        let addresses = held.iter().map(TcpListener::local_addr);
         Self {
-            addresses: addresses.map(|it| it.expect("a bound address")).collect(),
+            addresses: (0..nodes).map(|_| free_address()).collect(),
             dir: tempfile::tempdir().expect("a directory"),
             term: TERM,
         }

@@ -1,7 +1,7 @@
 //! `add-region`, `remove-region` and `set-scope`, with nodes in this process.
 
 use std::fmt::Write as _;
-use std::net::{SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use quorate::prelude::*;
@@ -9,6 +9,7 @@ use quorate_regions::cli::Exit;
 use quorate_regions::config::DiscoveryConfig;
 use quorate_regions::{Cluster, Config, JoinError};
 use tempfile::TempDir;
+use tests::ports::free_address;
 use tests::test_process::TestProcess;
 use tests::three_regions::until;
 use tokio::task::JoinHandle;
@@ -48,10 +49,8 @@ struct Site {
 
 impl Site {
     fn new(settings: &'static str) -> Self {
-        let held = NAMES.map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port"));
-        let addresses = held.iter().map(|it| it.local_addr().expect("it is bound"));
         Self {
-            addresses: addresses.collect(),
+            addresses: NAMES.map(|_| free_address()).into(),
             dir: tempfile::tempdir().expect("a directory"),
             settings,
         }
