@@ -1,20 +1,17 @@
 //! Opens data of format 2 with the present crates: records, reminders and lifetimes.
 
-use std::fmt::Debug;
 use std::fs::{self, File};
-use std::time::Duration;
 
 use tokio::task::JoinSet;
 
+mod common;
 /// The program that stored the data. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../data/format_2.rs"]
 mod stored;
 
+use common::{PATIENCE, becomes};
 use stored::{BOARD, BUSY_SAVES, IMPORTERS, KEYS, LARGE_BYTES, NOTES};
-
-/// Far longer than any step takes.
-const PATIENCE: Duration = Duration::from_mins(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn records_reminders_and_lifetimes_of_killed_regions_open() {
@@ -64,17 +61,4 @@ async fn records_reminders_and_lifetimes_of_killed_regions_open() {
     let importer = nodes[0].supervisor(IMPORTERS).get("feed");
     let progress = ("https://feed.example".to_owned(), 7);
     becomes(progress, async || importer.progress().await.ok()).await;
-}
-
-/// Repeats a question until it has this answer.
-async fn becomes<T: Debug + PartialEq>(expected: T, question: impl AsyncFn() -> Option<T>) {
-    let (expected, mut last) = (Some(expected), None);
-    let answered = async {
-        while last != expected {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-            last = question().await;
-        }
-    };
-    drop(tokio::time::timeout(PATIENCE, answered).await);
-    assert_eq!(last, expected);
 }

@@ -1,24 +1,22 @@
 //! Moves the data of released versions into regions that are added, and takes the first ones away.
 
 use std::ffi::OsString;
-use std::fmt::{Debug, Write as _};
+use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::path::Path;
-use std::time::Duration;
 
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::{Cluster, ClusterBuilder, Config};
 use tokio::task::JoinSet;
 
+mod common;
 /// The programs that stored the data. Their actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../data/format_2.rs"]
 mod stored;
 
+use common::{PATIENCE, becomes};
 use stored::program::{self, CARTS, CUSTOMERS, FEEDS, IMPORTERS, INVOICES, ORDERS};
-
-/// Far longer than any step takes.
-const PATIENCE: Duration = Duration::from_mins(5);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_region_that_was_left_grows() {
@@ -160,17 +158,4 @@ fn text_of(config: &Config) -> String {
         );
     }
     text
-}
-
-/// Repeats a question until it has this answer.
-async fn becomes<T: Debug + PartialEq>(expected: T, question: impl AsyncFn() -> Option<T>) {
-    let (expected, mut last) = (Some(expected), None);
-    let answered = async {
-        while last != expected {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-            last = question().await;
-        }
-    };
-    drop(tokio::time::timeout(PATIENCE, answered).await);
-    assert_eq!(last, expected);
 }
