@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 26] = [
+const PURE: [&str; 27] = [
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
@@ -34,6 +34,7 @@ const PURE: [&str; 26] = [
     "framework/src/remote/frame",
     "framework/src/remote/handshake",
     "framework/src/remote/header",
+    "framework/src/remote/series",
     "framework/src/remote/session",
     "framework/src/message/shape",
     "regions/src/config/check",

@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 
 use super::driver;
 use super::frame::{FrameError, Kind};
+use super::handshake::Features;
 use super::handshake::{self, Hello, HelloError};
 use super::open_session::SessionLink;
 use super::peer::Peer;
@@ -25,7 +26,6 @@ use super::tcp::{self, HelloIoError};
 use super::tls::Tls;
 use crate::actor::system::System;
 use crate::id::NodeId;
-use crate::message::form::Form;
 
 /// How much later the next address of a node is tried.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -227,9 +227,9 @@ impl System {
                 addr,
                 node,
                 connection,
-                ref_form,
+                features,
             } = connect_first(&system, addrs, &options).await?;
-            let ready = std::future::ready(Ok((connection, ref_form)));
+            let ready = std::future::ready(Ok((connection, features)));
             let session = driver::open(&system, node, options.heartbeat, ready, ());
             session.session().align_pings(*PINGS_FROM);
             let session = SessionLink::new(session);
@@ -245,7 +245,7 @@ pub(super) struct Connected {
     addr: SocketAddr,
     pub(super) node: NodeId,
     pub(super) connection: Connection,
-    pub(super) ref_form: Form,
+    pub(super) features: Features,
 }
 
 /// Connects to the first of a node's addresses that answers.
@@ -303,7 +303,7 @@ async fn connect(
     );
     let exchanged = exchange_hellos(addr, &ours, &options.tls);
     let exchanged = tokio::time::timeout(options.timeout, exchanged).await;
-    let (connection, theirs, ref_form) =
+    let (connection, theirs, features) =
         exchanged.map_err(|_| ConnectError::Timeout { addr })??;
     let info = PeerInfo {
         node: theirs.node.clone(),
@@ -323,7 +323,7 @@ async fn connect(
         addr,
         node,
         connection,
-        ref_form,
+        features,
     })
 }
 
@@ -332,7 +332,7 @@ async fn exchange_hellos(
     addr: SocketAddr,
     ours: &Hello,
     tls: &OptionalTls,
-) -> Result<(Connection, Hello, Form), ConnectError> {
+) -> Result<(Connection, Hello, Features), ConnectError> {
     let io = |source| ConnectError::from_io(addr, source);
     let refused = |source| ConnectError::Refused { addr, source };
     let stream = TcpStream::connect(addr).await.map_err(io)?;
@@ -349,7 +349,7 @@ async fn exchange_hellos(
         Ok((Kind::HelloAck, body)) => {
             let (theirs, _version) = handshake::judge_ack(ours, &body).map_err(refused)?;
             connection.detach().map_err(io)?;
-            Ok((connection, theirs, handshake::ref_form(&body)))
+            Ok((connection, theirs, Features::of(&body)))
         }
         Ok((Kind::HelloRefused, body)) => Err(refused(handshake::read_refusal(ours, &body))),
         Ok(_) | Err(HelloIoError::Unexpected(_)) => Err(refused(HelloError::Malformed)),

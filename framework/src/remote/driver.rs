@@ -22,6 +22,7 @@ use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::sync::Notify;
 
 use super::frame::{Frame, Outcome, Refused, RequestHead};
+use super::handshake::Features;
 use super::incoming::Incoming;
 use super::open_session::{DriverHandles, FLUSH_TIMEOUT, OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Heartbeat, Pulse};
@@ -36,7 +37,6 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
-use crate::message::form::Form;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -65,7 +65,7 @@ pub(crate) fn open<P: Send + 'static>(
     system: &System,
     peer: NodeId,
     heartbeat: Heartbeat,
-    connection: impl Future<Output = io::Result<(Connection, Form)>> + Send + 'static,
+    connection: impl Future<Output = io::Result<(Connection, Features)>> + Send + 'static,
     permit: P,
 ) -> Arc<OpenSession> {
     let session = OpenSession::new(peer, heartbeat, Instant::now());
@@ -78,8 +78,8 @@ pub(crate) fn open<P: Send + 'static>(
             connected = connection => connected,
             () = session.until_flushed() => Err(io::ErrorKind::TimedOut.into()),
         };
-        let attached = connected.and_then(|(mut connection, ref_form)| {
-            session.set_ref_form(ref_form);
+        let attached = connected.and_then(|(mut connection, features)| {
+            session.set_features(features);
             connection.attach()?;
             Ok(connection)
         });

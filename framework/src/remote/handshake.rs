@@ -32,6 +32,8 @@ const FIXED_BYTES: usize = 32;
 const FEATURES_AT: usize = 20;
 /// The feature of an end that reads refs with names.
 const REF_NAMES: u8 = 1;
+/// The feature of an end that reads series of casts.
+const SERIES: u8 = 2;
 
 /// One end's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -95,17 +97,31 @@ impl Hello {
     }
 }
 
-/// Says in the body of a `Hello` or a `HelloAck` that this end reads refs with names (rule W40).
+/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (rules W40 and W46).
 pub(super) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
-    body[FEATURES_AT] |= REF_NAMES;
+    body[FEATURES_AT] |= REF_NAMES | SERIES;
     body
 }
 
-/// Returns the form in which the sender of this `Hello` or `HelloAck` reads refs.
-pub(super) fn ref_form(body: &[u8]) -> Form {
-    match body.get(FEATURES_AT) {
-        Some(features) if features & REF_NAMES != 0 => Form::Message,
-        _ => Form::Address,
+/// The optional parts of the protocol that a peer reads.
+#[derive(Clone, Copy)]
+pub(crate) struct Features {
+    pub(super) ref_form: Form,
+    pub(super) reads_series: bool,
+}
+
+impl Features {
+    /// Returns the features of the sender of this `Hello` or `HelloAck`.
+    pub(super) fn of(body: &[u8]) -> Self {
+        let has = |feature| body.get(FEATURES_AT).is_some_and(|it| it & feature != 0);
+        Self {
+            ref_form: if has(REF_NAMES) {
+                Form::Message
+            } else {
+                Form::Address
+            },
+            reads_series: has(SERIES),
+        }
     }
 }
 

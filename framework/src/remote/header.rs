@@ -151,6 +151,8 @@ pub enum FrameError {
         /// The frame's kind.
         kind: Kind,
     },
+    /// A series is a call, is empty, or ends inside one of its casts.
+    Series,
     /// The stream ended inside a frame.
     Truncated {
         /// Bytes of the unfinished frame that had arrived.
@@ -205,6 +207,7 @@ impl std::fmt::Display for FrameError {
                 )
             }
             Self::Text { kind } => write!(f, "a text in a {kind:?} frame is not valid"),
+            Self::Series => f.write_str("a frame is not a valid series of casts"),
             Self::Truncated { arrived } => {
                 write!(
                     f,

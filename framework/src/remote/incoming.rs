@@ -19,6 +19,7 @@ use bytes::{Buf, Bytes};
 use rkyv::util::AlignedVec;
 
 use super::frame::{Frame, FrameError, FrameHeader, HEADER_BYTES};
+use super::series::{self, ReceivedSeries};
 
 /// The most bytes of one read, unless a frame is longer.
 pub const RECEIVE_BYTES: usize = 64 << 10;
@@ -39,6 +40,8 @@ pub struct Incoming {
     /// Bytes that were taken from the buffer and not parsed yet: whole frames, and perhaps the
     /// start of one more. The buffer is empty until they are parsed or put back.
     chunk: Bytes,
+    /// The rest of a series, which comes before `chunk`.
+    series: Option<ReceivedSeries>,
     /// The error at which the stream stopped to consist of frames.
     failed: Option<FrameError>,
     is_protected: bool,
@@ -78,6 +81,7 @@ impl Incoming {
             buffer: fresh(FIRST_BYTES),
             filled: 0,
             chunk: Bytes::new(),
+            series: None,
             failed: None,
             is_protected: false,
             spare: Arc::default(),
@@ -131,9 +135,12 @@ impl Incoming {
         if let Some(error) = &self.failed {
             return Err(error.clone());
         }
-        let frame = self.parse_first();
+        let frame = match self.series {
+            Some(_) => self.take_cast(),
+            None => self.parse_first(),
+        };
         if let Err(error) = &frame {
-            self.chunk = Bytes::new();
+            (self.series, self.chunk) = (None, Bytes::new());
             self.filled = 0;
             self.failed = Some(error.clone());
         }
@@ -168,9 +175,25 @@ impl Incoming {
         if !self.is_protected {
             header.check_body(padded)?;
         }
-        let frame = Frame::parse(header.kind, &padded[..header.length], &self.chunk)?;
+        let body = &padded[..header.length];
+        let is_series = series::is_series(body);
+        let frame = Frame::parse(header.kind, body, &self.chunk)?;
         self.chunk.advance(header.frame_bytes());
-        Ok(Some(frame))
+        match frame {
+            Frame::Request { head, archive } if is_series => {
+                let rest = archive;
+                self.series = Some(ReceivedSeries { head, rest });
+                self.take_cast()
+            }
+            frame => Ok(Some(frame)),
+        }
+    }
+
+    #[inline]
+    fn take_cast(&mut self) -> Result<Option<Frame>, FrameError> {
+        let cast = self.series.as_mut().map(ReceivedSeries::take);
+        self.series.take_if(|it| it.rest.is_empty());
+        cast.transpose()
     }
 
     /// Moves the bytes that have arrived to `chunk`.

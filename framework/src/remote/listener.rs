@@ -369,8 +369,8 @@ async fn open_session(
 ) -> Result<(), HelloIoError> {
     let accepted = Connection::accept(stream, &shared.options.tls).await;
     let mut connection = accepted.map_err(HelloIoError::Io)?;
-    let (theirs, ref_form) = match tcp::read_hello(&mut connection).await? {
-        (Kind::Hello, body) => (Hello::from_bytes(&body), handshake::ref_form(&body)),
+    let (theirs, features) = match tcp::read_hello(&mut connection).await? {
+        (Kind::Hello, body) => (Hello::from_bytes(&body), handshake::Features::of(&body)),
         (kind, _) => return Err(HelloIoError::Unexpected(kind)),
     };
     let node = theirs.as_ref().ok().map(|theirs| theirs.node.clone());
@@ -387,7 +387,7 @@ async fn open_session(
                 &admitted.system,
                 admitted.peer,
                 heartbeat,
-                std::future::ready(Ok((connection, ref_form))),
+                std::future::ready(Ok((connection, features))),
                 Some(admitted.permit),
             );
             let session = SessionLink::new(session);

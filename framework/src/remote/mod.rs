@@ -72,6 +72,7 @@ mod peer;
 mod peer_check;
 pub(crate) mod refs;
 mod refusal_log;
+mod series;
 pub mod session;
 mod socket;
 mod tcp;

@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
+use super::handshake::Features;
 use super::open_session::SessionLink;
 use super::refs::Resolvers;
 use super::session::Heartbeat;
@@ -23,7 +24,6 @@ use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
-use crate::message::form::Form;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The most sessions of one system that refs in messages lead through. A ref to a further node
@@ -196,7 +196,7 @@ async fn connect(
     system: System,
     finder: NodeFinder,
     node: NodeId,
-) -> io::Result<(Connection, Form)> {
+) -> io::Result<(Connection, Features)> {
     let failed = |why: &str| {
         system.nodes().log_unreachable(&node, why);
         Err(io::ErrorKind::NotConnected.into())
@@ -208,9 +208,9 @@ async fn connect(
         Ok(Connected {
             node: reached,
             connection,
-            ref_form,
+            features,
             ..
-        }) if reached == node => Ok((connection, ref_form)),
+        }) if reached == node => Ok((connection, features)),
         Ok(_) => failed("it was restarted, and its former actors are gone"),
         Err(error) => failed(&error.to_string()),
     }

@@ -16,6 +16,7 @@ use tokio::sync::{Notify, oneshot, watch};
 
 use super::convert;
 use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, RequestHead};
+use super::handshake::Features;
 use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::writer::Writer;
@@ -120,12 +121,15 @@ impl OpenSession {
         self.fallback.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes the form in which the peer reads refs, before the first frame is written.
-    pub(super) fn set_ref_form(&self, form: Form) {
-        let mut outgoing = self.outgoing();
+    /// Notes the features of the peer, before the first frame is written.
+    pub(super) fn set_features(&self, features: Features) {
+        let (mut outgoing, form) = (self.outgoing(), features.ref_form);
         let fallback = std::mem::take(&mut *self.fallback());
         if self.ref_form.set(form).is_ok() && form == Form::Address {
             *outgoing = fallback;
+        }
+        if features.reads_series {
+            outgoing.allow_series();
         }
     }
 
@@ -230,7 +234,10 @@ impl OpenSession {
         let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| IN_BATCH_BYTES_MAX);
         let mut in_batch =
             |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, length_max));
-        let appended = self.append(|outgoing| head.append(outgoing, &mut in_batch));
+        let appended = self.append(|outgoing| match (head, form) {
+            (Head::Request(head), Some(_)) => outgoing.short_request(head, &mut in_batch),
+            _ => head.append(outgoing, &mut in_batch),
+        });
         let form = match (appended, form) {
             (Err(AppendError::Encode(error)), Some(form)) if error.too_long().is_some() => form,
             (appended, _) => return appended.map_err(SendError::from),

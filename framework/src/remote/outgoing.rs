@@ -14,6 +14,7 @@
 use rkyv::util::AlignedVec;
 
 use super::frame::{FRAME_ALIGN, Frame, FrameHeader, HEADER_BYTES, Kind, Reply, RequestHead};
+use super::series::{self, PREFIX_BYTES, SERIES_BYTES};
 
 /// Requests and replies are refused while this many bytes wait for one peer: 16 MiB.
 pub const OUTGOING_BYTES_MAX: usize = 16 << 20;
@@ -44,6 +45,11 @@ pub struct Outgoing {
     /// Bytes that the writer has taken and not brought back.
     in_flight: usize,
     is_protected: bool,
+    writes_series: bool,
+    /// The head of the last frame of the batch, if a series may follow it or go on.
+    last_cast: Option<RequestHead>,
+    /// The offset of the last frame of the batch, if that is a series without its header.
+    open_series: Option<usize>,
 }
 
 impl Outgoing {
@@ -55,6 +61,11 @@ impl Outgoing {
     /// Leaves out the checksums of bodies from now on, because TLS protects the bytes (rule W4).
     pub fn protect(&mut self) {
         self.is_protected = true;
+    }
+
+    /// Lets casts share a frame from now on, because the peer reads that (rule W46).
+    pub(super) fn allow_series(&mut self) {
+        self.writes_series = true;
     }
 
     /// Returns the bytes that wait or are being written.
@@ -72,6 +83,41 @@ impl Outgoing {
         encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
     ) -> Result<(), AppendError<E>> {
         self.append(Kind::Request, &head.to_bytes(), OUTGOING_BYTES_MAX, encode)
+    }
+
+    /// As [`request`](Self::request), for an archive that is far shorter than the longest body. A
+    /// cast that follows one with the same head joins a series.
+    #[inline]
+    pub(super) fn short_request<E>(
+        &mut self,
+        head: &RequestHead,
+        encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
+    ) -> Result<(), AppendError<E>> {
+        if self.last_cast.as_ref() != Some(head) {
+            self.request(head, encode)?;
+            self.last_cast = (self.writes_series && series::may_share(head)).then_some(*head);
+            return Ok(());
+        }
+        if self.waiting_bytes() >= OUTGOING_BYTES_MAX {
+            return Err(AppendError::Overloaded);
+        }
+        let slot = Slot::new(&mut self.batch);
+        let frame_at = self.open_series.unwrap_or(slot.start);
+        if self.open_series.is_none() {
+            slot.batch.extend_from_slice(&[0; HEADER_BYTES]);
+            slot.batch.extend_from_slice(&series::head_bytes(head));
+        }
+        let prefix_at = slot.batch.len();
+        slot.batch.extend_from_slice(&[0; PREFIX_BYTES]);
+        encode(slot.batch).map_err(AppendError::Encode)?;
+        let length = (slot.batch.len() - prefix_at - PREFIX_BYTES) as u32;
+        slot.batch[prefix_at..][..4].copy_from_slice(&length.to_le_bytes());
+        slot.complete();
+        self.open_series = Some(frame_at);
+        if self.batch.len() - frame_at >= SERIES_BYTES {
+            self.end_series();
+        }
+        Ok(())
     }
 
     /// Appends a reply. `encode` writes the archive of the value.
@@ -104,6 +150,7 @@ impl Outgoing {
             spare = AlignedVec::new();
         }
         spare.clear();
+        self.end_casts();
         let batch = std::mem::replace(&mut self.batch, spare);
         self.in_flight += batch.len();
         batch
@@ -139,46 +186,74 @@ impl Outgoing {
         if self.waiting_bytes() >= waiting_bytes_max {
             return Err(AppendError::Overloaded);
         }
-        let mut slot = Slot {
-            start: self.batch.len(),
-            batch: &mut self.batch,
-            complete: false,
-        };
-        let body_at = slot.start + HEADER_BYTES;
+        self.end_casts();
+        let slot = Slot::new(&mut self.batch);
+        let frame_at = slot.start;
         slot.batch.extend_from_slice(&[0; HEADER_BYTES]);
         slot.batch.extend_from_slice(head);
         encode(slot.batch).map_err(AppendError::Encode)?;
-        let length = slot.batch.len() - body_at;
+        let length = slot.batch.len() - frame_at - HEADER_BYTES;
         if length > kind.body_bytes_max() {
             return Err(AppendError::TooLong { length });
         }
-        let padded_end = slot.batch.len().next_multiple_of(FRAME_ALIGN);
-        // A copy of a fixed length is a single instruction.
-        slot.batch.extend_from_slice(&[0; FRAME_ALIGN]);
-        slot.batch.resize(padded_end, 0);
-        let header = if self.is_protected {
+        slot.complete();
+        self.write_header(frame_at, kind, length);
+        Ok(())
+    }
+
+    /// Keeps the next cast from joining those before it.
+    #[inline]
+    fn end_casts(&mut self) {
+        self.last_cast = None;
+        self.end_series();
+    }
+
+    #[inline]
+    fn end_series(&mut self) {
+        if let Some(frame_at) = self.open_series.take() {
+            let length = self.batch.len() - frame_at - HEADER_BYTES;
+            self.write_header(frame_at, Kind::Request, length);
+        }
+    }
+
+    /// Writes the header of the last frame of the batch.
+    fn write_header(&mut self, frame_at: usize, kind: Kind, length: usize) {
+        let (header, padded) = self.batch[frame_at..].split_at_mut(HEADER_BYTES);
+        header.copy_from_slice(&if self.is_protected {
             FrameHeader::with_checksum(kind, length, 0)
         } else {
-            FrameHeader::build(kind, length, &slot.batch[body_at..])
-        };
-        slot.batch[slot.start..body_at].copy_from_slice(&header);
-        slot.complete = true;
-        Ok(())
+            FrameHeader::build(kind, length, padded)
+        });
     }
 }
 
-/// A frame under construction. Dropped before it is complete, it removes its bytes from the batch,
-/// also when `encode` panics.
+/// A frame or a cast under construction. Dropped before it is complete, it removes its bytes from
+/// the batch, also when `encode` panics.
 struct Slot<'a> {
     batch: &'a mut AlignedVec<16>,
     start: usize,
-    complete: bool,
+}
+
+impl<'a> Slot<'a> {
+    #[inline]
+    fn new(batch: &'a mut AlignedVec<16>) -> Self {
+        let start = batch.len();
+        Self { batch, start }
+    }
+
+    /// Pads the bytes, and leaves them in the batch.
+    #[inline]
+    fn complete(self) {
+        let padded_end = self.batch.len().next_multiple_of(FRAME_ALIGN);
+        // A copy of a fixed length is a single instruction.
+        self.batch.extend_from_slice(&[0; FRAME_ALIGN]);
+        self.batch.resize(padded_end, 0);
+        std::mem::forget(self);
+    }
 }
 
 impl Drop for Slot<'_> {
     fn drop(&mut self) {
-        if !self.complete {
-            self.batch.resize(self.start, 0);
-        }
+        self.batch.resize(self.start, 0);
     }
 }

@@ -47,6 +47,7 @@ pub mod remote_log;
 pub mod remote_nodes;
 pub mod remote_random;
 mod remote_refs;
+mod remote_series;
 pub mod remote_session;
 pub mod remote_tls;
 pub mod root_supervisor;
