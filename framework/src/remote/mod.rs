@@ -46,10 +46,11 @@
 //! refs, node_table                 refs in messages, and the sessions that they lead through
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
-//! driver, writer, open_session     the tasks of an open session, and what refs share with them
+//! driver, reader, writer           the tasks of an open session
+//! open_session                     the parts of a session that refs share with these tasks
 //! session, action, handshake       the protocol                                          (pure)
 //! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
-//! incoming, outgoing               the receive buffer and the send buffer                (pure)
+//! incoming, outgoing, series       the two buffers, and casts that share a frame         (pure)
 //! ```
 //!
 //! The pure modules read no clock and no socket. They are public for tests and tools; programs need
@@ -70,6 +71,7 @@ mod open_session;
 pub mod outgoing;
 mod peer;
 mod peer_check;
+mod reader;
 pub(crate) mod refs;
 mod refusal_log;
 mod series;
@@ -84,13 +86,13 @@ pub mod wire_format;
 mod writer;
 
 pub use self::connect::{ConnectError, ConnectOptions};
-pub use self::driver::FULL_MAILBOX_TIMEOUT;
 pub use self::handshake::HelloError;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};
 pub use self::node_table::{NodeFinder, SESSIONS_MAX};
 pub use self::open_session::FLUSH_TIMEOUT;
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
 pub use self::peer_check::{PeerCheck, PeerInfo};
+pub use self::reader::FULL_MAILBOX_TIMEOUT;
 pub use self::refs::ActorAddress;
 pub use self::session::{CloseReason, Heartbeat};
 #[cfg(feature = "tls")]
