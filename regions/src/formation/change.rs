@@ -18,6 +18,7 @@ use crate::lease::{
 };
 
 use super::change_steps::{ChangeObstacle, ChangeSend, ChangeStep, RegionGoal};
+use super::proposal::Proposal;
 
 /// The reports of the regions that have answered.
 pub type RegionReports = BTreeMap<RegionName, RegionReport>;
@@ -28,15 +29,6 @@ pub struct RegionChange {
     process: ProcessId,
     proposal: Option<Proposal>,
     mutations: Mutations,
-}
-
-#[derive(Debug)]
-struct Proposal {
-    /// The version that the proposed set follows.
-    current: ConfigVersion,
-    ballot: ConfigBallot,
-    /// The proposed set, once enough regions have promised. A ballot never gets another one.
-    next: Option<RegionSet>,
 }
 
 /// The goal, beside the newest set and the reports.
@@ -121,28 +113,14 @@ impl RegionChange {
         let highest = now.voters().filter_map(|(_, it)| it.vote.promised).max();
         let own = self.proposal.take();
         let last_round = own.as_ref().map_or(0, |it| it.ballot.round);
-        let own = own.filter(|it| it.current == now.set.version && highest <= Some(it.ballot));
+        let own = own.filter(|it| it.may_win(now.set.version, highest));
         // The set of an abandoned command, which nobody has accepted, must not replace `fresh`.
-        let own = own.filter(|it| fresh.is_none() || it.next.is_none() || it.next == fresh);
+        let own = own.filter(|it| it.next().zip(fresh.as_ref()).is_none_or(|(a, b)| a == b));
         let round = highest.map_or(0, |it| it.round).max(last_round);
-        let proposal = self.proposal.insert(own.unwrap_or(Proposal {
-            current: now.set.version,
-            ballot: ConfigBallot {
-                round: round.saturating_add(1),
-                proposer: self.process,
-            },
-            next: None,
-        }));
-        let ballot = proposal.ballot;
-        let promised = now.voters().map(|(_, it)| &it.vote);
-        let promised = promised.filter(|it| it.promised == Some(ballot));
-        if proposal.next.is_none() && promised.clone().count() >= now.quorum() {
-            let accepted = promised.filter_map(|it| it.accepted.as_ref());
-            let latest = accepted.max_by_key(|(ballot, _)| *ballot);
-            proposal.next = latest.map(|(_, set)| set.clone()).or(fresh);
-        }
-        let config = proposal.next.clone();
-        let kind = RequestKind::ProposeConfig { ballot, config };
+        let new = Proposal::after(round, now.set.version, self.process);
+        let proposal = self.proposal.insert(own.unwrap_or(new));
+        proposal.choose(now.voters().map(|(_, it)| &it.vote), now.quorum(), fresh);
+        let kind = proposal.request();
         ChangeStep::Send(now.voters().map(|it| lease(it, kind.clone())).collect())
     }
 }

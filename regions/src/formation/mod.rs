@@ -40,6 +40,7 @@ mod change_steps;
 mod cluster;
 mod contacts;
 mod message;
+mod proposal;
 mod region;
 mod replacement;
 mod state;

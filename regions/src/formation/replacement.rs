@@ -20,6 +20,7 @@ use crate::id::{ConfigVersion, ProcessId};
 use crate::lease::{Binding, ConfigBallot, RegionSet, RequestKind, Time, majority};
 
 use super::cluster::{ClusterCommand, ClusterFormation, RegionView};
+use super::proposal::Proposal;
 
 /// How many poll intervals another proposer has before this one takes over.
 const RIVAL_POLLS: u32 = 8;
@@ -29,16 +30,6 @@ const RIVAL_POLLS: u32 = 8;
 pub(super) struct Replacement {
     proposal: Option<Proposal>,
     rival: Option<(ConfigBallot, Time)>,
-}
-
-#[derive(Debug)]
-struct Proposal {
-    /// Version of the configuration that the proposed one follows.
-    current: ConfigVersion,
-    ballot: ConfigBallot,
-    /// The proposed configuration, as soon as a majority has promised the ballot. A ballot never
-    /// gets another one.
-    config: Option<RegionSet>,
 }
 
 impl ClusterFormation {
@@ -71,33 +62,20 @@ impl ClusterFormation {
         let next = newest.replacing(&own.region, own.group);
         let patience = poll_interval * RIVAL_POLLS;
         let process = self.settings.process;
-        let Some(Proposal { ballot, config, .. }) =
+        let Some(proposal) =
             self.replacement
                 .proposal(now, newest.version, promised, patience, process)
         else {
             return Vec::new();
         };
-        let ballot = *ballot;
-        let promised = using
-            .iter()
-            .filter(|view| view.vote.promised == Some(ballot));
-        if config.is_none() && promised.clone().count() >= needed {
-            let accepted = promised.filter_map(|view| view.vote.accepted.as_ref());
-            let latest = accepted.max_by_key(|(ballot, _)| *ballot);
-            *config = Some(latest.map_or(next, |(_, config)| config.clone()));
-        }
-        let accepted = config.clone().map(|config| (ballot, config));
-        let agreed = using
-            .iter()
-            .filter(|view| accepted.is_some() && view.vote.accepted == accepted);
-        match config {
-            Some(config) if agreed.count() >= needed => {
-                send(&using, &RequestKind::ActivateConfig(config.clone()))
-            }
-            config => {
-                let config = config.clone();
-                send(&using, &RequestKind::ProposeConfig { ballot, config })
-            }
+        proposal.choose(using.iter().map(|view| &view.vote), needed, Some(next));
+        let is_decided = |set: &&RegionSet| {
+            let own = Some((proposal.ballot, (*set).clone()));
+            using.iter().filter(|it| it.vote.accepted == own).count() >= needed
+        };
+        match proposal.next().filter(is_decided) {
+            Some(set) => send(&using, &RequestKind::ActivateConfig(set.clone())),
+            None => send(&using, &proposal.request()),
         }
     }
 }
@@ -113,18 +91,13 @@ impl Replacement {
         patience: Duration,
         proposer: ProcessId,
     ) -> Option<&mut Proposal> {
-        let is_current = |own: &Proposal| own.current == current && promised <= Some(own.ballot);
+        let is_current = |own: &Proposal| own.may_win(current, promised);
         if !self.proposal.as_ref().is_some_and(is_current) {
             if promised.is_some_and(|rival| now.since(self.known_since(now, rival)) < patience) {
                 return None;
             }
             let round = promised.map_or(0, |promised| promised.round);
-            let round = round.saturating_add(1);
-            self.proposal = Some(Proposal {
-                current,
-                ballot: ConfigBallot { round, proposer },
-                config: None,
-            });
+            self.proposal = Some(Proposal::after(round, current, proposer));
         }
         self.proposal.as_mut()
     }

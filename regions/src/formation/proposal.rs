@@ -1,0 +1,56 @@
+//! One ballot of the vote about the next set of regions (L28): the proposer's part of Paxos.
+
+use crate::id::{ConfigVersion, ProcessId};
+use crate::lease::{ConfigBallot, ConfigVote, RegionSet, RequestKind};
+
+#[derive(Debug)]
+pub(super) struct Proposal {
+    /// The version that the proposed set follows.
+    current: ConfigVersion,
+    pub(super) ballot: ConfigBallot,
+    /// The proposed set, once enough regions have promised. A ballot never gets another one.
+    next: Option<RegionSet>,
+}
+
+impl Proposal {
+    /// Creates a proposal whose ballot is higher than all of this round.
+    pub(super) fn after(round: u64, current: ConfigVersion, proposer: ProcessId) -> Self {
+        let round = round.saturating_add(1);
+        Self {
+            current,
+            ballot: ConfigBallot { round, proposer },
+            next: None,
+        }
+    }
+
+    /// Returns whether it follows `version`, and no region has promised a higher ballot.
+    pub(super) fn may_win(&self, version: ConfigVersion, promised: Option<ConfigBallot>) -> bool {
+        self.current == version && promised <= Some(self.ballot)
+    }
+
+    pub(super) fn next(&self) -> Option<&RegionSet> {
+        self.next.as_ref()
+    }
+
+    /// Chooses the set once `quorum` votes have promised the ballot: the latest one that any of
+    /// them has accepted, or else `fresh`.
+    pub(super) fn choose<'a>(
+        &mut self,
+        votes: impl Iterator<Item = &'a ConfigVote> + Clone,
+        quorum: usize,
+        fresh: Option<RegionSet>,
+    ) {
+        let promised = votes.filter(|it| it.promised == Some(self.ballot));
+        if self.next.is_none() && promised.clone().count() >= quorum {
+            let accepted = promised.filter_map(|it| it.accepted.as_ref());
+            let latest = accepted.max_by_key(|(ballot, _)| *ballot);
+            self.next = latest.map(|(_, set)| set.clone()).or(fresh);
+        }
+    }
+
+    /// Returns the request for promises, or for votes once the set is chosen.
+    pub(super) fn request(&self) -> RequestKind {
+        let (ballot, config) = (self.ballot, self.next.clone());
+        RequestKind::ProposeConfig { ballot, config }
+    }
+}
