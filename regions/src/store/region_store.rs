@@ -65,7 +65,8 @@ pub(super) struct StoreInner {
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
-    /// Sends heartbeats, submits record requests and shortens the log. Ends when this is dropped.
+    /// Sends heartbeats, submits record requests, shortens the log and ends changes of the voters.
+    /// Ends when this is dropped.
     _tasks: JoinSet<()>,
 }
 

@@ -2,16 +2,16 @@
 //! leader.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
 use openraft::metrics::RaftServerMetrics;
-use openraft::{ChangeMembers, Instant, ServerState};
+use openraft::{ChangeMembers, Instant, Precondition, ServerState};
 
 use crate::id::{RaftId, RaftNode};
-use crate::lease::VoterRow;
+use crate::lease::{VoterRow, majority};
 
 use super::error::GroupError;
 use super::raft::{Raft, Types, quietly};
@@ -84,16 +84,17 @@ impl RegionStore {
             return Err(GroupError::NotLeader(None));
         }
         let decide = || {
-            let voters = status
-                .borrow()
-                .voters
-                .iter()
-                .map(|(id, node)| (*id, node.name.clone()))
-                .collect();
+            let group = Arc::clone(&raft.server_metrics().borrow_watched().membership_config);
+            let [voters] = &group.membership().get_joint_config()[..] else {
+                return Err(GroupError::Busy);
+            };
+            let named = |id: &RaftId| Some((*id, group.membership().get_node(id)?.name.clone()));
+            let voters = voters.iter().filter_map(named).collect();
             let seats = (self.keep_their_seats(), voters_max);
-            voters::admit(&voters, &self.answering(), seats, id, &node.name)
+            let change = voters::admit(&voters, &self.answering(), seats, id, &node.name);
+            Ok((change, *group.log_id()))
         };
-        match decide() {
+        match decide()?.0 {
             VoterChange::AlreadyVotes => return Ok(Admission::Voter),
             VoterChange::NameInUse(former) => {
                 return Err(GroupError::NameInUse { id: former, node });
@@ -105,16 +106,20 @@ impl RegionStore {
                 .await
                 .map_err(change_error)?;
         }
-        if matches!(decide(), VoterChange::Replace(_)) {
+        if matches!(decide()?.0, VoterChange::Replace(_)) {
             self.caught_up(id).await?;
         }
-        match decide() {
+        let (change, last_membership_log_id) = decide()?;
+        match change {
             VoterChange::AlreadyVotes => Ok(Admission::Voter),
             VoterChange::NoVacancy => Ok(Admission::Learner),
             VoterChange::NameInUse(former) => Err(GroupError::NameInUse { id: former, node }),
             VoterChange::Replace(voters) => {
                 let change = ChangeMembers::ReplaceAllVoters(voters);
-                raft.change_membership(change, false)
+                let is_unchanged = Precondition::LastMembershipLogId {
+                    last_membership_log_id,
+                };
+                raft.change_membership_if(change, false, [is_unchanged])
                     .await
                     .map_err(change_error)?;
                 Ok(Admission::Voter)
@@ -175,22 +180,34 @@ impl RegionStore {
         is_long.then(|| self.answered_within(replace_after))
     }
 
-    /// Returns the voters, as this leader sees them. During a change these are the former voters:
-    /// the group needs a majority of them until the change has ended.
+    /// Returns the voters, as this leader sees them. During a change the group needs a majority of
+    /// the former voters and one of the next voters. Returns those that can lose fewer nodes.
     pub(super) fn voters(&self) -> Vec<VoterRow> {
         let answering = self.answering();
-        let metrics = self.inner.raft.server_metrics();
-        let metrics = metrics.borrow_watched();
-        let committed = metrics.committed_membership_config.membership();
+        let metrics = self.inner.raft.server_metrics().borrow_watched().clone();
+        let groups = [
+            &metrics.committed_membership_config,
+            &metrics.membership_config,
+        ];
+        let sets = groups.into_iter().flat_map(|group| {
+            let group = group.membership();
+            group.get_joint_config().iter().map(move |ids| (group, ids))
+        });
+        let spare = |ids: &BTreeSet<RaftId>| {
+            let count = ids.intersection(&answering).count();
+            count.cast_signed() - majority(ids.len()).cast_signed()
+        };
+        let Some((group, ids)) = sets.min_by_key(|(_, ids)| spare(ids)) else {
+            return Vec::new();
+        };
         let voter = |id: &RaftId| {
             Some(VoterRow {
-                node: committed.get_node(id)?.name.clone(),
+                node: group.get_node(id)?.name.clone(),
                 leads: *id == self.inner.id,
                 answers: answering.contains(id),
             })
         };
-        let former = committed.get_joint_config().first();
-        former.into_iter().flatten().filter_map(voter).collect()
+        ids.iter().filter_map(voter).collect()
     }
 
     /// Makes another voter the leader, if this replica leads and another one answers. Call it
@@ -242,8 +259,11 @@ pub(super) async fn finish_changes(raft: Raft, patience: Duration) {
             tokio::time::sleep(patience).await;
             if change == half_done(&metrics.borrow_watched()) {
                 let nothing_more = ChangeMembers::AddVoterIds(BTreeSet::new());
-                // After an error the change is still half done, and the loop tries again.
-                drop(raft.change_membership(nothing_more, false).await);
+                // After any other error the change is still half done, and the loop tries again.
+                if let Err(RaftError::Fatal(_)) = raft.change_membership(nothing_more, false).await
+                {
+                    return;
+                }
             }
         } else if metrics.changed().await.is_err() {
             return;
