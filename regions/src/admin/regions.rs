@@ -357,3 +357,44 @@ pub(super) fn list<'a>(regions: impl Iterator<Item = &'a RegionName>) -> String 
     let names: Vec<_> = regions.map(RegionName::as_str).collect();
     names.join(", ")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::GroupId;
+    use crate::lease::{ConfigVote, Drift, Introductions};
+
+    /// Returns the stage of the removal of `removed`, while `new` settles in a set of two.
+    fn stage_of_removal(removed: &str, are_lost: bool) -> ChangeStage {
+        let name = |text| RegionName::new(text).unwrap();
+        let first = RegionSet::local(name("old"), GroupId(1), Drift::DEFAULT, REGION_TIMEOUT);
+        let set = first.replacing(&name("new"), GroupId(2));
+        let report = RegionReport {
+            group: GroupId(2),
+            current: set.clone(),
+            has_joined: true,
+            vote: ConfigVote::default(),
+            is_settled: false,
+            is_recovering: false,
+            introduced: Introductions::new(),
+            regional: BTreeSet::new(),
+            progress: None,
+        };
+        let goal = RegionGoal::Remove {
+            regions: vec![name(removed)],
+            are_lost,
+            allows_two: false,
+        };
+        settling(&goal, &set, &[(name("new"), report)].into())
+    }
+
+    #[test]
+    fn a_settling_of_one_of_two_regions_that_may_never_end_names_its_remedy() {
+        assert!(matches!(stage_of_removal("old", true),
+            ChangeStage::Blocked(it) if it.ends_with("Start the nodes of old with their data")));
+        assert!(matches!(stage_of_removal("new", false),
+            ChangeStage::Waiting(it) if it.ends_with("remove it with --lost")));
+        assert!(matches!(stage_of_removal("old", false),
+            ChangeStage::Waiting(it) if it.ends_with("no estimate yet")));
+    }
+}

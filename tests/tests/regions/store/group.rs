@@ -5,9 +5,13 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use quorate_regions::formation::FormedGroup;
-use quorate_regions::id::NodeName;
-use quorate_regions::lease::{Outcome, Reply, Request, RequestKind};
-use quorate_regions::store::{Admission, GroupError, RaftId, RaftTiming, RegionStore, Role};
+use quorate_regions::id::{NodeName, RegionName};
+use quorate_regions::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind};
+use quorate_regions::store::{
+    Admission, GroupError, ProposeError, RaftId, RaftTiming, RegionStore, Role,
+};
+
+use tests::three_regions::until;
 
 use super::region::{
     GROUP, Region, TIMEOUT, acceptor, claim, claim_request, fast_timing, node, raft_node,
@@ -202,7 +206,13 @@ async fn a_change_of_the_voters_ends_also_when_nobody_waits_for_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_voter_is_not_reported_while_the_old_ones_are_needed() {
-    let mut region = Region::of_three(fast_timing()).await;
+    // The leader must not notice the silence of the others.
+    let timing = RaftTiming {
+        election_min: Duration::from_secs(30),
+        election_max: Duration::from_mins(1),
+        ..fast_timing()
+    };
+    let mut region = Region::of_three(timing).await;
     let (leader, name) = (region.leader().await, node("d"));
     let (id, extra) = join(&mut region, &leader, &name).await;
     let admitted = leader.admit(id, raft_node(&name), 3, TIMEOUT).await;
@@ -224,6 +234,8 @@ async fn a_new_voter_is_not_reported_while_the_old_ones_are_needed() {
     };
     let voters: Vec<_> = voters.iter().map(|it| it.node.as_str()).collect();
     assert_eq!(voters, ["a", "b", "c"]);
+    let meanwhile = leader.admit(id, raft_node(&name), 5, TIMEOUT).await;
+    assert_eq!(meanwhile, Err(GroupError::Busy));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -253,4 +265,29 @@ async fn a_leader_that_leaves_is_followed_without_an_election_timeout() {
     let took = began.elapsed();
     assert!(took < fast_timing().election_min, "{took:?}");
     next.propose(vec![claim(1, "x")], TIMEOUT).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_region_votes_about_another_region_only_when_all_voters_know_how() {
+    let mut region = Region::of_three_without(Some(&node("c")), fast_timing()).await;
+    let leader = region.leader().await;
+    let own = acceptor(&leader).config().cloned().expect("it has formed");
+    let mut request = claim_request(1, "x");
+    request.kind = RequestKind::ProposeConfig {
+        ballot: ConfigBallot {
+            round: 1,
+            proposer: request.process,
+        },
+        config: Some(own.replacing(&RegionName::new("west").unwrap(), GROUP)),
+    };
+    let refused = leader.handle_request(&request, TIMEOUT).await;
+    assert_eq!(refused, Err(ProposeError::OldFormat));
+    region.start(&node("c")).await;
+    let answered = async || {
+        let leader = region.leader().await;
+        // The format changes with the next entry.
+        leader.propose(vec![claim(1, "x")], TIMEOUT).await.ok()?;
+        leader.handle_request(&request, TIMEOUT).await.ok()
+    };
+    until("an answer", answered).await;
 }

@@ -42,6 +42,11 @@ impl Region {
     /// Returns three replicas that have started a group and formed the region's state. One of them
     /// leads.
     pub(crate) async fn of_three(timing: RaftTiming) -> Self {
+        Self::of_three_without(None, timing).await
+    }
+
+    /// As [`of_three`](Self::of_three), but the replica `absent` has never started.
+    pub(crate) async fn of_three_without(absent: Option<&NodeName>, timing: RaftTiming) -> Self {
         let mut region = Self::stopped(timing);
         for (id, name) in initial_replicas() {
             let formed = FormedGroup {
@@ -50,7 +55,9 @@ impl Region {
                 voters: voters(),
             };
             region.save_formation(&name, formed).await;
-            region.start(&name).await;
+            if Some(&name) != absent {
+                region.start(&name).await;
+            }
         }
         region.stores[&node("a")]
             .bootstrap(members())
