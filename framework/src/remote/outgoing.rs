@@ -46,7 +46,7 @@ pub struct Outgoing {
     in_flight: usize,
     is_protected: bool,
     writes_series: bool,
-    /// The head of the last frame of the batch, if a series may follow it or go on.
+    /// The head of the last cast of the batch. The next cast with this head joins a series.
     last_cast: Option<RequestHead>,
     /// The offset of the last frame of the batch, if that is a series without its header.
     open_series: Option<usize>,
@@ -85,8 +85,10 @@ impl Outgoing {
         self.append(Kind::Request, &head.to_bytes(), OUTGOING_BYTES_MAX, encode)
     }
 
-    /// As [`request`](Self::request), for an archive that is far shorter than the longest body. A
-    /// cast that follows one with the same head joins a series.
+    /// Appends a request. A cast that follows one with the same head joins a series.
+    ///
+    /// # Panics
+    /// When the archive and a whole series are longer than the longest body.
     #[inline]
     pub(super) fn short_request<E>(
         &mut self,

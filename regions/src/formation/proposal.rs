@@ -13,7 +13,7 @@ pub(super) struct Proposal {
 }
 
 impl Proposal {
-    /// Creates a proposal whose ballot is higher than all of this round.
+    /// Creates a proposal in the round after `round`.
     pub(super) fn after(round: u64, current: ConfigVersion, proposer: ProcessId) -> Self {
         let round = round.saturating_add(1);
         Self {
@@ -23,7 +23,7 @@ impl Proposal {
         }
     }
 
-    /// Returns whether it follows `version`, and no region has promised a higher ballot.
+    /// Returns whether the proposal follows `version`, and no region has promised a higher ballot.
     pub(super) fn may_win(&self, version: ConfigVersion, promised: Option<ConfigBallot>) -> bool {
         self.current == version && promised <= Some(self.ballot)
     }
