@@ -104,6 +104,10 @@ fn is_command(line: &str) -> bool {
         Some((first, rest)) if first.starts_with("CRITERION_HOME=") => rest,
         _ => line,
     };
+    if let Some(rest) = line.strip_prefix("cargo run --release --manifest-path ") {
+        let manifest = rest.split_once(" -- ").map_or(rest, |(path, _)| path);
+        return root().join(manifest).is_file();
+    }
     // The ways to run a program, each with the folder of its source.
     let runners = [
         ("cargo run --example ", "examples/examples"),
@@ -118,6 +122,10 @@ fn is_command(line: &str) -> bool {
         ),
         (
             "cargo bench -p benches --features peers --bench ",
+            "benches/benches",
+        ),
+        (
+            "cargo bench -p benches --features regions --bench ",
             "benches/benches",
         ),
     ];
@@ -169,6 +177,7 @@ fn a_mistake_in_a_block_is_found() {
         "```sh\ncargo bench -p benches --features peers --bench no_such\n```",
         "```sh\ncargo run --release --bin no_such -- target\n```",
         "```sh\nfor run in 1 2; do\n  CRITERION_HOME=$PWD/run-$run cargo bench --bench no_such\ndone\n```",
+        "```sh\ncargo run --release --manifest-path no_such/Cargo.toml\n```",
         "```sh\ncargo test\n```",
         "```sql\nDELETE FROM epochs\n```",
         "```sh\ncargo add quorate --path ../quorate/no_such\n```",
