@@ -9,7 +9,7 @@ use bytes::{Buf, Bytes};
 use super::frame::{Frame, FrameError, REQUEST_HEAD_BYTES, RequestHead, padded_bytes};
 use super::header::u32_at;
 
-/// Bytes before each archive of a series. They begin with its length.
+/// Bytes before each archive of a series. The first four hold the length of the archive.
 pub(super) const PREFIX_BYTES: usize = 16;
 /// The sender ends a series at this length. A longer one would more often be split between two
 /// reads, and its first part is then copied.

@@ -181,7 +181,7 @@ impl RegionStore {
     }
 
     /// Returns the voters, as this leader sees them. During a change the group needs a majority of
-    /// the former voters and one of the next voters. Returns those that can lose fewer nodes.
+    /// both the former and the next set of voters. Returns the set that can lose fewer nodes.
     pub(super) fn voters(&self) -> Vec<VoterRow> {
         let answering = self.answering();
         let metrics = self.inner.raft.server_metrics().borrow_watched().clone();
