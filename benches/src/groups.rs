@@ -42,10 +42,12 @@ pub enum Work {
     },
     /// Starts an actor, stops it and waits for its end, one actor after the other.
     SpawnStop,
+    /// The same in the future that the host blocks on, as in `main`.
+    SpawnStopInMain,
 }
 
 /// All groups, in the order of the results. The names of groups with one thread say so.
-pub const GROUPS: [Group; 15] = [
+pub const GROUPS: [Group; 16] = [
     group(
         "cast_1_producer",
         WORKERS,
@@ -98,6 +100,7 @@ pub const GROUPS: [Group; 15] = [
         },
     ),
     group("spawn_stop", WORKERS, Work::SpawnStop),
+    group("spawn_stop_in_main", WORKERS, Work::SpawnStopInMain),
     group(
         "cast_1_producer_1_thread",
         1,

@@ -40,7 +40,7 @@ impl<M: Framework> GroupRunner<M> {
             Work::Cast { actors, .. } => (actors, 0),
             Work::Call { .. } | Work::CallAsync => (1, 0),
             Work::Ring { actors, .. } => (0, actors),
-            Work::SpawnStop => (0, 0),
+            Work::SpawnStop | Work::SpawnStopInMain => (0, 0),
         };
         let host = M::Host::open(group.threads);
         let framework = open(&host);
@@ -87,7 +87,7 @@ impl<M: Framework> GroupRunner<M> {
             Work::Call { callers } => self.call::<Plain>(messages, callers),
             Work::CallAsync => self.call::<Async>(messages, 1),
             Work::Ring { tokens, .. } => self.ring(messages, tokens),
-            Work::SpawnStop => self.spawn_stop(messages),
+            Work::SpawnStop | Work::SpawnStopInMain => self.spawn_stop(messages),
         }
     }
 
@@ -173,7 +173,7 @@ impl<M: Framework> GroupRunner<M> {
         let before = self.progress.ended();
         self.progress.expect_parts(1);
         let (framework, progress) = (self.framework.clone(), self.progress.clone());
-        let took = self.time(vec![async move {
+        let work = async move {
             let start = Instant::now();
             for _ in 0..actors {
                 framework.start_and_stop(progress.clone()).await;
@@ -184,7 +184,13 @@ impl<M: Framework> GroupRunner<M> {
             }
             progress.finish();
             start
-        }]);
+        };
+        let took = if matches!(self.group.work, Work::SpawnStopInMain) {
+            let start = self.host.block_on(work);
+            self.last.try_recv().expect("the work has finished") - start
+        } else {
+            self.time(vec![work])
+        };
         assert_eq!(
             self.progress.ended() - before,
             actors,

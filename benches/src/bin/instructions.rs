@@ -8,7 +8,7 @@
 //! instructions for each, would vary by a tenth with the speed of the machine.
 //!
 //! `cargo run --release -p benches --bin instructions` compares with `benches/instructions.txt`,
-//! and fails when a figure has grown by more than 5 %, or that of a spawn by more than 30 %.
+//! and fails when a figure has grown by more than 5 %.
 //! `-- --write` renews the file. Do that when a figure has become smaller, or larger for a good
 //! reason, or with another rustc. Without `-p benches`, tokio is built for tests, and a call takes
 //! 13 % more instructions.
@@ -26,14 +26,8 @@ use benches::frameworks::quorate::Quorate;
 use benches::groups::Group;
 use benches::runner::GroupRunner;
 
-/// Returns the growth that is allowed for the figure of an operation, in percent.
-///
-/// A task that waits for an actor to start or to end runs queued actors for a limited time. So a
-/// spawn takes more instructions on a slow machine: 14 % more on one of half the speed.
-fn growth_max(operation: &str) -> f64 {
-    if operation == "spawn" { 30.0 } else { 5.0 }
-}
-
+/// The growth that is allowed for each figure, in percent.
+const GROWTH_MAX: f64 = 5.0;
 /// The first argument of the process that callgrind watches.
 const WATCHED: &str = "--watched";
 /// The exit code when nothing was measured, as automake has it for a skipped test.
@@ -96,16 +90,15 @@ fn guard() -> ExitCode {
             continue;
         };
         let growth = (now / before - 1.0) * 100.0;
-        let growth_max = growth_max(operation);
         let verdict = match growth {
-            growth if growth > growth_max => "too much",
-            growth if growth < -growth_max => {
+            growth if growth > GROWTH_MAX => "too much",
+            growth if growth < -GROWTH_MAX => {
                 "better: renew the file with --write, so that it stays so"
             }
             _ => "",
         };
         println!("{operation:>12} {now:>9.1} {before:>9.1} {growth:>+7.1} % {verdict}");
-        within &= growth <= growth_max;
+        within &= growth <= GROWTH_MAX;
     }
     if within {
         return ExitCode::SUCCESS;

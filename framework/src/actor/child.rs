@@ -103,6 +103,16 @@ pub(crate) trait RootSupervisor: Any + Send + Sync {
     /// ended.
     fn add(&self, child: Arc<dyn Child>, reply: oneshot::Sender<Result<(), StartError>>);
 
+    /// Adds a child whose start the caller runs, and begins its incarnation. `None` when the root
+    /// starts no more children. The caller keeps a reference to the child.
+    fn add_begun(&self, child: Arc<dyn Child>) -> Option<(Key, Begun)>;
+
+    /// Notes that a child of [`add_begun`](Self::add_begun) has started.
+    fn mark_started(&self, key: Key);
+
+    /// Sets `reply` for a child of [`add_begun`](Self::add_begun) that will report its failure.
+    fn reply_to_start(&self, key: Key, reply: oneshot::Sender<Result<(), StartError>>);
+
     /// Handles the report of a child.
     fn handle_event(&self, event: Event);
 
@@ -165,9 +175,8 @@ pub(crate) enum ReportTo {
 
 impl ReportTo {
     #[inline]
-    pub(crate) fn of(&self, key: Key) -> Report {
-        let to = self.clone();
-        Report { key, to }
+    pub(crate) fn into_report(self, key: Key) -> Report {
+        Report { key, to: self }
     }
 }
 
@@ -200,6 +209,7 @@ impl Report {
     }
 
     /// Reports the exit of an actor. When the supervisor's queue is full, a task waits for room.
+    #[inline]
     pub(crate) fn ended<A: Actor>(self, cell: &ActorCell<A>, exit: Exit) {
         if let (ReportTo::Root(root), Exit::Ended(_) | Exit::Idle) = (&self.to, &exit)
             && root.remove_exited(self.key, &cell.header, exit.reason())
@@ -209,6 +219,10 @@ impl Report {
             cell.close();
             return;
         }
+        self.send_exit(cell.system().runtime(), exit);
+    }
+
+    fn send_exit(self, runtime: &Handle, exit: Exit) {
         let event = self.event(match exit {
             Exit::Ended(reason) => Happened::Exited(reason),
             Exit::Idle => Happened::ExitedIdle,
@@ -219,7 +233,6 @@ impl Report {
             ReportTo::Root(root) => root.handle_event(event),
             ReportTo::Queue(events) => {
                 if let Err(TrySendError::Full(event)) = events.try_send(event) {
-                    let runtime = cell.system().runtime();
                     runtime.spawn(async move { drop(events.send(event).await) });
                 }
             }
@@ -352,6 +365,7 @@ impl<A: Actor> ActorCell<A> {
 
 /// Makes the tracing span of an incarnation, if it is enabled. It lies within the span of the
 /// supervisor, whose task makes it; below the root it lies in no other.
+#[inline]
 pub(crate) fn span(header: &Header, report: &Report) -> Option<tracing::Span> {
     let span = if report.is_to_root() {
         tracing::info_span!(target: "quorate::actor", parent: None, "actor", path = tracing::field::Empty, actor = header.type_name(), id = %header.id)

@@ -128,6 +128,11 @@ impl<A: Actor> Context<A> {
         }
     }
 
+    #[inline]
+    pub(crate) fn cell(&self) -> &ActorCell<A> {
+        &self.cell
+    }
+
     /// Returns a ref to this actor.
     pub fn me(&self) -> ActorRef<A> {
         ActorRef::from_raw(RawRef::local(Arc::clone(&self.cell)))
@@ -192,6 +197,12 @@ impl<A: Actor> Context<A> {
         if let Some(mut tasks) = self.owned.as_mut().and_then(|owned| owned.tasks.take()) {
             tasks.shutdown().await;
         }
+    }
+
+    /// Whether [`end_tasks`](Self::end_tasks) may have to wait.
+    #[inline]
+    pub(crate) fn has_tasks(&self) -> bool {
+        self.owned.as_ref().is_some_and(|it| it.tasks.is_some())
     }
 
     /// Ends the actor after this message with [`ExitReason::Normal`].

@@ -399,6 +399,8 @@ pub struct Built<A: Actor> {
     pub(crate) cell: Arc<ActorCell<A>>,
     /// The same actor, as its supervisor sees it.
     pub(crate) child: Arc<dyn Child>,
+    /// Whether `child` is the cell, and its start does not wait.
+    pub(crate) starts_at_once: bool,
 }
 
 impl<A: Actor> Built<A> {
@@ -441,6 +443,7 @@ impl<A: Actor> Spec for ChildSpec<A> {
         let header = Header::new(type_of::<A>(), label, lease);
         let policy = custom.map(|custom| &custom.policy);
         let mailbox = policy.map_or(self.mailbox, |policy| policy.mailbox);
+        let starts_at_once = matches!(self.start, StartFn::Sync(_));
         let cell = ActorCell::new(header, system, mailbox, policy, Some(self.start));
         if let Some(name) = custom.and_then(|custom| custom.ref_name.as_ref()) {
             cell.header.set_ref_name(name);
@@ -451,6 +454,10 @@ impl<A: Actor> Spec for ChildSpec<A> {
             return Err(StartError::NameTaken(name));
         }
         let child = Arc::clone(&cell) as _;
-        Ok(Built { cell, child })
+        Ok(Built {
+            cell,
+            child,
+            starts_at_once,
+        })
     }
 }

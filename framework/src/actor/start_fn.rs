@@ -8,7 +8,7 @@ use crate::actor::saved::{StateStore, StoredState};
 use crate::actor::spec::{Start, StartFuture};
 use crate::header::exit::ExitReason;
 
-type SyncFn<A> = dyn Fn(&mut Context<A>) -> Result<Start<A>, ExitReason> + Send + Sync;
+pub(crate) type SyncFn<A> = dyn Fn(&mut Context<A>) -> Result<Start<A>, ExitReason> + Send + Sync;
 type AsyncFn<A> = dyn for<'c> Fn(&'c mut Context<A>) -> StartFuture<'c, A> + Send + Sync;
 
 type SavedFn<A> =
@@ -71,7 +71,7 @@ impl<A: Actor> StartFn<A> {
     /// Runs the function, for one start.
     pub(crate) async fn run(&self, cx: &mut Context<A>) -> Result<Start<A>, ExitReason> {
         match self {
-            Self::Sync(start) => start(cx),
+            Self::Sync(start) => run_measured(&**start, cx),
             Self::Async(start) => start(cx).await,
             Self::Saved(_, None) => Err(ExitReason::error(
                 "it saves its state, and nobody has said where: give its spec a `store`",
@@ -83,6 +83,21 @@ impl<A: Actor> StartFn<A> {
             }
         }
     }
+}
+
+/// Runs a start that does not wait, and now and then notes its time.
+#[inline]
+pub(crate) fn run_measured<A: Actor>(
+    start: &SyncFn<A>,
+    cx: &mut Context<A>,
+) -> Result<Start<A>, ExitReason> {
+    let measured = cx.cell().start_time();
+    let measured = measured.and_then(|time| Some((time, time.begin()?)));
+    let started = start(cx);
+    if let Some((time, begun)) = measured {
+        time.note(begun);
+    }
+    started
 }
 
 impl<A: Actor> Clone for StartFn<A> {

@@ -5,24 +5,26 @@
 
 use std::any::Any;
 use std::fmt;
+use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::task::{Context, Poll, ready};
 
 use tokio::sync::oneshot;
-use tokio::task::coop;
 
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
+use crate::actor::cell::inline_start::LIFE_STEP;
 use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::raw_ref::RawRef;
-use crate::actor::spec::Spec;
+use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
 use crate::message::form::Form;
-use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy};
+use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy, budget};
 use crate::runtime::scheduler::Scheduler;
 use crate::trace;
 
@@ -82,7 +84,7 @@ impl System {
     /// it has started.
     ///
     /// There is no timeout: an `#[init]` that never ends is waited for without end, even when the
-    /// system is shut down meanwhile.
+    /// system is shut down meanwhile. The `#[init]` may run on this thread, see [`InlineCalls`].
     ///
     /// # Errors
     /// The actor did not start, see [`StartError`]. Nothing of it is left, and its name is free.
@@ -90,11 +92,38 @@ impl System {
     /// # Cancel safety
     /// When this future is dropped, the actor may start nevertheless.
     pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
-        // A loop of spawns lets other tasks run.
-        coop::consume_budget().await;
-        let (actor, starting) = self.begin_spawn(spec)?;
-        starting.finished().await?;
+        let mut spec = Some(spec);
+        let (actor, starting) = poll_fn(|cx| {
+            // A loop of spawns lets other tasks run.
+            ready!(budget::poll_charge(cx, LIFE_STEP));
+            spec.take()
+                .map_or(Poll::Pending, |spec| Poll::Ready(self.start(spec, cx)))
+        })
+        .await?;
+        if let Some(starting) = starting {
+            starting.finished().await?;
+        }
         Ok(actor)
+    }
+
+    /// Starts an actor: inline if that is allowed. Without a [`Starting`] the actor has started.
+    #[inline]
+    fn start<S: Spec>(
+        &self,
+        spec: S,
+        cx: &mut Context<'_>,
+    ) -> Result<(ActorRef<S::Actor>, Option<Starting>), StartError> {
+        let Built {
+            cell,
+            child,
+            starts_at_once,
+        } = self.build(spec)?;
+        let starting = if starts_at_once {
+            cell.start_inline(child, cx)
+        } else {
+            Some(self.start_queued(child))
+        };
+        Ok((ActorRef::from_raw(RawRef::local(cell)), starting))
     }
 
     /// Like [`spawn`](Self::spawn), but returns the ref before the actor has started. Messages wait
@@ -106,19 +135,23 @@ impl System {
         &self,
         spec: S,
     ) -> Result<(ActorRef<S::Actor>, Starting), StartError> {
+        let (actor, child) = self.build(spec)?.into_parts();
+        Ok((actor, self.start_queued(child)))
+    }
+
+    #[inline]
+    fn build<S: Spec>(&self, spec: S) -> Result<Built<S::Actor>, StartError> {
         if !current::may_act() {
             return Err(StartError::LeaseExpired);
         }
-        let (actor, child) = spec.build(self, None)?.into_parts();
+        spec.build(self, None)
+    }
+
+    /// Lets the root start a child, whose first turn is then queued.
+    pub(crate) fn start_queued(&self, child: Arc<dyn Child>) -> Starting {
         let (reply, answer) = oneshot::channel();
         self.root().add(Arc::clone(&child), reply);
-        let system = self.clone();
-        let starting = Starting {
-            system,
-            child,
-            answer,
-        };
-        Ok((actor, starting))
+        Starting::new(self, child, answer)
     }
 
     /// Finds an actor of this system by its name. The actor may be between two incarnations.
@@ -172,6 +205,11 @@ impl System {
 
     pub(crate) fn root(&self) -> &dyn RootSupervisor {
         &*self.0.root
+    }
+
+    #[inline]
+    pub(crate) fn shared_root(&self) -> &Arc<dyn RootSupervisor> {
+        &self.0.root
     }
 
     pub(crate) fn node_table(&self) -> &dyn Any {
@@ -236,6 +274,19 @@ pub struct Starting {
 }
 
 impl Starting {
+    pub(crate) fn new(
+        system: &System,
+        child: Arc<dyn Child>,
+        answer: oneshot::Receiver<Result<(), StartError>>,
+    ) -> Self {
+        let system = system.clone();
+        Self {
+            system,
+            child,
+            answer,
+        }
+    }
+
     /// Waits until the actor has started.
     ///
     /// # Errors

@@ -351,6 +351,11 @@ impl Header {
             .flatten()
     }
 
+    #[inline]
+    pub(crate) fn actor_type(&self) -> &'static ActorType {
+        self.actor_type
+    }
+
     /// Returns the wire name of the actor's type.
     #[inline]
     pub(crate) fn type_name(&self) -> &'static str {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::Notify;
 
-use super::{Header, HeaderRef, WeakHeaderRef};
+use super::{Begun, Header, HeaderRef, WeakHeaderRef};
 use crate::runtime::sync::{Ordering, lock};
 
 /// A supervisor as its children know it.
@@ -33,6 +33,17 @@ impl Header {
     pub(crate) fn set_parent(&self, parent: &Arc<Parent>, key: u64) {
         self.key.store(key, Ordering::Relaxed);
         lock(&self.record).parent = Some(Arc::clone(parent));
+    }
+
+    /// Sets the supervisor of a new actor, and [begins](Self::begin) its first incarnation.
+    #[inline]
+    pub(crate) fn begin_below(&self, parent: &Arc<Parent>, key: u64) -> Begun {
+        self.key.store(key, Ordering::Relaxed);
+        let mut record = lock(&self.record);
+        record.parent = Some(Arc::clone(parent));
+        self.signals.reset();
+        self.life.begin();
+        Begun(())
     }
 
     /// Tells the supervisor that a lease has expired.

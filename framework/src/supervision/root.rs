@@ -33,7 +33,7 @@ use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::signals::Signal;
-use crate::header::{Header, HeaderRef, Parent, current};
+use crate::header::{Begun, Header, HeaderRef, Parent, current};
 use crate::id::ActorType;
 
 const ROOT: &ActorType = &ActorType {
@@ -184,6 +184,20 @@ impl RootSupervisor for Root {
 
     fn add(&self, child: Arc<dyn Child>, reply: StartReply) {
         self.update(|driver| driver.add(None, child, false, Some(reply)));
+    }
+
+    fn add_begun(&self, child: Arc<dyn Child>) -> Option<(Key, Begun)> {
+        self.guarded().driver.as_mut()?.add_begun(child)
+    }
+
+    fn mark_started(&self, key: Key) {
+        if let Some(driver) = &mut self.guarded().driver {
+            driver.mark_started(key);
+        }
+    }
+
+    fn reply_to_start(&self, key: Key, reply: StartReply) {
+        self.update(|driver| driver.reply_to_start(key, reply));
     }
 
     fn handle_event(&self, event: Event) {

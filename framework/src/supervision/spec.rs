@@ -286,6 +286,10 @@ impl<S: Supervisor> Spec for SupervisorSpec<S> {
             unclean_exits: Arc::clone(&Root::of(system).unclean_exits),
         };
         let child = Arc::new(child);
-        Ok(Built { cell, child })
+        Ok(Built {
+            cell,
+            child,
+            starts_at_once: false,
+        })
     }
 }

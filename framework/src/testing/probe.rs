@@ -155,7 +155,11 @@ impl<A: Actor> Spec for ProbeSpec<A> {
             policy: SharedPolicy::of::<A>(&self.policy),
         };
         let child = Arc::new(child);
-        Ok(Built { cell, child })
+        Ok(Built {
+            cell,
+            child,
+            starts_at_once: false,
+        })
     }
 }
 
@@ -241,7 +245,7 @@ impl<A: Actor> ProbeInbox<'_, A> {
 
 impl<A: Actor> Drop for ProbeInbox<'_, A> {
     fn drop(&mut self) {
-        self.cell.drain(&mut self.inbox, &Refusal::Gone);
+        self.cell.drain(&mut self.inbox, || Refusal::Gone);
         let inbox = std::mem::replace(&mut self.inbox, Inbox::<A>::NONE);
         self.cell.return_inbox(inbox);
     }

@@ -18,6 +18,7 @@ pub mod full_mailbox;
 pub mod gen_server;
 pub mod held_casts;
 pub mod inline_calls;
+pub mod inline_starts;
 pub mod links;
 pub mod macros;
 pub mod macros_accepted;

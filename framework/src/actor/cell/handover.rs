@@ -18,10 +18,12 @@ use std::sync::atomic::Ordering;
 use super::{ActorCell, Inbox, refuse};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
+use crate::actor::child::Report;
 use crate::actor::request::Refusal;
 use crate::actor::start_fn::StartFn;
 use crate::header::life::Life;
 use crate::header::panics;
+use crate::header::policy::Restart;
 use crate::runtime::mailbox::{Batch, Mailbox};
 use crate::runtime::sync::{Mutex, lock};
 
@@ -119,6 +121,14 @@ impl<A: Actor> ActorCell<A> {
         start
     }
 
+    /// Returns the [start function](Self::start_fn) for an incarnation that sends this report.
+    #[inline]
+    pub(super) fn start_fn_below(&self, report: &Report) -> Option<StartFn<A>> {
+        // Only a root forgets its temporary children: those of another supervisor may start again
+        // with it.
+        self.start_fn(report.is_to_root() && self.policy().restart == Restart::Temporary)
+    }
+
     /// Forgets the spec: frees the name and the start function.
     pub(crate) fn forget(&self) {
         if let Some(name) = self.header.registered_name() {
@@ -157,7 +167,8 @@ impl<A: Actor> ActorCell<A> {
     /// Answers for the messages up to the end mark, which the ending incarnation will not handle.
     /// By the holder of the turn. Does nothing for an incarnation that has no messages, or none any
     /// more.
-    pub(crate) fn drain(&self, inbox: &mut Inbox<A>, refusal: &Refusal) {
+    #[inline]
+    pub(crate) fn drain(&self, inbox: &mut Inbox<A>, refusal: impl FnOnce() -> Refusal) {
         let life = self.header.life.load();
         if !life.has_messages() {
             return;
@@ -165,18 +176,22 @@ impl<A: Actor> ActorCell<A> {
         // Without a message there is no need for a mark: all that comes from now on is for the next
         // incarnation.
         if life.is_ending() || !self.mailbox.is_empty(inbox) {
-            self.mark_end();
-            let last = self.end_marks.load(Ordering::Relaxed);
-            while let Some(item) = self.mailbox.try_next(inbox) {
-                // An earlier mark is of an end that did not come: see `Life::resume`.
-                if matches!(item, Item::End(mark) if mark == last) {
-                    break;
-                }
-                refuse(item, refusal);
-            }
+            self.refuse_until_end(inbox, &refusal());
         }
         self.header.life.stop();
         self.mailbox.release_capacity(inbox);
+    }
+
+    fn refuse_until_end(&self, inbox: &mut Inbox<A>, refusal: &Refusal) {
+        self.mark_end();
+        let last = self.end_marks.load(Ordering::Relaxed);
+        while let Some(item) = self.mailbox.try_next(inbox) {
+            // An earlier mark is of an end that did not come: see `Life::resume`.
+            if matches!(item, Item::End(mark) if mark == last) {
+                break;
+            }
+            refuse(item, refusal);
+        }
     }
 
     /// Notes that no successor is coming for now: all messages, those that are sent from now on
@@ -196,6 +211,7 @@ impl<A: Actor> ActorCell<A> {
 }
 
 /// Drops a start function, which may hold the last reference to any value.
+#[inline]
 pub(super) fn drop_start<A: Actor>(start: Option<StartFn<A>>) {
     if panics::caught(|| drop(start)).is_err() {
         tracing::error!(

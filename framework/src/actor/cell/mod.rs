@@ -3,6 +3,7 @@
 //! ```text
 //! handover     from one incarnation to the next: which messages are for whom
 //! incarnation/ one run of the actor: start, messages, end
+//! inline_start a start or an end on the thread of the task that waits for it
 //! state        the actor's state while it runs, and the `Turn` that gives access to it
 //! sampler      which messages are measured
 //! schedule     the cell as the scheduler runs it
@@ -38,6 +39,7 @@ pub(crate) mod envelope;
 pub(crate) mod exit_hooks;
 mod handover;
 pub(crate) mod incarnation;
+pub(crate) mod inline_start;
 #[cfg(all(test, quorate_loom))]
 mod loom_tests;
 mod refuse;
@@ -70,7 +72,7 @@ use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
-use crate::runtime::inline::{self, HandlerTime};
+use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
 use crate::runtime::scheduler::Scheduler;
 use crate::trace;
@@ -162,6 +164,7 @@ impl<A: Actor> ActorCell<A> {
     ///
     /// `policy` is `None` when it is that of the actor's type. `start` is `None` for a cell that
     /// runs no actor: that of a supervisor or a test probe.
+    #[inline]
     pub(crate) fn new(
         header: Header,
         system: &System,
@@ -222,15 +225,6 @@ impl<A: Actor> ActorCell<A> {
     #[inline]
     fn allows_inline(&self) -> bool {
         self.header.lease().is_none() && self.handler_time.allows_inline()
-    }
-
-    /// Waits until the actor has ended and no successor is coming. Its last turn may run here.
-    pub(crate) async fn gone(&self) {
-        let is_gone = || self.header.is_gone() && self.header.is_vacant();
-        if !trace::is_traced() {
-            inline::run_queued_before_wait(self.scheduler(), is_gone).await;
-        }
-        self.header.gone().await;
     }
 
     /// Returns the policy by which the supervisor restarts and stops the actor.

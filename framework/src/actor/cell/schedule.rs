@@ -11,6 +11,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use super::ActorCell;
 use crate::actor::Actor;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
+use crate::actor::child::Report;
 use crate::header::exit::ExitReason;
 use crate::header::{Begun, panics};
 use crate::runtime::mailbox::Schedule;
@@ -45,15 +46,20 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Runs an incarnation that [has begun](Begun). The cell stays alive until it has ended.
-    pub(crate) fn launch(self: &Arc<Self>, _: Begun, incarnation: Incarnation<A>) {
+    pub(crate) fn launch(self: &Arc<Self>, begun: Begun, incarnation: Incarnation<A>) {
+        self.place(begun, incarnation);
+        // SAFETY: the holder of `Begun` has the first turn.
+        unsafe { self.schedule() };
+    }
+
+    /// Puts an incarnation into the cell. The caller has its first turn.
+    #[inline]
+    pub(super) fn place(self: &Arc<Self>, _: Begun, incarnation: Incarnation<A>) {
         // Given up here, and taken back by `end_incarnation`.
         std::mem::forget(Arc::clone(self));
         // SAFETY: no other reference to the slot exists. The holder of `Begun` is the only thread
         // between `begin`, which needs a vacant cell, and the first turn, which begins here.
-        unsafe {
-            *self.incarnation.get() = Some(incarnation);
-            self.schedule();
-        }
+        unsafe { *self.incarnation.get() = Some(incarnation) };
     }
 
     /// Queues the loop.
@@ -81,28 +87,32 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Ends the incarnation: drops what is left of it, lets the next one begin, and tells the
-    /// observers. Returns the reference that has kept the cell alive.
+    /// observers. Returns the reference that has kept the cell alive, and the supervisor's address.
     ///
     /// `exit` is `None` when the runtime has been dropped.
     ///
     /// # Safety
     ///
     /// The caller has the loop's turn, no reference to the incarnation, and uses the turn no more.
-    unsafe fn end_incarnation(&self, exit: Option<&Exit>) -> Option<Arc<Self>> {
+    #[inline]
+    unsafe fn end_incarnation(&self, exit: Option<&Exit>) -> Option<(Arc<Self>, Report)> {
         // SAFETY: the caller has the turn and no other reference.
-        let incarnation = unsafe { &mut *self.incarnation.get() }.take()?;
+        let slot = unsafe { &mut *self.incarnation.get() };
+        let incarnation = slot.as_mut()?;
         step("dropping an actor", || incarnation.drop_in(self, exit));
+        let report = slot.take()?.into_report();
         let reason = exit.map_or(&ExitReason::Killed, Exit::reason);
         // From here on another thread may begin the next incarnation, and use the slot.
         step("telling the observers of an actor", || {
             self.header.end(reason);
         });
-        // `launch` has given it up.
-        Some(ManuallyDrop::into_inner(self.arc()))
+        // `place` has given it up.
+        Some((ManuallyDrop::into_inner(self.arc()), report))
     }
 }
 
 /// Runs one step of an end. A panic in it must not keep the next step from running.
+#[inline]
 fn step(what: &str, step: impl FnOnce()) {
     if let Err(reason) = panics::caught(step) {
         tracing::error!(target: "quorate::exit", %reason, "{what} panicked");
@@ -134,14 +144,15 @@ impl<A: Actor> Schedulable for ActorCell<A> {
             // the framework.
             Err(reason) => Exit::Ended(*reason),
         };
-        let report = incarnation.report().clone();
         // SAFETY: the turn is this thread's, and neither `incarnation` nor the turn is used any
         // more.
-        let cell = unsafe { self.end_incarnation(Some(&exit)) };
+        let Some((cell, report)) = (unsafe { self.end_incarnation(Some(&exit)) }) else {
+            return TurnEnd::Ended(None);
+        };
         step("telling the supervisor of an actor", || {
             report.ended(self, exit);
         });
-        TurnEnd::Ended(cell.map(|cell| cell as _))
+        TurnEnd::Ended(Some(cell))
     }
 
     /// # Safety
@@ -152,8 +163,8 @@ impl<A: Actor> Schedulable for ActorCell<A> {
         self.forget_start();
         // SAFETY: the caller has the `Runnable`, which is the loop's turn, and gives it up. Outside
         // of a turn there is no reference to the incarnation.
-        let cell = unsafe { self.end_incarnation(None) };
-        cell.map(|cell| cell as _)
+        let (cell, _) = unsafe { self.end_incarnation(None) }?;
+        Some(cell)
     }
 
     fn allows_inline(&self) -> bool {

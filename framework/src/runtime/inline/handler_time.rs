@@ -8,7 +8,7 @@ use super::budget::UNIT;
 use super::settings::{InlineCalls, InlinePolicy};
 
 /// An actor with a slower handler does not run inline.
-const FAST_MAX: u32 = 20_000;
+pub(super) const FAST_MAX: u32 = 20_000;
 /// Nanoseconds of an inline call beside its handler.
 const CALL: u32 = 80;
 

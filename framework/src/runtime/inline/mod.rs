@@ -4,6 +4,7 @@
 //! ```text
 //! may it run inline, here and now?
 //!     HandlerTime        its handlers are fast, and its settings allow it
+//!     StartTime          for a start outside of the workers: its type has started fast
 //!     current_runtime    the task belongs to the actor's runtime
 //!     Nesting            the thread's stack has room
 //!     budget             the task has budget left
@@ -15,6 +16,7 @@
 pub(crate) mod budget;
 mod handler_time;
 mod settings;
+mod start_time;
 
 use std::future::poll_fn;
 use std::task::{Context, Poll};
@@ -27,6 +29,7 @@ pub(crate) use self::settings::default_policy;
 #[cfg(feature = "test-util")]
 pub(crate) use self::settings::with_default;
 pub use self::settings::{InlineCalls, InlinePolicy};
+pub(crate) use self::start_time::StartTime;
 use super::scheduler::{self, Nesting, Scheduler};
 
 /// Turns of queued actors that a task runs before it looks whether it has to wait after all.
@@ -41,10 +44,7 @@ pub(crate) fn run_queued_until(
     is_done: impl Fn() -> bool,
     cx: &mut Context<'_>,
 ) -> bool {
-    if Nesting::is_entered() || !has_budget_remaining() {
-        return false;
-    }
-    let Some(_nesting) = Nesting::enter() else {
+    let Some(_nesting) = Nesting::enter_first().filter(|_| has_budget_remaining()) else {
         return false;
     };
     let since = Instant::now();

@@ -17,6 +17,10 @@ use std::cell::Cell;
 /// in [`System::spawn`](crate::System::spawn) or [`ActorRef::gone`](crate::ActorRef::gone): the new
 /// actor then runs its `#[init]` on the thread of that task, if it belongs to the actor's runtime.
 ///
+/// The future of `main` runs on no worker. It runs an `#[init]` that is not async only if the last
+/// measured start of that type took at most 20 µs. In `gone`, it may drop the state of an actor
+/// without `#[stopped]`.
+///
 /// # What an inline call changes
 ///
 /// - **Deadlines:** a caller cannot leave a handler that it runs itself. A call with a timeout of

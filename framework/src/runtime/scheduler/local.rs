@@ -167,6 +167,20 @@ fn with<T, R>(
     }
 }
 
+/// Whether this thread has a queue of the scheduler.
+#[inline]
+pub(super) fn exists(scheduler: &Scheduler) -> bool {
+    with(scheduler, (), |_, ()| ()).is_ok()
+}
+
+/// Takes the actor out of this thread's queue, if there is exactly one. Fails without a queue.
+#[inline]
+pub(super) fn pop_only(scheduler: &Scheduler) -> Result<Option<Runnable>, ()> {
+    with(scheduler, (), |local, ()| {
+        (local.len() == 1).then(|| local.pop())?
+    })
+}
+
 /// Runs actors from this thread's queue, up to so many turns or until `is_done`, for a task that
 /// waits. Actors that may not run inline go to the end of the queue.
 pub(crate) fn run_queued(scheduler: &Scheduler, turns: u32, is_done: impl Fn() -> bool) {

@@ -138,6 +138,25 @@ impl Scheduler {
         }
     }
 
+    /// Takes the turn of this object back, if no other one is queued where this thread queues.
+    #[inline]
+    pub(crate) fn take_if_alone(&self, object: &impl Schedulable) -> Option<Runnable> {
+        let runnable = local::pop_only(self).unwrap_or_else(|()| {
+            (self.injected.len() == 1).then(|| retried(|| self.injected.steal()))?
+        })?;
+        if runnable.is_of(object) {
+            return Some(runnable);
+        }
+        self.schedule(runnable);
+        None
+    }
+
+    /// Whether dispatchers run on this thread.
+    #[inline]
+    pub(crate) fn is_worker(&self) -> bool {
+        local::exists(self)
+    }
+
     /// Wakes a parked dispatcher. False when all are awake.
     fn wake_another(&self) -> bool {
         self.parkers.iter().any(Parker::wake_if_parked)
@@ -287,9 +306,14 @@ thread_local! {
 pub(crate) struct Nesting;
 
 impl Nesting {
-    /// Returns whether an actor runs on this thread.
-    pub(super) fn is_entered() -> bool {
-        NESTED.get() > 0
+    /// Enters the first level. `None` when an actor runs on this thread.
+    #[inline]
+    pub(crate) fn enter_first() -> Option<Self> {
+        if NESTED.get() > 0 {
+            None
+        } else {
+            Self::enter()
+        }
     }
 
     /// Goes one level deeper. `None` when the thread is at its limit.

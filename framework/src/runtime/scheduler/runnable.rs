@@ -99,6 +99,11 @@ impl Runnable {
         scheduler.schedule(self);
     }
 
+    #[inline]
+    pub(super) fn is_of(&self, object: &impl Schedulable) -> bool {
+        std::ptr::addr_eq(self.0.as_ptr(), object)
+    }
+
     /// See [`Schedulable::allows_inline`].
     pub(super) fn allows_inline(&self) -> bool {
         self.object().allows_inline()

@@ -25,12 +25,12 @@ impl Driver {
                         metrics::restarted(entry.child.header().type_name());
                         log_restart(entry);
                     }
-                    Arc::clone(&entry.child).start(self.report_to.of(key));
+                    Arc::clone(&entry.child).start(self.report_to.clone().into_report(key));
                 }
             }
             Command::StartDormant(key) => {
                 if let Some(entry) = self.state.entry(key) {
-                    Arc::clone(&entry.child).start_dormant(self.report_to.of(key));
+                    Arc::clone(&entry.child).start_dormant(self.report_to.clone().into_report(key));
                 }
             }
             Command::Stop(key) => {

@@ -30,7 +30,7 @@ use crate::actor::child::{Child, Event, Happened, ReportTo, StuckActor};
 use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::signals::Signal;
-use crate::header::{Header, Parent};
+use crate::header::{Begun, Header, Parent};
 
 pub(crate) struct Driver {
     state: StateMachine<ChildEntry>,
@@ -204,6 +204,23 @@ impl Driver {
         for key in keys {
             self.state.handle_lease_expired(now, key);
         }
+    }
+
+    /// Adds a child of the root on the fast path, and begins its incarnation. The caller runs the
+    /// start. `None` when the root starts no more children.
+    #[inline]
+    pub(super) fn add_begun(&mut self, child: Arc<dyn Child>) -> Option<(Key, Begun)> {
+        let (key, entry) = self
+            .state
+            .add_starting(child.policy(), ChildEntry::new(child))?;
+        Some((key, entry.child.header().begin_below(&self.parent, key.0)))
+    }
+
+    /// Handles the start of a child of [`add_begun`](Self::add_begun).
+    #[inline]
+    pub(super) fn mark_started(&mut self, key: Key) {
+        self.state.mark_started(key);
+        trace_report(key, "started");
     }
 
     /// Forgets an exited actor of the root on the fast path. The caller then closes its cell and

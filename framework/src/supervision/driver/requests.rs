@@ -112,10 +112,15 @@ impl Driver {
     fn restart(&mut self, child: &ChildSelector, started: StartReply) -> Result<(), ChildError> {
         let key = self.find(child).ok_or(ChildError::NotFound)?;
         self.state.start_again(key)?;
-        if let Some(entry) = self.state.entry_mut(key) {
-            entry.with_ext(|ext| ext.start_reply = Some(started));
-        }
+        self.reply_to_start(key, started);
         Ok(())
+    }
+
+    /// Sets the caller that waits for the start of a child.
+    pub(in crate::supervision) fn reply_to_start(&mut self, key: Key, reply: StartReply) {
+        if let Some(entry) = self.state.entry_mut(key) {
+            entry.with_ext(|ext| ext.start_reply = Some(reply));
+        }
     }
 
     fn delete(&mut self, child: &ChildSelector) -> Result<(), ChildError> {

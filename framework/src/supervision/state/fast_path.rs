@@ -4,10 +4,37 @@
 //! itself.
 
 use super::restart::should_restart;
-use super::{ChildRecord, ChildState, Key, Phase, StateMachine, SupervisorKind};
+use super::{Cause, ChildRecord, ChildState, Key, Phase, StateMachine, SupervisorKind};
 use crate::header::exit::ExitReason;
+use crate::header::policy::SharedPolicy;
 
 impl<E> StateMachine<E> {
+    /// Adds a child that the caller starts, as after [`Command::Start`](super::Command::Start).
+    /// Returns `None`, and changes nothing, unless this is a running root.
+    #[inline]
+    pub(crate) fn add_starting(&mut self, policy: SharedPolicy, entry: E) -> Option<(Key, &E)> {
+        if !self.is_running_root() {
+            return None;
+        }
+        let key = Key(self.next_key);
+        self.next_key += 1;
+        let mut child = ChildRecord::new(entry, policy);
+        (child.state, child.is_new) = (ChildState::Starting(Cause::Added), true);
+        Some((key, &self.children.push(key, child).entry))
+    }
+
+    /// Does what [`handle_started`](Self::handle_started) does in a root, where no other child
+    /// waits for a start.
+    #[inline]
+    pub(crate) fn mark_started(&mut self, key: Key) {
+        if let Some(child) = self.children.get_mut(key) {
+            child.is_new = false;
+            if matches!(child.state, ChildState::Starting(_)) {
+                child.state = ChildState::Running;
+            }
+        }
+    }
+
     /// Forgets a child that has ended and does not come back, as by
     /// [`Command::Remove`](super::Command::Remove).
     ///
@@ -27,9 +54,15 @@ impl<E> StateMachine<E> {
                 && !child.policy().is_significant
                 && !should_restart(child.policy().restart, reason)
         };
-        self.kind == SupervisorKind::Root
-            && self.phase == Phase::Running
-            && self.children.remove_if(key, is_removable)
+        self.is_running_root() && self.children.remove_if(key, is_removable)
+    }
+
+    #[inline]
+    fn is_running_root(&self) -> bool {
+        matches!(
+            (&self.kind, &self.phase),
+            (SupervisorKind::Root, Phase::Running)
+        )
     }
 }
 
@@ -90,12 +123,15 @@ mod tests {
                         state(SupervisorKind::Root, now),
                     );
                     let key = by_events.add(policy(restart), ()).unwrap();
-                    assert_eq!(by_path.add(policy(restart), ()).unwrap(), key);
+                    let added = by_path.add_starting(policy(restart).into(), ());
+                    assert_eq!(added, Some((key, &())));
+                    assert_eq!(commands(&mut by_events), [Command::Start(key)]);
+                    if has_started {
+                        by_events.handle_started(now, key);
+                        by_path.mark_started(key);
+                    }
+                    assert_eq!(shown(by_events.clone()), shown(by_path.clone()), "{case}");
                     for state in [&mut by_events, &mut by_path] {
-                        assert_eq!(commands(state), [Command::Start(key)]);
-                        if has_started {
-                            state.handle_started(now, key);
-                        }
                         if is_terminated {
                             state.terminate(now, key);
                             commands(state);
@@ -140,5 +176,9 @@ mod tests {
         root.handle_shutdown(now);
         assert_eq!(commands(&mut root), [Command::Stop(key)]);
         assert!(!root.remove_exited(key, &ExitReason::Shutdown, |()| true));
+        assert_eq!(
+            root.add_starting(policy(Restart::Temporary).into(), ()),
+            None
+        );
     }
 }

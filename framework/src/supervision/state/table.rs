@@ -32,7 +32,8 @@ impl<T> ChildTable<T> {
     }
 
     /// Adds an entry with the highest key.
-    pub(crate) fn push(&mut self, key: Key, value: T) {
+    #[inline]
+    pub(crate) fn push(&mut self, key: Key, value: T) -> &T {
         debug_assert!(
             self.entries.last().is_none_or(|(last, _)| *last < key),
             "keys grow"
@@ -40,8 +41,8 @@ impl<T> ChildTable<T> {
         if self.entries.len() == self.entries.capacity() {
             self.grow();
         }
-        self.entries.push((key, Some(value)));
         self.len += 1;
+        self.entries.push_mut((key, None)).1.insert(value)
     }
 
     #[inline]
@@ -49,6 +50,7 @@ impl<T> ChildTable<T> {
         self.entries[self.index(key)?].1.as_ref()
     }
 
+    #[inline]
     pub(crate) fn get_mut(&mut self, key: Key) -> Option<&mut T> {
         let at = self.index(key)?;
         self.entries[at].1.as_mut()

@@ -8,7 +8,10 @@
 //! - `Dormant` waits for a message. Only the successor of an idle end begins here.
 //! - `Starting` runs `#[init]`, then tells the supervisor.
 //! - `Running` is the [message loop](message_loop): one message at a time.
-//! - `Stopping` runs `#[stopped]` and drops the state. The mailbox is drained before it.
+//! - `Stopping` runs `#[stopped]`, drops the state and ends the actor's tasks. The mailbox is
+//!   drained before it. An actor without the hook, tasks and a lease skips this stage.
+//!
+//! After an [inline start](super::inline_start), an incarnation begins in `Running` or `Stopping`.
 //!
 //! These are the futures that an incarnation runs; the [phases](crate::header::life) of its life
 //! say what the rest of the system sees. Futures lie in [pooled
@@ -34,12 +37,11 @@ pub(crate) use self::timers::Timers;
 use crate::actor::Actor;
 use crate::actor::cell::state::{ActorState, Turn, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
-use crate::actor::child::Report;
+use crate::actor::child::{self, Report};
 use crate::actor::request::Refusal;
 use crate::header::exit::{ExitReason, log_failure};
-use crate::header::policy::Restart;
 use crate::header::signals::Signal;
-use crate::header::{Header, current};
+use crate::header::{Header, current, panics};
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
@@ -62,6 +64,17 @@ enum Stage {
     /// A test probe, which takes the messages itself.
     #[cfg(feature = "test-util")]
     Probing(std::pin::Pin<Box<dyn Future<Output = ExitReason> + Send>>),
+}
+
+/// The work of an incarnation after [`Incarnation::start_now`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum FirstTurn {
+    /// The actor has started, and waits for a message.
+    IsIdle,
+    /// The actor has started, and has a hook to run or timers to set.
+    HasWork,
+    /// The actor has not started.
+    Ends,
 }
 
 /// How an incarnation has ended.
@@ -116,9 +129,41 @@ impl<A: Actor> Incarnation<A> {
         }
     }
 
-    /// The supervisor's address for reports.
-    pub(crate) fn report(&self) -> &Report {
-        &self.report
+    /// Makes the first incarnation of a child of the root, and runs its start, which does not wait.
+    ///
+    /// # Safety
+    ///
+    /// The caller has the loop's turn, and no `Turn` of this cell.
+    #[inline]
+    pub(super) unsafe fn start_now(cell: &Arc<ActorCell<A>>, report: Report) -> (Self, FirstTurn) {
+        let (inbox, start) = (Some(cell.take_inbox()), cell.start_fn_below(&report));
+        let mut span = None;
+        let started = panics::caught(|| {
+            span = child::span(&cell.header, &report).map(Arc::new);
+            let _in_span = span.as_deref().map(Span::enter);
+            // SAFETY: the caller has the turn, and no `Turn`.
+            current::enter(&**cell, || unsafe {
+                start::start_now(cell, start, span.clone())
+            })
+        });
+        let running = || Stage::Running(MessageLoop::new(cell.handler_time()));
+        let (stage, first_turn) = match started {
+            Ok(Ok(true)) => (running(), FirstTurn::HasWork),
+            Ok(Ok(false)) => (running(), FirstTurn::IsIdle),
+            Ok(Err(ending)) => (Stage::Stopping(ending), FirstTurn::Ends),
+            // The actor's own code has a boundary of its own. This was a subscriber of the log.
+            Err(reason) => {
+                let ending = PooledFuture::new(std::future::ready(Exit::Ended(*reason)));
+                (Stage::Stopping(ending), FirstTurn::Ends)
+            }
+        };
+        let incarnation = Self {
+            span,
+            report,
+            inbox,
+            stage,
+        };
+        (incarnation, first_turn)
     }
 
     /// Runs the actor until it waits. Ready when the incarnation has ended.
@@ -141,7 +186,14 @@ impl<A: Actor> Incarnation<A> {
                     // its own `Turn`.
                     let turn = unsafe { Turn::new(cell) };
                     let exit = ready!(messages.poll(&Runner::new(cell), turn, inbox, task));
-                    self.stop(cell, exit);
+                    end_messages(cell, inbox, &exit);
+                    // SAFETY: the turn is the loop's, and the `Turn` above has been dropped.
+                    let has_tasks = unsafe { Turn::new(cell) }.state.get().cx.has_tasks();
+                    // Under a lease the state is dropped within this call, as code of the holder.
+                    if !A::STOPPED && !has_tasks && cell.header.lease().is_none() {
+                        return Poll::Ready(exit);
+                    }
+                    self.stage = Stage::Stopping(PooledFuture::new(stop(Arc::clone(cell), exit)));
                 }
                 Stage::Dormant => {
                     if let Some(signal) = Runner::new(cell).interruption(Signal::Stop) {
@@ -179,59 +231,34 @@ impl<A: Actor> Incarnation<A> {
 
     fn start(&mut self, cell: &Arc<ActorCell<A>>) {
         self.inbox.get_or_insert_with(|| cell.take_inbox());
-        // Only a root forgets its temporary children: those of another supervisor may start again
-        // with it.
-        let is_last = self.report.is_to_root() && cell.policy().restart == Restart::Temporary;
         let starting = start::start(
             Arc::clone(cell),
-            cell.start_fn(is_last),
+            cell.start_fn_below(&self.report),
             self.span.clone(),
             self.report.clone(),
         );
         self.stage = Stage::Starting(PooledFuture::new(starting));
     }
 
-    /// Ends the message loop: answers for the messages that the actor will not handle any more.
-    fn stop(&mut self, cell: &Arc<ActorCell<A>>, exit: Exit) {
-        cell.header.set_ending(exit.reason());
-        if matches!(exit, Exit::Idle) {
-            // The mailbox was empty. A message that has come since is for the next incarnation.
-            cell.header.life.stop();
-            report_lost_ticks::<A>(&cell.header);
-        } else if let Some(inbox) = &mut self.inbox {
-            // After a request of the supervisor, the waiting calls of a redirected ref go to the
-            // next location, even if the last handler was killed or panicked.
-            let refusal = Refusal::Exited(if cell.header.signals.has_shutdown() {
-                ExitReason::Shutdown
-            } else {
-                exit.reason().clone()
-            });
-            cell.drain(inbox, &refusal);
-        }
-        self.stage = Stage::Stopping(PooledFuture::new(stop(Arc::clone(cell), exit)));
-    }
-
-    /// Drops what is left of the actor, on behalf of the actor itself, and returns its inbox. After
-    /// a regular exit nothing but the inbox is left. `exit` is `None` when the runtime has been
-    /// dropped.
-    pub(super) fn drop_in(self, cell: &ActorCell<A>, exit: Option<&Exit>) {
-        let Self {
-            span, inbox, stage, ..
-        } = self;
-        let _in_span = span.as_deref().map(Span::enter);
+    /// Drops what is left of the actor, on behalf of the actor itself, and leaves its inbox to the
+    /// next incarnation. `exit` is `None` when the runtime has been dropped.
+    #[inline]
+    pub(super) fn drop_in(&mut self, cell: &ActorCell<A>, exit: Option<&Exit>) {
+        let _in_span = self.span.as_deref().map(Span::enter);
         current::enter(cell, || {
             // First, as it may borrow the state.
-            drop_state::<A>(stage);
+            drop_state::<A>(std::mem::replace(&mut self.stage, Stage::New));
             // SAFETY: this is called in the loop's last turn, and no stage is left to have a
             // `Turn`.
-            if let Some(state) = unsafe { Turn::new(cell) }.take_state() {
-                drop_state::<A>(state);
+            if let Some(ActorState { actor, cx }) = unsafe { Turn::new(cell) }.take_state() {
+                drop_state::<A>(actor);
+                drop_state::<A>(cx);
             }
-            if let Some(mut inbox) = inbox {
+            if let Some(mut inbox) = self.inbox.take() {
                 // Without its runtime the actor's messages are answered when its supervisor closes
                 // the cell.
                 if let Some(exit) = exit {
-                    cell.drain(&mut inbox, &Refusal::Exited(exit.reason().clone()));
+                    cell.drain(&mut inbox, || Refusal::Exited(exit.reason().clone()));
                 }
                 cell.return_inbox(inbox);
             }
@@ -240,6 +267,41 @@ impl<A: Actor> Incarnation<A> {
             }
         });
     }
+
+    /// Returns the supervisor's address for reports, and drops the rest.
+    #[inline]
+    pub(super) fn into_report(self) -> Report {
+        let Self {
+            span,
+            report,
+            inbox,
+            stage,
+        } = self;
+        // The end of a span runs a subscriber of the log, which may panic.
+        drop_state::<A>((stage, inbox, span));
+        report
+    }
+}
+
+/// Ends the message loop: answers for the messages that the actor will not handle any more.
+#[inline]
+fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, exit: &Exit) {
+    cell.header.set_ending(exit.reason());
+    if matches!(exit, Exit::Idle) {
+        // The mailbox was empty. A message that has come since is for the next incarnation.
+        cell.header.life.stop();
+        report_lost_ticks::<A>(&cell.header);
+        return;
+    }
+    // After a request of the supervisor, the waiting calls of a redirected ref go to the next
+    // location, even if the last handler was killed or panicked.
+    cell.drain(inbox, || {
+        Refusal::Exited(if cell.header.signals.has_shutdown() {
+            ExitReason::Shutdown
+        } else {
+            exit.reason().clone()
+        })
+    });
 }
 
 /// Runs `#[stopped]`, drops the actor's state, and waits until its tasks have ended.

@@ -14,9 +14,11 @@ use crate::actor::cell::state::{ActorState, Turn};
 use crate::actor::child::Report;
 use crate::actor::context::Context;
 use crate::actor::spec::Start;
-use crate::actor::start_fn::StartFn;
+use crate::actor::start_fn::{StartFn, run_measured};
 use crate::header::exit::ExitReason;
+use crate::header::panics;
 use crate::header::signals::Signal;
+use crate::runtime::memory::pooled_future::PooledFuture;
 
 /// Starts an actor. Returns once the supervisor knows that the actor has started.
 pub(super) async fn start<A: Actor>(
@@ -26,8 +28,7 @@ pub(super) async fn start<A: Actor>(
     report: Report,
 ) -> Result<(), Exit> {
     let Some(start) = start else {
-        let reason = "its supervisor has forgotten its spec";
-        return Err(Exit::NotStarted(ExitReason::error(reason)));
+        return Err(Exit::NotStarted(forgotten()));
     };
     // SAFETY: the context is dropped before the cell: with this future, which keeps the cell, or in
     // the cell itself.
@@ -36,24 +37,73 @@ pub(super) async fn start<A: Actor>(
         .run(start.run(&mut cx), Signal::Stop)
         .await;
     drop_start(Some(start));
-    let exit = match started {
-        Ok(Ok(Start::Ready(_))) if cx.starts_anew() => Exit::NotStarted(not_saved()),
-        Ok(Ok(Start::Ready(actor))) => {
-            {
-                // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
-                let mut turn = unsafe { Turn::new(&cell) };
-                turn.notes.span = span;
-                turn.notes.timers = Timers::new::<A>(cell.idle_times());
-                *turn.state.slot() = Some(ActorState { actor, cx });
-            }
-            report.started(&cell.header).await;
-            return Ok(());
+    // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
+    if let Err((exit, mut cx)) = install(unsafe { Turn::new(&cell) }, started.flatten(), cx, span) {
+        cx.end_tasks().await;
+        return Err(exit);
+    }
+    report.started(&cell.header).await;
+    Ok(())
+}
+
+/// Starts an actor whose start does not wait. Returns whether its loop has work without a message.
+///
+/// # Errors
+/// The actor has not started. The future ends its tasks.
+///
+/// # Safety
+///
+/// The caller has the loop's turn, and no `Turn` of this cell.
+#[inline]
+pub(super) unsafe fn start_now<A: Actor>(
+    cell: &Arc<ActorCell<A>>,
+    start: Option<StartFn<A>>,
+    span: Option<Arc<Span>>,
+) -> Result<bool, PooledFuture<'static, Exit>> {
+    // SAFETY: the context is dropped before the cell: here, in the cell itself, or with the
+    // returned future, which lies in the cell.
+    let mut cx = unsafe { Context::new(cell) };
+    let runner = Runner::new(cell);
+    let started = match (&start, runner.interruption(Signal::Stop)) {
+        (Some(StartFn::Sync(start)), None) => {
+            panics::caught(|| run_measured(&**start, &mut cx)).map_err(|panic| *panic)
         }
-        Ok(Ok(Start::Ignore)) => Exit::Ignored,
-        Ok(Err(reason)) | Err(reason) => Exit::NotStarted(reason),
+        (_, Some(signal)) => Err(signal.reason()),
+        (_, None) => Err(forgotten()),
     };
-    cx.end_tasks().await;
-    Err(exit)
+    runner.finish(started.as_ref().err());
+    drop_start(start);
+    // SAFETY: the caller has the turn, and no other `Turn`.
+    install(unsafe { Turn::new(cell) }, started.flatten(), cx, span).map_err(|(exit, mut cx)| {
+        PooledFuture::new(async move {
+            cx.end_tasks().await;
+            exit
+        })
+    })
+}
+
+/// Puts the state of a new actor into its cell. Returns whether the loop has work without a
+/// message. Gives the context back when the actor has not started.
+#[inline]
+fn install<A: Actor>(
+    mut turn: Turn<'_, A>,
+    started: Result<Start<A>, ExitReason>,
+    cx: Context<A>,
+    span: Option<Arc<Span>>,
+) -> Result<bool, (Exit, Box<Context<A>>)> {
+    let exit = match started {
+        Ok(Start::Ready(_)) if cx.starts_anew() => Exit::NotStarted(not_saved()),
+        Ok(Start::Ready(actor)) => {
+            turn.notes.span = span;
+            turn.notes.timers = Timers::new::<A>(cx.cell().idle_times());
+            let has_work = cx.has_asked() || turn.notes.timers.is_some();
+            *turn.state.slot() = Some(ActorState { actor, cx });
+            return Ok(has_work);
+        }
+        Ok(Start::Ignore) => Exit::Ignored,
+        Err(reason) => Exit::NotStarted(reason),
+    };
+    Err((exit, Box::new(cx)))
 }
 
 /// Makes the state of a running actor anew, from its last saved state. If that fails, the actor
@@ -90,4 +140,8 @@ pub(super) async fn start_anew<A: Actor>(
 /// The end of an actor whose `#[init]` could not save.
 fn not_saved() -> ExitReason {
     ExitReason::error("its `#[init]` could not save its state")
+}
+
+fn forgotten() -> ExitReason {
+    ExitReason::error("its supervisor has forgotten its spec")
 }

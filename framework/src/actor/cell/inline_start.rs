@@ -1,0 +1,128 @@
+//! Inline starts and ends: the task that spawns an actor runs its `#[init]`, and the task that
+//! waits for its end runs its last turn.
+//!
+//! An inline start needs no queue, no future and no channel for its result. It is for children of
+//! the root whose `#[init]` is not async. A failure takes the usual way through the root.
+//!
+//! A worker may run any such start, as it would run the queued one while it waits. Another thread,
+//! such as that of `main`, runs only a start whose type was measured as fast.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::ActorCell;
+use super::incarnation::{FirstTurn, Incarnation};
+use crate::actor::Actor;
+use crate::actor::child::{Child, ReportTo};
+use crate::actor::system::Starting;
+use crate::runtime::inline::{self, StartTime, budget};
+use crate::runtime::mailbox::Schedule;
+use crate::runtime::scheduler::{Nesting, Runnable, Schedulable};
+use crate::trace;
+
+/// Nanoseconds of a spawn beside its `#[init]`, and of an end without `#[stopped]`.
+pub(crate) const LIFE_STEP: u32 = 200;
+
+impl<A: Actor> ActorCell<A> {
+    /// Returns the measured time of this type's starts. `None` in systems whose runs are
+    /// repeatable.
+    #[inline]
+    pub(crate) fn start_time(&self) -> Option<StartTime> {
+        let is_measured = self.handler_time.is_measured();
+        is_measured.then(|| StartTime::of(self.header.actor_type()))
+    }
+
+    /// Starts this new actor below the root: inline if that is allowed. `child` is this cell, whose
+    /// start does not wait. Returns `None` when the actor has started.
+    #[inline]
+    pub(crate) fn start_inline(
+        self: &Arc<Self>,
+        child: Arc<dyn Child>,
+        cx: &mut Context<'_>,
+    ) -> Option<Starting> {
+        let (is_worker, time) = (self.scheduler().is_worker(), self.start_time());
+        let may_start = is_worker || time.is_some_and(StartTime::is_fast);
+        let Some(_nesting) = may_start.then(|| self.enter_inline(cx)).flatten() else {
+            return Some(self.system.start_queued(child));
+        };
+        let root = self.system.shared_root();
+        let Some((key, begun)) = root.add_begun(child) else {
+            return Some(self.system.start_queued(Arc::clone(self) as _));
+        };
+        let report = ReportTo::Root(Arc::clone(root)).into_report(key);
+        // SAFETY: the holder of `Begun` has the first turn, and nothing of the actor has run.
+        let (incarnation, first_turn) = unsafe { Incarnation::start_now(self, report) };
+        budget::charge(cx, time.and_then(StartTime::nanos).unwrap_or(budget::UNIT));
+        self.place(begun, incarnation);
+        let failing = if first_turn == FirstTurn::Ends {
+            let (reply, answer) = oneshot::channel();
+            root.reply_to_start(key, reply);
+            Some(Starting::new(&self.system, Arc::clone(self) as _, answer))
+        } else {
+            self.header.life.run();
+            root.mark_started(key);
+            None
+        };
+        if first_turn == FirstTurn::IsIdle {
+            self.mailbox.wait_for_message();
+            if self.mailbox.end_turn() == Schedule::No {
+                return None;
+            }
+        }
+        // SAFETY: this thread still has the turn, and `place` keeps the cell alive.
+        let runnable = unsafe { Runnable::new(self) };
+        if is_worker {
+            let since = Instant::now();
+            runnable.run();
+            budget::charge_since(cx, since);
+        } else {
+            self.scheduler().schedule(runnable);
+        }
+        failing
+    }
+
+    /// Waits until the actor has ended and no successor is coming. Its last turn may run here.
+    #[inline]
+    pub(crate) async fn gone(&self) {
+        poll_fn(|cx| {
+            self.end_inline(cx);
+            Poll::Ready(())
+        })
+        .await;
+        let is_gone = || self.header.is_gone() && self.header.is_vacant();
+        if is_gone() {
+            return;
+        }
+        if !trace::is_traced() {
+            inline::run_queued_before_wait(self.scheduler(), is_gone).await;
+        }
+        self.header.gone().await;
+    }
+
+    /// Runs the queued turn of an actor that was told to end and has no `#[stopped]`. That turn
+    /// begins no handler, so it is not timed, and any thread may run it.
+    #[inline]
+    fn end_inline(&self, cx: &mut Context<'_>) {
+        if !A::STOPPED
+            && self.header.signals.signal().is_some()
+            && let Some(_nesting) = self.enter_inline(cx)
+            && budget::charge(cx, LIFE_STEP)
+            && let Some(runnable) = self.scheduler().take_if_alone(self)
+        {
+            runnable.run();
+        }
+    }
+
+    /// Returns `None` when the task of `cx` may not run a turn of this actor. A handler never does,
+    /// and another actor must not run within the trace of a task.
+    #[inline]
+    fn enter_inline(&self, cx: &Context<'_>) -> Option<Nesting> {
+        let nesting = Nesting::enter_first()?;
+        let is_current = self.scheduler().is_current(cx.waker());
+        (is_current && Schedulable::allows_inline(self) && !trace::is_traced()).then_some(nesting)
+    }
+}
