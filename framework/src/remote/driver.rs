@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::io::AsyncReadExt;
-use tokio::sync::Notify;
 
 use super::handshake::Features;
 use super::incoming::Incoming;
@@ -81,12 +80,12 @@ async fn drive(session: Arc<OpenSession>, connection: Connection, system: System
     let (reading, writing) = tokio::io::split(connection);
     let written = Arc::clone(&session);
     let writer = tokio::spawn(async move { written.writer.run(&written, writing).await });
+    let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
+    let root = system.root().header();
+    root.monitor(Watcher::new(monitor, move |_| watcher.end_with_system()));
     let mut reader = Reader::new(session, system.clone(), incoming);
-    let (monitor, shutdown) = (MonitorId::next(), Arc::new(Notify::new()));
-    let (root, notified) = (system.root().header(), Arc::clone(&shutdown));
-    root.monitor(Watcher::new(monitor, move |_| notified.notify_one()));
     let _demonitors = DemonitorOnDrop(system.clone(), monitor);
-    let mut reading = system.receiving(reader.read(reading, &shutdown)).await;
+    let mut reading = system.receiving(reader.read(reading)).await;
     // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
     // the connection, and the peer would not see the goodbye.
     let drain = async {

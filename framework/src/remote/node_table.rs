@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
 use super::handshake::Features;
+use super::number_map::NumberMap;
 use super::open_session::SessionLink;
 use super::refs::Resolvers;
 use super::session::Heartbeat;
@@ -31,6 +32,7 @@ use crate::runtime::log_limiter::LogLimiter;
 pub const SESSIONS_MAX: usize = 4_096;
 /// A session that was opened for refs in messages is closed when none has used it for so long.
 const IDLE_CLOSE_AFTER: Duration = Duration::from_mins(1);
+const IDLE_PAUSE_MAX: Duration = Duration::from_hours(24);
 /// Entries whose actors are gone are removed when there are twice as many entries as after the last
 /// removal, but not below this number.
 const EXPORTS_PRUNE_MIN: usize = 64;
@@ -68,6 +70,8 @@ pub(crate) struct NodeTable {
     /// Each driver of a session has a receiver.
     drivers: watch::Sender<()>,
     finder: OnceLock<NodeFinder>,
+    /// The arguments of [`System::relax_pings`].
+    idle_pings: OnceLock<(usize, Duration)>,
     pub(super) resolvers: Resolvers,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,
@@ -76,7 +80,7 @@ pub(crate) struct NodeTable {
 /// The actors whose refs were sent to other nodes, or that other nodes have looked up.
 #[derive(Default)]
 struct Exports {
-    endpoints: HashMap<u64, Weak<dyn Endpoint>>,
+    endpoints: NumberMap<Weak<dyn Endpoint>>,
     prune_at: usize,
 }
 
@@ -107,6 +111,12 @@ impl NodeTable {
     /// Returns a value that the driver of a session keeps until its connection is closed.
     pub(super) fn count_driver(&self) -> watch::Receiver<()> {
         self.drivers.subscribe()
+    }
+
+    /// Returns how long an idle session puts its ping off, if it does.
+    pub(super) fn idle_pause(&self) -> Option<Duration> {
+        let (sessions, pause) = *self.idle_pings.get()?;
+        (self.drivers.receiver_count() > sessions).then_some(pause)
     }
 
     /// Waits until all sessions have ended and have written their last frames.
@@ -246,5 +256,20 @@ impl System {
     /// [`SESSIONS_MAX`] nodes at a time.
     pub fn find_nodes_by(&self, finder: NodeFinder) {
         let _ = self.nodes().finder.set(finder);
+    }
+
+    /// Lets idle sessions put each ping off by `pause`, while this system has more than `sessions`.
+    /// Otherwise the pings to many nodes are most of the work of a node at rest.
+    ///
+    /// A session is idle while this end sends nothing, and no call, lookup or monitor waits in it.
+    /// So [`Peer::closed`](super::Peer::closed) may learn later of a silent node. From the next
+    /// message on, the session's [`Heartbeat`] counts again.
+    ///
+    /// The longest pause is a day. Only the first call has an effect.
+    pub fn relax_pings(&self, sessions: usize, pause: Duration) {
+        let _ = self
+            .nodes()
+            .idle_pings
+            .set((sessions, pause.min(IDLE_PAUSE_MAX)));
     }
 }

@@ -75,6 +75,9 @@ pub(crate) struct OpenSession {
     pub(super) metrics: SessionMetrics,
     /// Wakes senders that wait for room: bytes were written.
     pub(crate) written: Notify,
+    /// Wakes the reader: the session or its system has ended, or a write has ended an idle time.
+    pub(super) changed: Notify,
+    has_system_ended: AtomicBool,
     /// False from just before `ended` is set. Each message reads this, because reading `ended`
     /// takes a lock.
     is_open: AtomicBool,
@@ -99,6 +102,8 @@ impl OpenSession {
             fallback: Mutex::default(),
             writer: Writer::new(),
             written: Notify::new(),
+            changed: Notify::new(),
+            has_system_ended: AtomicBool::new(false),
             is_open: AtomicBool::new(true),
             ended: watch::Sender::new(None),
         })
@@ -156,6 +161,26 @@ impl OpenSession {
         tokio::time::sleep(FLUSH_TIMEOUT).await;
     }
 
+    /// Tells the reader to end the session with a goodbye.
+    pub(super) fn end_with_system(&self) {
+        // Relaxed: the notification orders the store before the reader's next load.
+        self.has_system_ended.store(true, Ordering::Relaxed);
+        self.changed.notify_one();
+    }
+
+    pub(super) fn has_system_ended(&self) -> bool {
+        self.has_system_ended.load(Ordering::Relaxed)
+    }
+
+    /// Notes that the connection has taken bytes.
+    pub(super) fn handle_written(&self) {
+        let mut session = self.session();
+        if session.is_idle() {
+            self.changed.notify_one();
+        }
+        session.handle_written(Instant::now());
+    }
+
     /// Appends a frame that the peer must not miss. Closes the session when there is no room: the
     /// peer does not read.
     pub(crate) fn send_frame(&self, frame: &Frame) {
@@ -189,6 +214,8 @@ impl OpenSession {
         self.is_open.store(false, Ordering::Relaxed);
         self.ended.send_replace(Some(reason));
         self.written.notify_waiters();
+        self.changed.notify_one();
+        self.writer.wake();
         for caller in unread {
             let _ = caller.send(Err(Failure::Refused(Refusal::Gone)));
         }

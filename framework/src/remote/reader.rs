@@ -13,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
-use tokio::sync::Notify;
 
 use super::frame::{Frame, Outcome, Refused, RequestHead};
 use super::incoming::Incoming;
@@ -78,25 +77,20 @@ impl Reader {
         }
     }
 
-    /// Reads until the session ends, or until its system has a `shutdown`.
-    pub(super) async fn read(
-        &mut self,
-        mut reading: ReadHalf<Connection>,
-        shutdown: &Notify,
-    ) -> ReadHalf<Connection> {
-        let mut closed = std::pin::pin!(self.session.until_closed());
-        let mut shutdown = std::pin::pin!(shutdown.notified());
+    /// Reads until the session or its system ends.
+    pub(super) async fn read(&mut self, mut reading: ReadHalf<Connection>) -> ReadHalf<Connection> {
+        let session = Arc::clone(&self.session);
+        let mut changed = std::pin::pin!(session.changed.notified());
         let mut pulse = std::pin::pin!(tokio::time::sleep_until(self.next_deadline()));
-        loop {
+        while session.is_open() {
+            // Between two frames, so that each call that was read has its refusal.
+            if session.has_system_ended() {
+                let goodbye = CloseReason::goodbye_after(self.last_call);
+                session.close_with(Some(goodbye), CloseReason::Shutdown);
+                break;
+            }
             tokio::select! {
                 biased;
-                () = &mut closed => return reading,
-                // Between two frames, so that each call that was read has its refusal.
-                () = &mut shutdown => {
-                    let goodbye = CloseReason::goodbye_after(self.last_call);
-                    self.session.close_with(Some(goodbye), CloseReason::Shutdown);
-                    return reading;
-                }
                 read = reading.read(self.incoming.space()) => {
                     let Ok(count @ 1..) = read else {
                         let reason = match self.incoming.finish() {
@@ -127,13 +121,17 @@ impl Reader {
                         pulse.set(tokio::time::sleep_until(deadline));
                     }
                 }
+                () = &mut changed => {
+                    changed.set(session.changed.notified());
+                    pulse.as_mut().reset(self.next_deadline());
+                }
                 () = &mut pulse => {
                     self.check_heartbeat();
-                    let deadline = self.next_deadline();
-                    pulse.as_mut().reset(deadline);
+                    pulse.as_mut().reset(self.next_deadline());
                 }
             }
         }
+        reading
     }
 
     /// Handles the whole frames that have arrived, and returns their number.
@@ -179,7 +177,8 @@ impl Reader {
     }
 
     fn check_heartbeat(&mut self) {
-        let pulse = self.session.session().handle_timeout(Instant::now());
+        let (now, idle_pause) = (Instant::now(), self.system.nodes().idle_pause());
+        let pulse = self.session.session().handle_timeout_with(now, idle_pause);
         match pulse {
             Pulse::Quiet => {}
             Pulse::Ping(frame) => self.session.send_frame(&frame),

@@ -23,6 +23,8 @@ use std::time::{Duration, Instant};
 pub use super::action::{Action, CloseReason, Leftovers, Pulse};
 use super::code;
 use super::frame::{Frame, Outcome, Refused};
+use super::liveness::{Liveness, Silence};
+use super::number_map::NumberMap;
 
 /// Calls of one end that may wait for their replies in one session.
 pub const CALLS_MAX: usize = 65_536;
@@ -75,20 +77,13 @@ pub enum NotEntered {
 /// One end of a session.
 #[derive(Debug)]
 pub struct Session<H: Handles> {
-    heartbeat: Heartbeat,
-    heard_at: Instant,
-    /// An instant at which pings are aligned, if they are.
-    pings_from: Option<Instant>,
-    /// Whether a ping was sent since `heard_at`.
-    pinged: bool,
+    liveness: Liveness,
     /// The number of the last ping and the time when it was sent, until its pong comes.
     last_ping: Option<(u64, Instant)>,
-    /// Time of the last write to the peer, or of the last sign of life that was handed out.
-    written_at: Instant,
     closed: bool,
     /// The last number that a call, a lookup or a ping was given. 0 is no number.
     last_number: u64,
-    callers: HashMap<u64, H::Caller>,
+    callers: NumberMap<H::Caller>,
     seekers: HashMap<u64, H::Seeker>,
     watchers: HashMap<u64, H::Watcher>,
     watches: HashMap<u64, H::Watch>,
@@ -98,15 +93,11 @@ impl<H: Handles> Session<H> {
     /// Creates a session whose handshake ended at `now`.
     pub fn new(now: Instant, heartbeat: Heartbeat) -> Self {
         Self {
-            heartbeat,
-            heard_at: now,
-            pings_from: None,
-            pinged: false,
+            liveness: Liveness::new(now, heartbeat),
             last_ping: None,
-            written_at: now,
             closed: false,
             last_number: 0,
-            callers: HashMap::new(),
+            callers: NumberMap::default(),
             seekers: HashMap::new(),
             watchers: HashMap::new(),
             watches: HashMap::new(),
@@ -208,12 +199,7 @@ impl<H: Handles> Session<H> {
 
     /// Notes that bytes arrived from the peer. They prove that it lives, whole frames or not.
     pub fn handle_bytes(&mut self, now: Instant) {
-        if self.pinged {
-            // They answer the ping, so the peer has just heard from this end.
-            self.written_at = now;
-        }
-        self.heard_at = now;
-        self.pinged = false;
+        self.liveness.handle_bytes(now);
     }
 
     /// Notes that the driver reads nothing because it waits for a full mailbox: the silence is not
@@ -229,16 +215,13 @@ impl<H: Handles> Session<H> {
     /// Ask for it after each read. An end that only reads, because it works through a backlog of
     /// casts, would else seem dead.
     pub fn sign_of_life(&mut self, now: Instant) -> Option<Frame> {
-        let silent = now.saturating_duration_since(self.written_at);
-        (silent >= self.heartbeat.ping_after).then(|| {
-            self.written_at = now;
-            Frame::Pong { nonce: 0 }
-        })
+        let is_due = self.liveness.take_sign_of_life(now);
+        is_due.then_some(Frame::Pong { nonce: 0 })
     }
 
     /// Notes that bytes were written to the peer.
     pub fn handle_written(&mut self, now: Instant) {
-        self.written_at = now;
+        self.liveness.handle_written(now);
     }
 
     /// Returns what the driver must do for a frame of the peer. The heartbeat does not count
@@ -292,11 +275,13 @@ impl<H: Handles> Session<H> {
                 None => Action::None, // The `Down` crossed the `Demonitor` on the way.
             },
             Frame::Ping { nonce } => {
-                self.written_at = self.heard_at;
+                self.liveness.handle_ping();
                 Action::Send(Frame::Pong { nonce })
             }
             Frame::Pong { nonce } => match self.last_ping.take_if(|(ping, _)| *ping == nonce) {
-                Some((_, at)) => Action::RoundTrip(self.heard_at.saturating_duration_since(at)),
+                Some((_, at)) => {
+                    Action::RoundTrip(self.liveness.heard_at().saturating_duration_since(at))
+                }
                 None => Action::None,
             },
             Frame::Goodbye { outcome } => Action::Close(CloseReason::Goodbye(outcome)),
@@ -308,49 +293,53 @@ impl<H: Handles> Session<H> {
 
     /// Returns what the driver must do at `now` for the heartbeat.
     pub fn handle_timeout(&mut self, now: Instant) -> Pulse {
-        let silent = now.saturating_duration_since(self.heard_at);
+        self.handle_timeout_with(now, None)
+    }
+
+    /// As [`handle_timeout`](Self::handle_timeout). While nothing waits for the peer, pings are
+    /// put off by `idle_pause` (rule W47).
+    pub(crate) fn handle_timeout_with(
+        &mut self,
+        now: Instant,
+        idle_pause: Option<Duration>,
+    ) -> Pulse {
         if self.closed {
-            Pulse::Quiet
-        } else if silent >= self.heartbeat.dead_after {
-            Pulse::Dead
-        } else if !self.pinged && now >= self.ping_at() {
-            self.pinged = true;
-            let nonce = self.number();
-            self.last_ping = Some((nonce, now));
-            Pulse::Ping(Frame::Ping { nonce })
-        } else {
-            Pulse::Quiet
+            return Pulse::Quiet;
+        }
+        let waits = self.callers.len() + self.seekers.len() + self.watchers.len() > 0;
+        match self
+            .liveness
+            .handle_timeout(now, idle_pause.filter(|_| !waits))
+        {
+            Silence::Harmless => Pulse::Quiet,
+            Silence::Fatal => Pulse::Dead,
+            Silence::NeedsPing => {
+                let nonce = self.number();
+                self.last_ping = Some((nonce, now));
+                Pulse::Ping(Frame::Ping { nonce })
+            }
         }
     }
 
     /// Returns the time for the next [`Session::handle_timeout`].
     pub fn next_deadline(&self) -> Instant {
-        if self.pinged {
-            self.heard_at + self.heartbeat.dead_after
-        } else {
-            self.ping_at()
-        }
+        self.liveness.next_deadline()
     }
 
-    /// Sends pings up to half of [`Heartbeat::ping_after`] early, at the same instants as other
-    /// sessions with this `origin`. Waking a thread costs more than a ping.
+    /// Whether pings are put off. The next write then brings the deadline forward.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.liveness.is_idle()
+    }
+
+    /// See [`Liveness::align_pings`].
     pub(crate) fn align_pings(&mut self, origin: Instant) {
-        self.pings_from = Some(origin);
-    }
-
-    fn ping_at(&self) -> Instant {
-        let after = self.heartbeat.ping_after;
-        let early = self.pings_from.and_then(|origin| {
-            let elapsed = self.heard_at.saturating_duration_since(origin);
-            elapsed.as_nanos().checked_rem((after / 2).as_nanos())
-        });
-        self.heard_at + after.saturating_sub(Duration::from_nanos(early.unwrap_or(0) as u64))
+        self.liveness.align_pings(origin);
     }
 
     /// Removes the calls with a higher number than `last_call`, and returns them in their order.
     pub(crate) fn take_unread(&mut self, last_call: u64) -> Vec<H::Caller> {
         let unread = self.callers.extract_if(|number, _| *number > last_call);
-        let unread = in_order(&mut unread.collect());
+        let unread = in_order(&mut unread.collect::<NumberMap<_>>());
         unread.map(|(_, caller)| caller).collect()
     }
 
@@ -425,7 +414,7 @@ impl<H: Handles> Session<H> {
 }
 
 /// Empties a table, its entries in the order in which they were made.
-fn in_order<T>(table: &mut HashMap<u64, T>) -> impl Iterator<Item = (u64, T)> + use<T> {
+fn in_order<T, S: Default>(table: &mut HashMap<u64, T, S>) -> std::vec::IntoIter<(u64, T)> {
     let mut entries: Vec<(u64, T)> = std::mem::take(table).into_iter().collect();
     entries.sort_unstable_by_key(|(number, _)| *number);
     entries.into_iter()

@@ -12,16 +12,13 @@ use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::task::{Context, Poll, Wake, Waker, ready};
-use std::time::Instant;
 
 use rkyv::util::AlignedVec;
 use tokio::io::{AsyncWrite, WriteHalf};
 use tokio::sync::Notify;
 use tokio::task::coop;
 
-#[cfg(doc)]
-use super::open_session::FLUSH_TIMEOUT;
-use super::open_session::OpenSession;
+use super::open_session::{FLUSH_TIMEOUT, OpenSession};
 use super::session::CloseReason;
 use super::socket::Connection;
 
@@ -112,10 +109,13 @@ impl Writer {
             batch: AlignedVec::new(),
             written: 0,
         });
-        tokio::select! {
-            () = self.write_until_closed(session) => {}
-            () = session.until_flushed() => {}
+        while session.is_open() && self.write_all(session).is_some() {
+            self.work.0.notified().await;
+            if self.expects_many.load(Ordering::Relaxed) {
+                queue_again().await;
+            }
         }
+        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.write_rest(session)).await;
         self.close();
     }
 
@@ -124,32 +124,25 @@ impl Writer {
         *self.half() = None;
     }
 
-    async fn write_until_closed(&self, session: &OpenSession) {
-        let mut closed = pin!(session.until_closed());
-        let mut is_closed = false;
-        loop {
-            let written = match &mut *self.half() {
-                Some(half) => self.poll(half, session, usize::MAX),
-                None => return,
-            };
-            match written {
-                Poll::Ready(Ok(())) if is_closed => break,
-                Poll::Ready(Err(error)) => {
-                    tracing::debug!(
-                        target: "quorate::remote", peer = %session.peer(), %error, "a write failed"
-                    );
-                    return session.close(CloseReason::Disconnected);
-                }
-                written => self.may_write.store(written.is_ready(), Ordering::Relaxed),
-            }
-            tokio::select! {
-                biased;
-                () = &mut closed, if !is_closed => is_closed = true,
-                () = self.work.0.notified() => {}
-            }
-            if self.expects_many.load(Ordering::Relaxed) {
-                queue_again().await;
-            }
+    /// Writes as much as the connection takes. `None` when it has failed or is closed.
+    fn write_all(&self, session: &OpenSession) -> Option<Poll<()>> {
+        let written = self.poll(self.half().as_mut()?, session, usize::MAX);
+        if let Poll::Ready(Err(error)) = written {
+            tracing::debug!(
+                target: "quorate::remote", peer = %session.peer(), %error, "a write failed"
+            );
+            self.close();
+            session.close(CloseReason::Disconnected);
+            return None;
+        }
+        self.may_write.store(written.is_ready(), Ordering::Relaxed);
+        Some(written.map(drop))
+    }
+
+    /// Writes the last frames of a session that has ended, and shuts the connection down.
+    async fn write_rest(&self, session: &OpenSession) {
+        while self.write_all(session) == Some(Poll::Pending) {
+            self.work.0.notified().await;
         }
         let _ = poll_fn(|cx| match &mut *self.half() {
             Some(half) => Pin::new(&mut half.connection).poll_shutdown(cx),
@@ -188,7 +181,7 @@ impl Writer {
                 return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
             }
             half.written += count;
-            session.session().handle_written(Instant::now());
+            session.handle_written();
             {
                 let mut outgoing = session.outgoing();
                 outgoing.written(count);

@@ -24,6 +24,11 @@ pub(super) const ACCEPTED: Heartbeat = Heartbeat {
     ..OPENED
 };
 
+/// The number of sessions above which a system pings its idle ones less often.
+pub(super) const SESSIONS_FEW: usize = 16;
+/// The time by which those pings are put off. Load balancers drop a connection after some minutes.
+pub(super) const IDLE_PAUSE: Duration = Duration::from_mins(1);
+
 /// The settings that all sessions of this node have in common.
 pub(super) struct Connections {
     pub(super) credentials: Credentials,

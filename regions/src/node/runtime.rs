@@ -29,7 +29,7 @@ use crate::singleton::{
 use crate::storage::{RegionsClock, RegionsStore, Stores};
 use crate::store::{Freed, StartError};
 
-use super::connections::{ACCEPTED, Connections, load_credentials};
+use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::data_dir;
 use super::error::JoinError;
 use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
@@ -113,7 +113,9 @@ impl NodeRuntime {
         let lease_thread = Thread::start("quorate-lease").map_err(JoinError::Thread)?;
         let system = |handle: &tokio::runtime::Handle, label| {
             let _entered = handle.enter();
-            System::builder(label).node(id.clone()).start()
+            let system = System::builder(label).node(id.clone()).start();
+            system.relax_pings(SESSIONS_FEW, IDLE_PAUSE);
+            system
         };
         let store = system(store_thread.handle(), STORE);
         let lease = system(lease_thread.handle(), LEASE);

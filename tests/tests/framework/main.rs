@@ -42,6 +42,7 @@ pub mod remote_frames;
 pub mod remote_goodbye;
 pub mod remote_handshake;
 pub mod remote_hostile;
+pub mod remote_idle;
 pub mod remote_lease;
 pub mod remote_limits;
 pub mod remote_log;

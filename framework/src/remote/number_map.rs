@@ -1,0 +1,31 @@
+//! [`NumberMap`]: a hash map whose keys are numbers that this node has chosen.
+//!
+//! A peer cannot choose keys that collide, so one multiplication does in place of SipHash.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasherDefault, Hasher};
+
+pub(super) type NumberMap<T> = HashMap<u64, T, BuildHasherDefault<NumberHasher>>;
+
+/// Fibonacci hashing (Knuth, The Art of Computer Programming, 6.4).
+#[derive(Default)]
+pub(super) struct NumberHasher(u64);
+
+impl Hasher for NumberHasher {
+    #[inline]
+    fn write_u64(&mut self, number: u64) {
+        self.0 = (self.0 ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+
+    fn write(&mut self, bytes: &[u8]) {
+        for byte in bytes {
+            self.write_u64(u64::from(*byte));
+        }
+    }
+
+    #[inline]
+    fn finish(&self) -> u64 {
+        // The map chooses a bucket by the low bits, and the high ones are mixed best.
+        self.0.rotate_left(26)
+    }
+}
