@@ -33,10 +33,9 @@ pub(super) async fn run(raft: Raft, rpc_server: Arc<RpcServer>, timing: RaftTimi
         if !beaten {
             return;
         }
-        let pause = if state == ServerState::Leader {
-            timing.heartbeat
-        } else {
-            timing.election_min
+        let pause = match state {
+            ServerState::Leader => timing.heartbeat,
+            state => silence_max(state, &timing),
         };
         // A follower's timer begins again with each message, so it wakes no thread by itself.
         tokio::select! {
@@ -57,8 +56,19 @@ fn needs_clock(
 ) -> bool {
     match state {
         ServerState::Leader => false,
-        ServerState::Follower | ServerState::Learner => !has_heard_within(timing.election_min),
+        ServerState::Follower | ServerState::Learner => {
+            !has_heard_within(silence_max(state, timing))
+        }
         ServerState::Candidate | ServerState::Shutdown => true,
+    }
+}
+
+/// Returns how long a replica hears no leader before its clock runs. A learner gets
+/// [fewer messages](super::raft::learners), and starts no election.
+fn silence_max(state: ServerState, timing: &RaftTiming) -> Duration {
+    match state {
+        ServerState::Learner => 2 * timing.election_max,
+        _ => timing.election_min,
     }
 }
 
@@ -70,9 +80,16 @@ mod tests {
     fn the_clock_runs_when_no_leader_was_heard_for_long() {
         let timing = RaftTiming::default();
         let silent_for = |silence: Duration| move |time: Duration| silence < time;
-        for state in [ServerState::Follower, ServerState::Learner] {
-            assert!(!needs_clock(state, &timing, silent_for(timing.heartbeat)));
-            assert!(needs_clock(state, &timing, silent_for(timing.election_min)));
+        for (state, short, long) in [
+            (ServerState::Follower, timing.heartbeat, timing.election_min),
+            (
+                ServerState::Learner,
+                timing.election_max,
+                2 * timing.election_max,
+            ),
+        ] {
+            assert!(!needs_clock(state, &timing, silent_for(short)));
+            assert!(needs_clock(state, &timing, silent_for(long)));
             assert!(needs_clock(state, &timing, |_| false));
         }
         assert!(!needs_clock(ServerState::Leader, &timing, |_| false));

@@ -22,6 +22,7 @@ use super::error::{GroupError, OpenError, ProposeError, StartError, StopCause};
 use super::heartbeats;
 use super::proposals::ProposalQueue;
 use super::raft::compaction::Compaction;
+use super::raft::learners::LearnerPace;
 use super::raft::log::Log;
 use super::raft::rpc_client::RpcNetwork;
 use super::raft::rpc_server::RpcServer;
@@ -62,6 +63,8 @@ pub(super) struct StoreInner {
     doubts: Arc<Doubts>,
     /// The term in which this replica was last asked for a seat as the leader, and since when.
     pub(super) leads_since: Mutex<Option<(u64, std::time::Instant)>>,
+    /// Held while a learner is added. The engine refuses a second change meanwhile.
+    pub(super) adding: tokio::sync::Mutex<()>,
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
@@ -119,6 +122,7 @@ impl RegionStore {
             formats: Arc::clone(formats),
             doubts: Arc::clone(&doubts),
             followers: Arc::default(),
+            pace: Arc::new(LearnerPace::new(&timing, log.urgent())),
             state: state.clone(),
         };
         let raft = quietly(Raft::new(
@@ -152,13 +156,15 @@ impl RegionStore {
         )));
         let changes = seats::finish_changes(raft.clone(), timing.election_max);
         tasks.spawn(quietly(changes));
+        let status = status::follow(raft.server_metrics(), raft.metrics());
+        network.pace.follow(status.clone());
         let inner = StoreInner {
             group,
             id,
             records: RecordQueue::start(raft.clone(), Arc::clone(&rpc_server), &mut tasks),
             rpc_server,
             proposals: ProposalQueue::start(raft.clone(), Arc::clone(formats), &timing),
-            status: status::follow(raft.server_metrics(), raft.metrics()),
+            status,
             raft,
             network,
             state,
@@ -166,6 +172,7 @@ impl RegionStore {
             writer,
             doubts,
             leads_since: Mutex::default(),
+            adding: tokio::sync::Mutex::default(),
             path,
             owner,
             process,

@@ -102,9 +102,11 @@ impl RegionStore {
             VoterChange::NoVacancy | VoterChange::Replace(_) => {}
         }
         if !status.borrow().learners.contains_key(&id) {
-            raft.add_learner(id, node.clone(), true)
-                .await
-                .map_err(change_error)?;
+            let turn = self.inner.adding.lock().await;
+            let added = raft.add_learner(id, node.clone(), false).await;
+            added.map_err(change_error)?;
+            drop(turn);
+            self.caught_up(id).await?;
         }
         if matches!(decide()?.0, VoterChange::Replace(_)) {
             self.caught_up(id).await?;
@@ -132,6 +134,8 @@ impl RegionStore {
     async fn caught_up(&self, id: RaftId) -> Result<(), GroupError> {
         let mut metrics = self.inner.raft.metrics();
         let applied = metrics.borrow_watched().last_applied;
+        let pace = &self.inner.network.pace;
+        pace.hurry(applied.map_or(0, |last| last.index));
         loop {
             let matched = metrics.borrow_watched().replication.clone();
             let matched = matched.ok_or(GroupError::NotLeader(None))?;

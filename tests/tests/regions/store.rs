@@ -11,6 +11,7 @@ mod directory;
 mod engine_log;
 mod faults;
 mod group;
+mod learners;
 mod log;
 mod lost_entries;
 mod marks;

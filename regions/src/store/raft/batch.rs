@@ -11,7 +11,7 @@ use serde::de::{Error as _, SeqAccess, Visitor};
 use serde::ser::SerializeTupleStruct as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::lease::{Binding, ChangeOp, Op, Outcome, Refusal};
+use crate::lease::{Binding, ChangeOp, Op, OpKind, Outcome, Refusal};
 use crate::records::{RecordAnswer, RecordRequest};
 
 /// The contents of one log entry.
@@ -32,6 +32,12 @@ pub(crate) struct Outcomes {
     pub(in super::super) records: Vec<RecordAnswer>,
     /// The reason why a change was refused.
     pub(in super::super) refusal: Option<Refusal>,
+}
+
+impl Batch {
+    pub(super) fn only_renews(&self) -> bool {
+        matches!(self, Self::Leases(ops) if ops.iter().all(|op| op.kind == OpKind::Renew))
+    }
 }
 
 impl fmt::Display for Batch {

@@ -15,7 +15,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
-use openraft::{OptionalSend, RaftLogReader};
+use openraft::{EntryPayload, OptionalSend, RaftLogReader};
+use tokio::sync::watch;
 
 use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
@@ -31,6 +32,8 @@ const CACHED_BYTES_MAX: u64 = 8 << 20;
 pub(in super::super) struct Log {
     cache: Arc<Mutex<LogCache>>,
     writer: Writer,
+    /// See [`LearnerPace::new`](super::learners::LearnerPace::new).
+    urgent: watch::Sender<u64>,
 }
 
 struct LogCache {
@@ -121,7 +124,12 @@ impl Log {
         Self {
             cache: Arc::new(Mutex::new(cache)),
             writer,
+            urgent: watch::Sender::default(),
         }
+    }
+
+    pub(in super::super) fn urgent(&self) -> watch::Sender<u64> {
+        self.urgent.clone()
     }
 
     /// Returns the id of the entry at `index`; `None` if it was purged or does not exist.
@@ -272,6 +280,9 @@ impl RaftLogStorage<Types> for Log {
             for entry in entries {
                 let index = entry.log_id.index;
                 let write = self.writer.entry(index, &entry)?;
+                if !matches!(&entry.payload, EntryPayload::Normal(batch) if batch.only_renews()) {
+                    self.urgent.send_replace(index);
+                }
                 cache.push(entry.log_id, write.bytes(), Some(Box::new(entry)));
                 writes.push(write);
             }

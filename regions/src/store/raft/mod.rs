@@ -4,6 +4,7 @@
 //! - `state`: applies the entries, and writes checkpoints.
 //! - `rpc_client`, `rpc_server`: the two ends of a call between replicas.
 //! - `incoming`, `followers`: a snapshot on its way, and the leader's news of the other replicas.
+//! - `learners`: fewer messages for the replicas without a vote.
 //! - `quiet`, `runtime`: keep the engine and its tasks out of the program's log.
 
 mod batch;
@@ -12,6 +13,7 @@ mod followers;
 #[cfg(test)]
 mod format_tests;
 mod incoming;
+pub(super) mod learners;
 pub(super) mod log;
 mod quiet;
 pub(super) mod rpc_client;

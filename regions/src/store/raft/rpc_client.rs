@@ -31,6 +31,7 @@ use super::super::formats::Formats;
 use super::super::transport::{RaftTransport, RpcKind, TransportError, transfer_time};
 use super::followers::Followers;
 use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::learners::{Delivery, LearnerPace};
 use super::rpc_server::{Relayed, RpcAnswer, RpcRefusal, RpcRequest};
 use super::state::{SnapshotRows, SnapshotState, StateMachine};
 use super::{Types, Vote};
@@ -59,6 +60,7 @@ pub(in super::super) struct RpcNetwork {
     pub(in super::super) formats: Arc<Formats>,
     pub(in super::super) doubts: Arc<Doubts>,
     pub(in super::super) followers: Arc<Followers>,
+    pub(in super::super) pace: Arc<LearnerPace>,
     pub(in super::super) state: StateMachine,
     /// The last entry whose purge can wait no longer; see [`compaction`](super::compaction).
     pub(in super::super) overdue: watch::Receiver<Option<u64>>,
@@ -71,6 +73,7 @@ impl RpcNetwork {
             target,
             node: node.clone(),
             late: 0,
+            delivered: None,
         }
     }
 }
@@ -91,6 +94,8 @@ pub(in super::super) struct RpcClient {
     node: RaftNode,
     /// The number of messages with log entries that were late, since the last one that was not.
     late: u32,
+    /// The last entries or heartbeat, unless the replica has not accepted them.
+    delivered: Option<Delivery>,
 }
 
 impl RpcClient {
@@ -170,6 +175,34 @@ impl RpcClient {
             _ => self.call_in(version, kind, request, timeout).await,
         };
         answer.ok().flatten()
+    }
+
+    async fn append_in_time(
+        &mut self,
+        request: &AppendEntriesRequest<Types>,
+        option: &RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        if request.entries.is_empty() {
+            // The next heartbeat does not wait for this one.
+            let timeout = option.soft_ttl();
+            return self.append(request, timeout).await;
+        }
+        // Doubled for each message that was late, so that the limit comes to fit the replica.
+        let timeout = ENTRIES_TIMEOUT_MIN * 2u32.saturating_pow(self.late);
+        let timeout = option.soft_ttl().max(timeout).min(ENTRIES_TIMEOUT_MAX);
+        let first = request.entries.first().map(|entry| entry.log_id.index);
+        let mut overdue = self.network.overdue.clone();
+        let is_overdue = async { overdue.wait_for(|last| *last >= first).await.is_ok() };
+        let answer = tokio::select! {
+            biased;
+            true = is_overdue => Err(self.timed_out(RpcKind::Append, timeout).into()),
+            answer = self.append(request, timeout) => answer,
+        };
+        self.late = match &answer {
+            Err(RPCError::Timeout(_)) => self.late.saturating_add(1),
+            _ => 0,
+        };
+        answer
     }
 
     async fn append(
@@ -279,26 +312,13 @@ impl RaftNetworkV2<Types> for RpcClient {
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        if request.entries.is_empty() {
-            // The next heartbeat does not wait for this one.
-            let timeout = option.soft_ttl();
-            return self.append(&request, timeout).await;
+        if let Some(last) = self.delivered {
+            self.network.pace.wait(self.target, last, &request).await;
         }
-        // Doubled for each message that was late, so that the limit comes to fit the replica.
-        let timeout = ENTRIES_TIMEOUT_MIN * 2u32.saturating_pow(self.late);
-        let timeout = option.soft_ttl().max(timeout).min(ENTRIES_TIMEOUT_MAX);
-        let first = request.entries.first().map(|entry| entry.log_id.index);
-        let mut overdue = self.network.overdue.clone();
-        let is_overdue = async { overdue.wait_for(|last| *last >= first).await.is_ok() };
-        let answer = tokio::select! {
-            biased;
-            true = is_overdue => Err(self.timed_out(RpcKind::Append, timeout).into()),
-            answer = self.append(&request, timeout) => answer,
-        };
-        self.late = match &answer {
-            Err(RPCError::Timeout(_)) => self.late.saturating_add(1),
-            _ => 0,
-        };
+        self.delivered = None;
+        let delivery = Delivery::of(&request);
+        let answer = self.append_in_time(&request, &option).await;
+        self.delivered = matches!(answer, Ok(AppendEntriesResponse::Success)).then_some(delivery);
         answer
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::future::Future;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use quorate_regions::formation::{DiskId, FormationState, FormedGroup, InitialVoter};
@@ -32,6 +32,8 @@ pub(crate) struct Region {
     pub(crate) timing: RaftTiming,
     /// The number of pre-votes that each replica has asked for.
     pub(crate) pre_votes: BTreeMap<NodeName, watch::Sender<u64>>,
+    /// The number of messages with entries or heartbeats that were sent to each replica.
+    pub(crate) appends: Arc<Mutex<BTreeMap<RaftId, u64>>>,
     /// The replica that is behind a link of 100 Mbit/s.
     pub(crate) behind_slow_link: Arc<OnceLock<RaftId>>,
     clock: Arc<AtomicU64>,
@@ -75,6 +77,7 @@ impl Region {
             stores: BTreeMap::new(),
             timing,
             pre_votes: BTreeMap::new(),
+            appends: Arc::default(),
             behind_slow_link: Arc::default(),
             clock: Arc::new(AtomicU64::new(1)),
             home: tempfile::tempdir().unwrap(),
@@ -104,6 +107,7 @@ impl Region {
         let transport = TestTransport {
             network: self.network.transport(name.clone()),
             pre_votes,
+            appends: Arc::clone(&self.appends),
             behind_slow_link: Arc::clone(&self.behind_slow_link),
         };
         let store = RegionStore::start(dir, self.timing, Arc::new(transport), clock)
@@ -189,11 +193,12 @@ impl Region {
     }
 }
 
-/// Counts pre-votes, and delays the messages to a replica behind a slow link.
+/// Counts pre-votes and appends, and delays the messages to a replica behind a slow link.
 struct TestTransport {
     behind_slow_link: Arc<OnceLock<RaftId>>,
     network: Arc<dyn RaftTransport>,
     pre_votes: watch::Sender<u64>,
+    appends: Arc<Mutex<BTreeMap<RaftId, u64>>>,
 }
 
 impl RaftTransport for TestTransport {
@@ -207,6 +212,9 @@ impl RaftTransport for TestTransport {
     ) -> RpcFuture {
         if kind == RpcKind::PreVote {
             self.pre_votes.send_modify(|count| *count += 1);
+        }
+        if kind == RpcKind::Append {
+            *self.appends.lock().unwrap().entry(id).or_default() += 1;
         }
         if self.behind_slow_link.get() != Some(&id) {
             return self.network.rpc(id, node, kind, body, timeout);
