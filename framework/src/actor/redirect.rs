@@ -69,6 +69,10 @@ pub(crate) struct Located<A: Actor> {
 }
 
 impl<A: Actor> Located<A> {
+    fn is_next(&self, after: u64, least_epoch: u64) -> bool {
+        self.version > after && self.epoch >= least_epoch
+    }
+
     fn newest(&self) -> Option<(RawRef<A>, Rank)> {
         let own = |at: &RawRef<A>| (at.clone(), Rank::of(at, self.epoch));
         self.heard.clone().or_else(|| self.raw.as_ref().map(own))
@@ -166,6 +170,22 @@ impl<A: Actor> RedirectTarget<A> {
         self.moves_with.get().map_or(0, |it| it.last_epoch())
     }
 
+    /// Returns the location for a call and its version, if the call need not
+    /// [wait](Self::next_for_call).
+    #[inline]
+    pub(crate) fn ready_for_call(&self, after: u64) -> Option<(RawRef<A>, u64)> {
+        if self.held_casts.get().is_some_and(|it| !it.is_flushed()) {
+            return None;
+        }
+        let least = self.least_epoch();
+        let located = self.location.borrow();
+        let at = located
+            .raw
+            .as_ref()
+            .filter(|_| located.is_next(after, least))?;
+        Some((at.clone(), located.version))
+    }
+
     /// Waits for the [next](Self::next) location of a call, which must not overtake held casts.
     pub(crate) async fn next_for_call(self: Arc<Self>, after: u64) -> Located<A> {
         if let Some(casts) = self.held_casts.get() {
@@ -188,8 +208,7 @@ impl<A: Actor> RedirectTarget<A> {
         async move {
             loop {
                 let located = locations.borrow_and_update().clone();
-                let least = cell.least_epoch();
-                if located.raw.is_some() && located.version > after && located.epoch >= least {
+                if located.raw.is_some() && located.is_next(after, cell.least_epoch()) {
                     return located;
                 }
                 if located.failure.is_some() && located.version > first {

@@ -8,8 +8,8 @@
 //! The table lives in memory. A receiver whose state outlives its process must store the highest
 //! epoch beside that state.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::sync::{PoisonError, RwLock};
 
 use crate::message::shape;
@@ -46,7 +46,7 @@ impl FencingToken {
 /// The highest epoch of each singleton that a system has heard from.
 #[derive(Debug, Default)]
 pub(crate) struct FencingTable {
-    epochs: RwLock<HashMap<u64, u64>>,
+    epochs: RwLock<BTreeMap<u64, u64>>,
     not_remembered: LogLimiter,
 }
 

@@ -164,6 +164,11 @@ impl<A: Actor> HeldCasts<A> {
         queue.held == queue.released
     }
 
+    pub(crate) fn is_flushed(&self) -> bool {
+        let queue = self.queue();
+        queue.released >= queue.held
+    }
+
     /// Waits until the casts that are held at the first poll are sent or given up.
     pub(crate) async fn flushed(&self) {
         let held = self.queue().held;

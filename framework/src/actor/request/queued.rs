@@ -243,7 +243,10 @@ impl<'a, M: Method> Queued<'a, M> {
             return Step::Done(Err(CallError::LeaseExpired));
         };
         if let (To::Redirected(target), None) = (&self.to.to, &self.target) {
-            return self.next(locate(target, self.version, method));
+            let Some((at, version)) = target.ready_for_call(self.version) else {
+                return self.next(locate(target, self.version, method));
+            };
+            (self.target, self.version) = (Some(at), version);
         }
         // The caller's ref outlives the call, so the cell's reference count stays as it is.
         let to = self.to;

@@ -183,8 +183,9 @@ impl<T> ReplyPort<T> {
 impl<T> PortExt<T> {
     fn send(self, reply: T) {
         let Self { caller, answerer } = self;
-        let may_answer = answerer.as_ref().is_none_or(|answerer| answerer.may_act());
-        if !may_answer || !current::may_act() {
+        // Most often the answerer itself runs, and one look at its lease is enough.
+        let other = answerer.as_ref().filter(|it| !current::is(it.id));
+        if !other.is_none_or(|answerer| answerer.may_act()) || !current::may_act() {
             caller.fail(Failure::Lost(CallError::LeaseExpired));
             return;
         }

@@ -119,6 +119,8 @@ impl Timers {
 struct Idle {
     after: Option<Duration>,
     sleep: Option<Pin<Box<Sleep>>>,
+    /// The actor has been busy since `sleep` was set. Moving a timer costs less than a new one.
+    is_stale: bool,
     is_over: bool,
 }
 
@@ -126,14 +128,12 @@ impl Idle {
     fn new(after: Option<Duration>) -> Self {
         Self {
             after,
-            sleep: None,
-            is_over: false,
+            ..Self::default()
         }
     }
 
     fn end(&mut self) {
-        self.sleep = None;
-        self.is_over = false;
+        (self.is_stale, self.is_over) = (true, false);
     }
 
     /// Moves the deadline. The timer keeps the waker of the loop, or has woken the loop already.
@@ -150,6 +150,9 @@ impl Idle {
         let Some(after) = self.after.filter(|_| !self.is_over) else {
             return false;
         };
+        if std::mem::take(&mut self.is_stale) {
+            self.restart();
+        }
         let sleep = self.sleep.get_or_insert_with(|| Box::pin(sleep(after)));
         if sleep.as_mut().poll(task).is_ready() {
             self.sleep = None;
