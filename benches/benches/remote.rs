@@ -1,12 +1,12 @@
 //! Messages between two systems over loopback TCP, beside raw sockets.
 //!
 //! A message is `{id, account, amount, memo: 16 bytes}`, or 64 KiB in `remote_cast_64_kib`.
-//! `quorate_tls` sends the same over mutual TLS. With the feature `regions`, `quorate_keyed` has a
-//! keyed actor for each caller.
+//! `quorate_tls` sends the same over mutual TLS. `quorate_own_actors` has an actor for each caller.
+//! With the feature `regions`, `quorate_keyed` has a keyed one.
 
 #![allow(missing_docs, reason = "criterion's macros make public items")]
 
-use benches::remote::{GROUPS, RawSockets, TwoSystems};
+use benches::remote::{GROUPS, Load, RawSockets, TwoSystems};
 use criterion::{Criterion, criterion_group, criterion_main};
 use quorate::remote::{Pem, Tls};
 
@@ -23,8 +23,18 @@ fn groups(criterion: &mut Criterion) {
             group.bench_function(name, |it| it.iter_custom(|count| systems.run(load, count)));
             systems.close();
         }
+        if let Load::Calls {
+            callers: callers @ 2..,
+        } = load
+        {
+            let systems = TwoSystems::open();
+            let run = systems.with_own_actors(callers);
+            group.bench_function("quorate_own_actors", |it| it.iter_custom(&run));
+            drop(run);
+            systems.close();
+        }
         #[cfg(feature = "regions")]
-        if let benches::remote::Load::Calls { callers } = load {
+        if let Load::Calls { callers } = load {
             let nodes = benches::remote::TwoNodes::open();
             // Starts the actors, which would else take all the time to warm up.
             nodes.run(callers, callers);

@@ -1,15 +1,13 @@
 //! [`TwoNodes`]: a cluster whose far node runs keyed actors, which the near node calls.
 
 use std::net::{Ipv4Addr, TcpListener};
-use std::time::Instant;
 
-use futures_util::future::join_all;
 use quorate_regions::prelude::*;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
-use super::systems::{Accounts, call};
-use super::{END_WORKERS, share_calls, timed};
+use super::systems::{Accounts, call_each};
+use super::{END_WORKERS, timed};
 use crate::runtime;
 
 static ACCOUNTS: Name<Accounts> = Name::new("accounts");
@@ -55,15 +53,7 @@ impl TwoNodes {
         let keyed = near.keyed(ACCOUNTS);
         timed(runtime, async move {
             let keys = (0..callers).map(|it| keyed.get(&it.to_string()));
-            let accounts: Vec<_> = keys.collect();
-            let before = count(&accounts).await;
-            let start = Instant::now();
-            let caller = |number, calls| call(accounts[number as usize].clone(), calls);
-            share_calls(calls, callers, caller).await;
-            let took = start.elapsed();
-            let counted = count(&accounts).await - before;
-            assert_eq!(counted, calls, "every call is counted");
-            took
+            call_each(keys.collect(), calls).await
         })
     }
 
@@ -73,10 +63,4 @@ impl TwoNodes {
             runtime.block_on(cluster.leave()).expect("the node leaves");
         }
     }
-}
-
-async fn count(accounts: &[ActorRef<Accounts>]) -> u64 {
-    let ask = async |it: &ActorRef<Accounts>| it.count().timeout(Duration::from_mins(1)).await;
-    let counts = join_all(accounts.iter().map(ask)).await.into_iter();
-    counts.map(|it| it.expect("the accounts start")).sum()
 }

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use futures_util::future::join_all;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, Peer};
 use tokio::runtime::Runtime;
@@ -14,6 +15,7 @@ use crate::runtime;
 const MAILBOX: usize = 65_536;
 
 static ACCOUNTS: Name<Accounts> = Name::new("accounts");
+static BANK: Name<Bank> = Name::new("bank");
 
 /// Counts messages, which it reads in the receive buffer.
 #[actor]
@@ -45,6 +47,20 @@ impl Accounts {
     }
 }
 
+/// Opens further accounts at the far end.
+#[actor]
+#[derive(Default)]
+struct Bank;
+
+#[actor]
+impl Bank {
+    /// Starts an actor, and returns its ref.
+    pub async fn open(&mut self, cx: &mut Context<Self>) -> ActorRef<Accounts> {
+        let spawned = cx.system().spawn(Accounts::spec()).await;
+        spawned.expect("accounts start")
+    }
+}
+
 /// Two systems with a session between them.
 pub struct TwoSystems {
     near: Runtime,
@@ -71,6 +87,8 @@ impl TwoSystems {
             let system = System::new("far");
             let spec = Accounts::spec().name(ACCOUNTS).mailbox(MAILBOX);
             system.spawn(spec).await.expect("accounts start");
+            let bank = system.spawn(Bank::spec().name(BANK)).await;
+            bank.expect("the bank starts");
             let listener = Listener::bind_with(SocketAddr::from(([127, 0, 0, 1], 0)), listen)
                 .await
                 .expect("a port is free");
@@ -114,6 +132,17 @@ impl TwoSystems {
         })
     }
 
+    /// Starts an actor for each of so many callers. Returns a function that lets them share a
+    /// number of calls, and returns the time for all.
+    pub fn with_own_actors(&self, callers: u64) -> impl Fn(u64) -> Duration {
+        let accounts = self.near.block_on(async {
+            let bank = self.peer.lookup(BANK).await.expect("the bank is there");
+            let opened = (0..callers).map(async |_| bank.open().await.expect("the bank answers"));
+            join_all(opened).await
+        });
+        move |calls| timed(&self.near, call_each(accounts.clone(), calls))
+    }
+
     /// Stops both systems.
     pub fn close(self) {
         let [near, far] = self.systems;
@@ -139,7 +168,23 @@ async fn cast_long(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
     }
 }
 
-pub(super) async fn call(accounts: ActorRef<Accounts>, calls: u64) {
+/// Lets one caller for each actor share the calls, and returns the time for all.
+pub(super) async fn call_each(accounts: Vec<ActorRef<Accounts>>, calls: u64) -> Duration {
+    let ask = async |it: &ActorRef<Accounts>| it.count().timeout(Duration::from_mins(1)).await;
+    let count = async || -> u64 {
+        let counts = join_all(accounts.iter().map(ask)).await.into_iter();
+        counts.map(|it| it.expect("the accounts start")).sum()
+    };
+    let before = count().await;
+    let start = Instant::now();
+    let caller = |number, calls| call(accounts[number as usize].clone(), calls);
+    share_calls(calls, accounts.len() as u64, caller).await;
+    let took = start.elapsed();
+    assert_eq!(count().await - before, calls, "every call is counted");
+    took
+}
+
+async fn call(accounts: ActorRef<Accounts>, calls: u64) {
     for id in 0..calls {
         let total = accounts.post(Transfer::new(id)).await;
         total.expect("the accounts answer");

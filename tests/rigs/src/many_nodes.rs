@@ -22,7 +22,8 @@ pub const VOTERS: usize = 9;
 const REGIONS: [&str; 3] = ["east", "south", "west"];
 /// The time in which the shards spread, before the measurement.
 const SETTLING: Duration = Duration::from_secs(20);
-const MEASURED: Duration = Duration::from_secs(20);
+/// Long enough for each idle session to have its ping.
+const MEASURED: Duration = Duration::from_secs(65);
 const ASK_EVERY: Duration = Duration::from_millis(250);
 /// Far longer than a cluster needs to form.
 const PATIENCE: Duration = Duration::from_mins(5);
@@ -69,14 +70,15 @@ pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
     let mut costs = Vec::new();
     for (child, before) in children.iter().zip(before) {
         let busy = busy_time(child)?.saturating_sub(before);
-        costs.push([100.0 * busy.div_duration_f64(MEASURED), megabytes(child)?]);
+        let cpu = 100.0 * busy.div_duration_f64(MEASURED);
+        costs.push([cpu, megabytes(child, "Pss:")?, megabytes(child, "Rss:")?]);
     }
     let (voters, others) = costs.split_at(VOTERS);
     for (name, costs) in [("voter", voters), ("node without a vote", others)] {
-        let [(cpu, cpu_max), (memory, memory_max)] =
-            [0, 1].map(|at| mean_and_max(costs.iter().map(|it| it[at])));
+        let [(cpu, cpu_max), (memory, memory_max), (resident, _)] =
+            [0, 1, 2].map(|at| mean_and_max(costs.iter().map(|it| it[at])));
         println!(
-            "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.0} MB (at most {memory_max:.0})"
+            "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.0} MB (at most {memory_max:.0}), {resident:.0} MB with all of the shared code"
         );
     }
     Ok(())
@@ -128,11 +130,12 @@ fn busy_time(child: &Child) -> Outcome<Duration> {
     ))
 }
 
-/// Returns the resident memory of a node, with the code that all nodes share.
-fn megabytes(child: &Child) -> Outcome<f64> {
+/// Returns the resident memory of a node. `Rss:` counts the code that all nodes share for each of
+/// them, and `Pss:` divides it among them.
+fn megabytes(child: &Child, field: &str) -> Outcome<f64> {
     let id = child.id().ok_or("a node has ended")?;
-    let status = fs::read_to_string(format!("/proc/{id}/status"))?;
-    let line = status.lines().find_map(|it| it.strip_prefix("VmRSS:"));
+    let sums = fs::read_to_string(format!("/proc/{id}/smaps_rollup"))?;
+    let line = sums.lines().find_map(|it| it.strip_prefix(field));
     let kibibytes = line.and_then(|it| it.split_whitespace().next());
     Ok(kibibytes.ok_or("a node has ended")?.parse::<f64>()? * 1024.0 / 1e6)
 }
