@@ -104,7 +104,8 @@ pub(crate) trait RootSupervisor: Any + Send + Sync {
     fn add(&self, child: Arc<dyn Child>, reply: oneshot::Sender<Result<(), StartError>>);
 
     /// Adds a child whose start the caller runs, and begins its incarnation. `None` when the root
-    /// starts no more children. The caller keeps a reference to the child.
+    /// starts no more children. The caller must keep a reference of its own, or the child would be
+    /// dropped under the root's lock.
     fn add_begun(&self, child: Arc<dyn Child>) -> Option<(Key, Begun)>;
 
     /// Notes that a child of [`add_begun`](Self::add_begun) has started.

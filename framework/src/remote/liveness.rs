@@ -79,7 +79,7 @@ impl Liveness {
 
     pub(super) fn handle_bytes(&mut self, now: Instant) {
         if self.state == Listening::ForPong {
-            // They answer the ping, so the peer has just heard from this end.
+            // The bytes answer the ping, so the peer has just heard from this end.
             self.written_at = now;
         }
         (self.state, self.heard_at, self.has_sent) = (Listening::ForAnything, now, false);

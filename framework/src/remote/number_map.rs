@@ -7,7 +7,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 
 pub(super) type NumberMap<T> = HashMap<u64, T, BuildHasherDefault<NumberHasher>>;
 
-/// Fibonacci hashing (Knuth, The Art of Computer Programming, 6.4).
+/// Fibonacci hashing: multiplies by 2^64 divided by the golden ratio.
 #[derive(Default)]
 pub(super) struct NumberHasher(u64);
 

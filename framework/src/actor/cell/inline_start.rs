@@ -104,7 +104,7 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Runs the queued turn of an actor that was told to end and has no `#[stopped]`. That turn
-    /// begins no handler, so it is not timed, and any thread may run it.
+    /// begins no handler, so the turn is not timed, and `main` may run it too.
     #[inline]
     fn end_inline(&self, cx: &mut Context<'_>) {
         if !A::STOPPED

@@ -69,7 +69,7 @@ impl<A: Actor> ActorCell<A> {
     /// The caller has taken the turn for the loop, and calls this once for it.
     #[inline]
     pub(crate) unsafe fn schedule(&self) {
-        // SAFETY: the turn is the caller's, who makes one `Runnable` of it. `launch` has given up a
+        // SAFETY: the turn is the caller's, who makes one `Runnable` of it. `place` has given up a
         // reference that keeps the cell until the incarnation ends in a turn or is cancelled.
         let runnable = unsafe { Runnable::new(&self.arc()) };
         self.scheduler().schedule(runnable);
@@ -82,7 +82,7 @@ impl<A: Actor> ActorCell<A> {
     /// As for [`schedule`](Self::schedule).
     #[inline]
     pub(crate) unsafe fn run_now(&self) {
-        // SAFETY: as in `schedule`: the turn is the caller's, and `launch` keeps the cell alive.
+        // SAFETY: as in `schedule`: the turn is the caller's, and `place` keeps the cell alive.
         unsafe { Runnable::new(&self.arc()) }.run_up_to(TURNS_MAX);
     }
 

@@ -49,7 +49,7 @@ impl StartTime {
         ((entry >> u32::BITS) as u32 == self.tag).then_some(entry as u32)
     }
 
-    /// Returns false also for a type that was not measured.
+    /// Whether the last measured start was fast. False for a type that was not measured.
     #[inline]
     pub(crate) fn is_fast(self) -> bool {
         self.nanos().is_some_and(|nanos| nanos <= FAST_MAX)

@@ -138,7 +138,8 @@ impl Scheduler {
         }
     }
 
-    /// Takes the turn of this object back, if no other one is queued where this thread queues.
+    /// Takes the object's turn out of this thread's queue, if that queue holds nothing else. A
+    /// thread that is no worker uses the common queue.
     #[inline]
     pub(crate) fn take_if_alone(&self, object: &impl Schedulable) -> Option<Runnable> {
         let runnable = local::pop_only(self).unwrap_or_else(|()| {

@@ -2,9 +2,10 @@
 //!
 //! A learner counts for no quorum, and acts on no renewal. Yet each message costs it a write to
 //! disk, and the leader of a large region would do little else. So a message waits for the next
-//! round, unless the learner lacks an urgent entry or does not know that it is committed.
+//! round, unless the learner lacks an urgent entry or the news of that entry's commit. Every entry
+//! with more than renewals is urgent.
 //!
-//! To the engine this is a slow link. It gives a heartbeat up that waits for too long.
+//! The engine sees a slow link, and cancels a heartbeat that waits for too long.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -53,7 +54,7 @@ impl Delivery {
 }
 
 impl LearnerPace {
-    /// The log writes the index of each entry to `urgent` that is more than renewals.
+    /// Creates the pace. The log writes the index of each urgent entry to `urgent`.
     pub(in super::super) fn new(timing: &RaftTiming, urgent: watch::Sender<u64>) -> Self {
         Self {
             origin: Instant::now(),

@@ -9,7 +9,7 @@
 //! - `Starting` runs `#[init]`, then tells the supervisor.
 //! - `Running` is the [message loop](message_loop): one message at a time.
 //! - `Stopping` runs `#[stopped]`, drops the state and ends the actor's tasks. The mailbox is
-//!   drained before it. An actor without the hook, tasks and a lease skips this stage.
+//!   drained first. An actor that has no such hook, no task and no lease skips this stage.
 //!
 //! After an [inline start](super::inline_start), an incarnation begins in `Running` or `Stopping`.
 //!
@@ -189,7 +189,7 @@ impl<A: Actor> Incarnation<A> {
                     end_messages(cell, inbox, &exit);
                     // SAFETY: the turn is the loop's, and the `Turn` above has been dropped.
                     let has_tasks = unsafe { Turn::new(cell) }.state.get().cx.has_tasks();
-                    // Under a lease the state is dropped within this call, as code of the holder.
+                    // A state with a lease drops in `Stopping`, where that counts as running code.
                     if !A::STOPPED && !has_tasks && cell.header.lease().is_none() {
                         return Poll::Ready(exit);
                     }
