@@ -31,6 +31,11 @@
 //!   an error.
 //! - Bytes of a peer are checked before they are used, and never cause a panic.
 //!
+//! # Processor time
+//!
+//! While calls or replies follow each other within [`BUSY_POLL`], a session polls its socket, and
+//! its worker does not sleep. [`System::set_busy_poll`](crate::System::set_busy_poll) ends that.
+//!
 //! # Security
 //!
 //! With the feature `tls`, both ends prove their identity by certificates, and all traffic is
@@ -49,6 +54,7 @@
 //! driver, reader, writer           the tasks of an open session
 //! open_session                     the parts of a session that refs share with these tasks
 //! session, action, handshake       the protocol                                          (pure)
+//! busy_poll                        whether a reader polls before its thread sleeps       (pure)
 //! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
 //! incoming, outgoing, series       the two buffers, and casts that share a frame         (pure)
 //! ```
@@ -57,6 +63,7 @@
 //! the listener and the peer only.
 
 mod action;
+mod busy_poll;
 pub mod code;
 mod connect;
 mod convert;
@@ -87,6 +94,7 @@ mod tls_name;
 pub mod wire_format;
 mod writer;
 
+pub use self::busy_poll::BUSY_POLL;
 pub use self::connect::{ConnectError, ConnectOptions};
 pub use self::handshake::HelloError;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};

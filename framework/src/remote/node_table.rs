@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::busy_poll::BUSY_POLL;
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
 use super::handshake::Features;
@@ -33,6 +34,7 @@ pub const SESSIONS_MAX: usize = 4_096;
 /// A session that was opened for refs in messages is closed when none has used it for so long.
 const IDLE_CLOSE_AFTER: Duration = Duration::from_mins(1);
 const IDLE_PAUSE_MAX: Duration = Duration::from_hours(24);
+const BUSY_POLL_MAX: Duration = Duration::from_millis(10);
 /// Entries whose actors are gone are removed when there are twice as many entries as after the last
 /// removal, but not below this number.
 const EXPORTS_PRUNE_MIN: usize = 64;
@@ -72,6 +74,8 @@ pub(crate) struct NodeTable {
     finder: OnceLock<NodeFinder>,
     /// The arguments of [`System::relax_pings`].
     idle_pings: OnceLock<(usize, Duration)>,
+    /// The argument of [`System::set_busy_poll`].
+    busy_poll: OnceLock<Duration>,
     pub(super) resolvers: Resolvers,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,
@@ -117,6 +121,11 @@ impl NodeTable {
     pub(super) fn idle_pause(&self) -> Option<Duration> {
         let (sessions, pause) = *self.idle_pings.get()?;
         (self.drivers.receiver_count() > sessions).then_some(pause)
+    }
+
+    /// Returns how long a session may poll for its next frame.
+    pub(super) fn busy_poll(&self) -> Duration {
+        self.busy_poll.get().copied().unwrap_or(BUSY_POLL)
     }
 
     /// Waits until all sessions have ended and have written their last frames.
@@ -271,5 +280,17 @@ impl System {
             .nodes()
             .idle_pings
             .set((sessions, pause.min(IDLE_PAUSE_MAX)));
+    }
+
+    /// Sets how long a session may poll for its next message before its thread sleeps. The default
+    /// is [`BUSY_POLL`], and zero turns polls off.
+    ///
+    /// A session polls only while calls or replies follow each other within this time, as they do
+    /// between near nodes under load. These then wait for no thread to wake, and keep a worker busy
+    /// meanwhile. Other tasks of that worker run as usual.
+    ///
+    /// The longest time is 10 ms. Only the first call has an effect.
+    pub fn set_busy_poll(&self, limit: Duration) {
+        let _ = self.nodes().busy_poll.set(limit.min(BUSY_POLL_MAX));
     }
 }

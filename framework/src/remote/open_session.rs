@@ -251,6 +251,16 @@ impl OpenSession {
         )));
     }
 
+    /// Returns the number of a new call, and how many calls wait with it.
+    fn enter_call(&self, caller: ReplySender) -> Result<(u64, usize), SendError> {
+        let mut session = self.session();
+        match session.call(caller) {
+            Ok(request) => Ok((request, session.waiting_calls())),
+            Err((NotEntered::Full, _)) => Err(SendError::Overloaded),
+            Err((NotEntered::Closed, _)) => Err(SendError::Down),
+        }
+    }
+
     /// Appends a request or a reply whose archive `encode` writes.
     ///
     /// A short archive is written straight into the batch, and so under its lock. A long one is
@@ -306,7 +316,7 @@ impl OpenSession {
             self.writer.wake();
         }
         if is_batch {
-            self.writer.write_full_batch(self);
+            self.writer.write_batch(self);
         }
         Ok(())
     }
@@ -399,13 +409,9 @@ impl NodeLink for SessionLink {
         reply: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError> {
         let session = &self.session;
-        let request = match reply {
-            Some(sender) => match session.session().call(sender) {
-                Ok(request) => request,
-                Err((NotEntered::Full, _)) => return Err(SendError::Overloaded),
-                Err((NotEntered::Closed, _)) => return Err(SendError::Down),
-            },
-            None if session.is_open() => 0,
+        let (request, calls) = match reply {
+            Some(sender) => session.enter_call(sender)?,
+            None if session.is_open() => (0, 0),
             None => return Err(SendError::Down),
         };
         let state = head
@@ -428,13 +434,14 @@ impl NodeLink for SessionLink {
                 encode(buf)
             }),
         };
-        match sent {
-            Ok(()) => Ok((request > 0).then_some(RequestId(request))),
-            Err(error) => {
-                session.session().forget(request);
-                Err(error)
-            }
+        if let Err(error) = sent {
+            session.session().forget(request);
+            return Err(error);
         }
+        if session.writer.is_first_half(calls) {
+            session.writer.write_batch(session);
+        }
+        Ok((request > 0).then_some(RequestId(request)))
     }
 
     fn forget(&self, id: RequestId) {

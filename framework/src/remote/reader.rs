@@ -14,13 +14,14 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
 
-use super::frame::{Frame, Outcome, Refused, RequestHead};
+use super::busy_poll::BusyPoll;
+use super::frame::{Frame, Outcome, Refused, Reply, RequestHead};
 use super::incoming::Incoming;
 use super::open_session::{DriverHandles, OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Pulse};
 use super::socket::Connection;
 use super::{code, convert};
-use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId};
+use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, ReplySender, RequestId};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal, probe};
 use crate::actor::system::System;
@@ -53,11 +54,13 @@ pub(super) struct Reader {
     answer: Arc<dyn Answer>,
     system: System,
     incoming: Incoming,
-    /// The actor of the last frame, if that was a request which found room: most often the next one
-    /// is for the same actor, and needs no search in the session.
+    /// The actor of the last request, if that has found room: most often the next one is for the
+    /// same actor, and needs no search.
     last_target: Option<(u64, Arc<dyn Endpoint>)>,
     /// The highest number of a call that was read.
     last_call: u64,
+    /// Whether the present read had a call or a reply.
+    had_call: bool,
     /// Actors whose last message found no room in time.
     full_targets: HashSet<u64>,
     dead_letters: LogLimiter,
@@ -72,6 +75,7 @@ impl Reader {
             incoming,
             last_target: None,
             last_call: 0,
+            had_call: false,
             full_targets: HashSet::new(),
             dead_letters: LogLimiter::new(),
         }
@@ -82,6 +86,7 @@ impl Reader {
         let session = Arc::clone(&self.session);
         let mut changed = std::pin::pin!(session.changed.notified());
         let mut pulse = std::pin::pin!(tokio::time::sleep_until(self.next_deadline()));
+        let (mut busy_poll, mut polls_until) = (BusyPoll::default(), None);
         while session.is_open() {
             // Between two frames, so that each call that was read has its refusal.
             if session.has_system_ended() {
@@ -104,8 +109,14 @@ impl Reader {
                     self.session.metrics.received.increment(count as u64);
                     self.session.session().handle_bytes(Instant::now());
                     let frames = self.handle_frames().await;
-                    self.session.writer.note_read(frames);
-                    let sign_of_life = self.session.session().sign_of_life(Instant::now());
+                    let now = Instant::now();
+                    let (sign_of_life, has_calls) = {
+                        let mut session = self.session.session();
+                        (session.sign_of_life(now), session.waiting_calls() > 0)
+                    };
+                    self.session.writer.note_read(frames, has_calls);
+                    let limit = self.system.nodes().busy_poll();
+                    polls_until = busy_poll.handle_read(now, std::mem::take(&mut self.had_call), limit);
                     if let Some(frame) = &sign_of_life {
                         self.session.send_frame(frame);
                     }
@@ -129,6 +140,10 @@ impl Reader {
                     self.check_heartbeat();
                     pulse.as_mut().reset(self.next_deadline());
                 }
+                // Tokio runs the other tasks, and then polls the sockets without a sleep.
+                () = tokio::task::yield_now(), if polls_until.is_some() => {
+                    polls_until.take_if(|until| *until <= Instant::now());
+                }
             }
         }
         reading
@@ -137,7 +152,7 @@ impl Reader {
     /// Handles the whole frames that have arrived, and returns their number.
     async fn handle_frames(&mut self) -> usize {
         let mut frames = 0;
-        while let Some(frame) = self.deliver_to_last_target(&mut frames) {
+        while let Some(frame) = self.deliver_directly(&mut frames) {
             self.last_target = None;
             let action = self.session.session().handle_frame(frame);
             self.act(action).await;
@@ -145,31 +160,64 @@ impl Reader {
         frames
     }
 
-    /// Delivers requests while they are for the last target, and it takes them. Returns the first
-    /// other frame, if one has arrived.
-    fn deliver_to_last_target(&mut self, frames: &mut usize) -> Option<Frame> {
+    /// Delivers requests that find room, and replies that find their caller. Returns the first
+    /// other frame, if one has arrived: its way through an [`Action`] costs more.
+    fn deliver_directly(&mut self, frames: &mut usize) -> Option<Frame> {
         loop {
-            let (head, archive) = match self.incoming.poll() {
-                Ok(Some(Frame::Request { head, archive })) => (head, archive),
+            match self.incoming.poll() {
+                Ok(Some(Frame::Request { head, archive })) => {
+                    *frames += 1;
+                    let body = Body::new(archive);
+                    if !self.deliver_now(&head, &body) {
+                        let archive = body.into_bytes();
+                        return Some(Frame::Request { head, archive });
+                    }
+                }
+                Ok(Some(Frame::Reply { head, archive })) => {
+                    *frames += 1;
+                    let Some(caller) = self.session.session().forget(head.request) else {
+                        return Some(Frame::Reply { head, archive });
+                    };
+                    self.answer_caller(caller, &head, archive);
+                }
                 Ok(other) => return other.inspect(|_| *frames += 1),
                 Err(error) => {
                     self.session.close(CloseReason::Garbage(error));
                     return None;
                 }
-            };
-            *frames += 1;
-            self.last_call = self.last_call.max(head.request);
-            let body = Body::new(archive);
-            let is_delivered = self.last_target.as_ref().is_some_and(|(target, to)| {
-                *target == head.target
-                    && self.session.is_open()
-                    && self.try_deliver(&**to, &head, head.timeout, &body).is_ok()
-            });
-            if !is_delivered {
-                let archive = body.into_bytes();
-                return Some(Frame::Request { head, archive });
             }
         }
+    }
+
+    /// Returns whether the actor of a request has taken it.
+    #[inline]
+    fn deliver_now(&mut self, head: &RequestHead, body: &Body) -> bool {
+        self.last_call = self.last_call.max(head.request);
+        self.had_call |= head.request > 0;
+        if (self.last_target.as_ref()).is_none_or(|(target, _)| *target != head.target) {
+            // The next message that finds room must remove the actor from this set.
+            if self.full_targets.contains(&head.target) {
+                return false;
+            }
+            let to = self.system.nodes().exported(head.target);
+            self.last_target = to.map(|to| (head.target, to));
+        }
+        self.last_target.as_ref().is_some_and(|(_, to)| {
+            self.session.is_open() && self.try_deliver(&**to, head, head.timeout, body).is_ok()
+        })
+    }
+
+    fn answer_caller(&mut self, caller: ReplySender, head: &Reply, archive: Bytes) {
+        self.had_call = true;
+        let token = FencingToken {
+            singleton: head.singleton,
+            epoch: head.epoch,
+        };
+        let _ = caller.send(if self.system.highest().admit(token) {
+            Ok((Body::new(archive), self.system.clone()))
+        } else {
+            Err(Failure::Lost(CallError::LeaseExpired))
+        });
     }
 
     fn next_deadline(&self) -> tokio::time::Instant {
@@ -205,17 +253,7 @@ impl Reader {
                 caller,
                 head,
                 archive,
-            } => {
-                let token = FencingToken {
-                    singleton: head.singleton,
-                    epoch: head.epoch,
-                };
-                let _ = caller.send(if self.system.highest().admit(token) {
-                    Ok((Body::new(archive), self.system.clone()))
-                } else {
-                    Err(Failure::Lost(CallError::LeaseExpired))
-                });
-            }
+            } => self.answer_caller(caller, &head, archive),
             Action::Refused { caller, refused } => {
                 let _ = caller.send(Err(convert::failure(&refused)));
             }
@@ -235,7 +273,6 @@ impl Reader {
             if !self.full_targets.is_empty() {
                 self.full_targets.remove(&head.target);
             }
-            self.last_target = Some((head.target, to));
             return;
         };
         if refusal == Refusal::Full {

@@ -124,6 +124,11 @@ impl<H: Handles> Session<H> {
         }
     }
 
+    /// Returns the number of calls that wait for their replies.
+    pub(crate) fn waiting_calls(&self) -> usize {
+        self.callers.len()
+    }
+
     /// Removes a call whose caller has gone on. A late reply will be ignored.
     pub fn forget(&mut self, request: u64) -> Option<H::Caller> {
         self.callers.remove(&request)

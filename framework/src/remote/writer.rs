@@ -4,12 +4,16 @@
 //! has filled a batch writes it itself: a loop of casts would else fill the whole send buffer
 //! before the task runs, and the bytes would leave the processor's caches meanwhile.
 //!
-//! Both wait in the same way for a connection that takes no more bytes: it wakes the task.
+//! Callers that were answered together would also call again together, and the two nodes would take
+//! turns to work. So the first half of their calls is written at once, and the peer handles it
+//! while this end makes the second half.
+//!
+//! A connection that has refused bytes wakes the task, whether the task or a sender was writing.
 
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::task::{Context, Poll, Wake, Waker, ready};
 
@@ -22,6 +26,9 @@ use super::open_session::{FLUSH_TIMEOUT, OpenSession};
 use super::session::CloseReason;
 use super::socket::Connection;
 
+/// Fewer calls than this do not pay for a write of their own.
+const HALF_MIN: usize = 16;
+
 /// The writing half of a session.
 pub(super) struct Writer {
     /// `None` before the connection is open, and after its end.
@@ -30,6 +37,8 @@ pub(super) struct Writer {
     may_write: AtomicBool,
     /// Whether the last read had several frames, so that several tasks are about to send.
     expects_many: AtomicBool,
+    /// Half the frames of the last read, if that has left no call waiting. Otherwise 0.
+    first_half: AtomicUsize,
     work: Arc<Work>,
     waker: Waker,
 }
@@ -62,6 +71,7 @@ impl Writer {
             half: Mutex::new(None),
             may_write: AtomicBool::new(false),
             expects_many: AtomicBool::new(false),
+            first_half: AtomicUsize::new(0),
             waker: Waker::from(Arc::clone(&work)),
             work,
         }
@@ -72,15 +82,22 @@ impl Writer {
         self.work.0.notify_one();
     }
 
-    /// Notes the number of frames in the last read.
-    pub(super) fn note_read(&self, frames: usize) {
+    /// Notes the number of frames in the last read, and whether calls still wait after it.
+    pub(super) fn note_read(&self, frames: usize, has_calls: bool) {
         // Relaxed: an old value costs a write or a turn.
         self.expects_many.store(frames > 1, Ordering::Relaxed);
+        let first_half = if has_calls { 0 } else { frames / 2 };
+        self.first_half.store(first_half, Ordering::Relaxed);
+    }
+
+    /// Returns whether the calls that wait now are the first half of those to come.
+    pub(super) fn is_first_half(&self, calls: usize) -> bool {
+        calls >= HALF_MIN && calls == self.first_half.load(Ordering::Relaxed)
     }
 
     /// Writes one batch, as far as the connection takes it now, on behalf of a sender. Does nothing
     /// while it takes nothing, or while another thread writes.
-    pub(super) fn write_full_batch(&self, session: &OpenSession) {
+    pub(super) fn write_batch(&self, session: &OpenSession) {
         // Relaxed: the lock orders the writes. A sender that reads an old value leaves its batch to
         // the task, or tries in vain.
         if !self.may_write.load(Ordering::Relaxed) {

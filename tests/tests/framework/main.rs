@@ -37,6 +37,7 @@ pub mod redirector;
 pub mod registry;
 pub mod reminders;
 pub mod remote;
+mod remote_busy_poll;
 pub mod remote_deadlocks;
 pub mod remote_frames;
 pub mod remote_goodbye;
