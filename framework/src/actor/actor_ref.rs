@@ -5,8 +5,10 @@
 //! `Rc`.
 
 use std::fmt;
+use std::future::poll_fn;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
+use std::task::Poll;
 
 use tokio::sync::oneshot;
 
@@ -197,13 +199,22 @@ impl<A: Actor> ActorRef<A> {
     /// # Cancel safety
     /// May be dropped at any time.
     pub async fn gone(this: &Self) -> ExitReason {
-        match &Self::raw(this).located().to {
-            To::Local(cell) => {
-                cell.gone().await;
-                cell.header.last_exit().unwrap_or(ExitReason::Gone)
-            }
-            To::Remote(_) | To::Redirected(_) => Self::exited(this).await,
+        if let To::Local(cell) = &Self::raw(this).to
+            && poll_fn(|cx| Poll::Ready(cell.end_inline(cx))).await
+        {
+            return cell.header.last_exit().unwrap_or(ExitReason::Gone);
         }
+        // Boxed, so that the future of an inline end is small.
+        Box::pin(async {
+            match &Self::raw(this).located().to {
+                To::Local(cell) => {
+                    cell.gone().await;
+                    cell.header.last_exit().unwrap_or(ExitReason::Gone)
+                }
+                To::Remote(_) | To::Redirected(_) => Self::exited(this).await,
+            }
+        })
+        .await
     }
 }
 

@@ -211,24 +211,21 @@ impl Report {
 
     /// Reports the exit of an actor. When the supervisor's queue is full, a task waits for room.
     #[inline]
-    pub(crate) fn ended<A: Actor>(self, cell: &ActorCell<A>, exit: Exit) {
-        if let (ReportTo::Root(root), Exit::Ended(_) | Exit::Idle) = (&self.to, &exit)
+    pub(crate) fn ended<A: Actor>(self, cell: &ActorCell<A>, exit: &Exit) {
+        if let (ReportTo::Root(root), Exit::Ended(_) | Exit::Idle) = (&self.to, exit)
             && root.remove_exited(self.key, &cell.header, exit.reason())
         {
-            // In this order: the name is free when `ActorRef::gone` returns.
-            cell.forget();
-            cell.close();
-            return;
+            return cell.forget_and_close();
         }
         self.send_exit(cell.system().runtime(), exit);
     }
 
-    fn send_exit(self, runtime: &Handle, exit: Exit) {
+    fn send_exit(self, runtime: &Handle, exit: &Exit) {
         let event = self.event(match exit {
-            Exit::Ended(reason) => Happened::Exited(reason),
+            Exit::Ended(reason) => Happened::Exited(reason.clone()),
             Exit::Idle => Happened::ExitedIdle,
             Exit::Ignored => Happened::Ignored,
-            Exit::NotStarted(reason) => Happened::StartFailed(reason),
+            Exit::NotStarted(reason) => Happened::StartFailed(reason.clone()),
         });
         match self.to {
             ReportTo::Root(root) => root.handle_event(event),

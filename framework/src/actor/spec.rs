@@ -440,7 +440,7 @@ impl<A: Actor> Spec for ChildSpec<A> {
         let lease = custom.and_then(|custom| custom.lease.clone());
         let lease = lease.map(|lease| (lease, Arc::clone(system.highest())));
         let label = name.map(Label::Name).or_else(|| id.map(Label::id));
-        let header = Header::new(type_of::<A>(), label, lease);
+        let header = || Header::new(type_of::<A>(), label, lease);
         let policy = custom.map(|custom| &custom.policy);
         let mailbox = policy.map_or(self.mailbox, |policy| policy.mailbox);
         let starts_at_once = matches!(self.start, StartFn::Sync(_));

@@ -86,17 +86,18 @@ impl<A: Actor> StartFn<A> {
 }
 
 /// Runs a start that does not wait, and now and then notes its time.
-#[inline]
+#[inline(always)]
 pub(crate) fn run_measured<A: Actor>(
     start: &SyncFn<A>,
     cx: &mut Context<A>,
 ) -> Result<Start<A>, ExitReason> {
     let measured = cx.cell().start_time();
     let measured = measured.and_then(|time| Some((time, time.begin()?)));
+    let Some((time, begun)) = measured else {
+        return start(cx);
+    };
     let started = start(cx);
-    if let Some((time, begun)) = measured {
-        time.note(begun);
-    }
+    time.note(begun);
     started
 }
 

@@ -8,7 +8,7 @@ use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
-use std::task::{Context, Poll, ready};
+use std::task::Poll;
 
 use tokio::sync::oneshot;
 
@@ -92,38 +92,24 @@ impl System {
     /// # Cancel safety
     /// When this future is dropped, the actor may start nevertheless.
     pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
-        let mut spec = Some(spec);
-        let (actor, starting) = poll_fn(|cx| {
-            // A loop of spawns lets other tasks run.
-            ready!(budget::poll_charge(cx, LIFE_STEP));
-            spec.take()
-                .map_or(Poll::Pending, |spec| Poll::Ready(self.start(spec, cx)))
-        })
-        .await?;
-        if let Some(starting) = starting {
-            starting.finished().await?;
-        }
-        Ok(actor)
-    }
-
-    /// Starts an actor: inline if that is allowed. Without a [`Starting`] the actor has started.
-    #[inline]
-    fn start<S: Spec>(
-        &self,
-        spec: S,
-        cx: &mut Context<'_>,
-    ) -> Result<(ActorRef<S::Actor>, Option<Starting>), StartError> {
+        // A loop of spawns lets other tasks run.
+        poll_fn(|cx| budget::poll_charge(cx, LIFE_STEP)).await;
         let Built {
             cell,
             child,
             starts_at_once,
         } = self.build(spec)?;
         let starting = if starts_at_once {
-            cell.start_inline(child, cx)
+            let mut child = Some(child);
+            poll_fn(|cx| Poll::Ready(child.take().and_then(|it| cell.start_inline(it, cx)))).await
         } else {
-            Some(self.start_queued(child))
+            Some(Box::new(self.start_queued(child)))
         };
-        Ok((ActorRef::from_raw(RawRef::local(cell)), starting))
+        if let Some(starting) = starting {
+            // Boxed, so that the future of an inline start is small.
+            Box::pin(starting.finished()).await?;
+        }
+        Ok(ActorRef::from_raw(RawRef::local(cell)))
     }
 
     /// Like [`spawn`](Self::spawn), but returns the ref before the actor has started. Messages wait

@@ -24,7 +24,8 @@
 //!
 //! `Ending` goes back to `Running` when the actor's own code has caught the panic. An actor goes to
 //! `Exiting` directly when its start fails or its runtime is dropped. So do supervisors and
-//! supervised tasks at each end: they have no messages and no `#[stopped]`.
+//! supervised tasks at each end: they have no messages and no `#[stopped]`. An actor without
+//! observers skips `Exiting`.
 //!
 //! # Who changes the phase
 //!
@@ -41,6 +42,9 @@
 //!   [`close`](Life::close), cleared by `begin`.
 //! - *observed*: somebody has monitored or linked the actor, or waited for a change of this word.
 //!   Until then no step looks for observers.
+//!
+//! A third flag, *normal*, comes with [`stop_normally`](Life::stop_normally) and is cleared by
+//! `begin`. It stands for the most common exit reason, which then needs no lock.
 //!
 //! As flags and phase are in one word, of two steps that race the later one sees the earlier one. A
 //! monitor, for example, is either collected at the end or told `Gone`.
@@ -63,6 +67,7 @@ pub(crate) enum LifePhase {
 const PHASE: u64 = 0b111;
 const GONE: u64 = 1 << 3;
 const OBSERVED: u64 = 1 << 4;
+const NORMAL: u64 = 1 << 5;
 /// The number of the incarnation takes the bits from here on.
 const NUMBER_SHIFT: u32 = 8;
 
@@ -119,6 +124,13 @@ impl LifeWord {
     #[inline]
     pub(crate) fn is_observed(self) -> bool {
         self.0 & OBSERVED != 0
+    }
+
+    /// True when the exit reason of the present or last incarnation is `Normal`, and is noted
+    /// nowhere else.
+    #[inline]
+    pub(crate) fn is_normal(self) -> bool {
+        self.0 & NORMAL != 0
     }
 }
 
@@ -195,11 +207,23 @@ impl Life {
         self.enter(LifePhase::Stopping);
     }
 
+    /// `Running` to `Stopping`, with the exit reason `Normal`.
+    #[inline]
+    pub(crate) fn stop_normally(&self) {
+        self.change(|life| LifeWord(life.0 | NORMAL).with(LifePhase::Stopping));
+    }
+
     /// To `Exiting`, from any phase but `Vacant`: nothing is left of the actor. Returns the word as
-    /// it was: when nobody has observed the actor until now, nobody is to be told of its end.
+    /// it was. An actor without observers has nobody to tell, and is `Vacant` at once.
     #[inline]
     pub(crate) fn exit(&self) -> LifeWord {
-        self.enter(LifePhase::Exiting)
+        self.change(|life| {
+            life.with(if life.is_observed() {
+                LifePhase::Exiting
+            } else {
+                LifePhase::Vacant
+            })
+        })
     }
 
     /// `Exiting` to `Vacant`: from now on the next incarnation may begin.
@@ -248,6 +272,7 @@ mod tests {
     #[test]
     fn a_regular_life_passes_all_phases_and_the_next_one_has_the_next_number() {
         let life = Life::default();
+        life.observe();
         for incarnation in 1..4 {
             life.begin();
             assert!(!life.mark_end(), "an actor that starts has no messages");

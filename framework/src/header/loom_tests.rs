@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicUsize;
 use loom::sync::Arc;
 use loom::thread;
 
+use super::monitor::MonitorId;
 use super::*;
 
 const TYPE: &ActorType = &ActorType {

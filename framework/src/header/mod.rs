@@ -45,7 +45,7 @@ use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::life::{Life, LifeWord};
 use crate::header::link::Links;
-use crate::header::monitor::{MonitorId, Watcher};
+use crate::header::monitor::Watcher;
 use crate::header::ref_name::Named;
 use crate::header::signals::{ControlSignals, Signal};
 use crate::id::{ActorId, ActorType};
@@ -122,18 +122,20 @@ pub(crate) enum NotBegun {
 }
 
 impl Header {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn new(
         actor_type: &'static ActorType,
         label: Option<Label>,
         lease: Option<(Lease, Arc<FencingTable>)>,
     ) -> Self {
         crate::metrics::register(actor_type);
+        let (id, label) = (ActorId::next(), label.map(Box::new));
+        let lease = lease.map(|(lease, highest)| Box::new(HeldLease { lease, highest }));
         Self {
-            id: ActorId::next(),
+            id,
             actor_type,
-            label: label.map(Box::new),
-            lease: lease.map(|(lease, highest)| Box::new(HeldLease { lease, highest })),
+            label,
+            lease,
             life: Life::default(),
             signals: ControlSignals::default(),
             has_waited: AtomicBool::new(false),
@@ -165,6 +167,9 @@ impl Header {
         self.signals.reset();
         self.handling.store(NO_METHOD, Ordering::Relaxed);
         record.ending = None;
+        if self.life.load().is_normal() {
+            record.last_exit = Some(ExitReason::Normal);
+        }
         self.life.begin();
         Ok(Begun(()))
     }
@@ -173,20 +178,25 @@ impl Header {
     /// actors that are linked and the monitors.
     #[inline]
     pub(crate) fn end(&self, reason: &ExitReason) {
-        lock(&self.record).last_exit = Some(reason.clone());
-        let is_observed = self.life.exit().is_observed();
-        // Collected before the next incarnation begins, whose observers are not to be told.
-        let observers = is_observed.then(|| self.take_observers());
-        self.notify_if_observed(self.life.vacate());
-        if let Some(observers) = observers {
-            observers.notify(self.id, reason);
+        if !self.life.load().is_normal() {
+            self.set_last_exit(reason);
         }
+        if self.life.exit().is_observed() {
+            self.end_observed(reason);
+        }
+    }
+
+    fn end_observed(&self, reason: &ExitReason) {
+        // Collected before the next incarnation begins, whose observers are not to be told.
+        let observers = self.take_observers();
+        self.notify_if_observed(self.life.vacate());
+        observers.notify(self.id, reason);
     }
 
     /// Gives up an actor that runs on and cannot be stopped: closes the cell, and tells the actors
     /// that are linked and the monitors without waiting for the end.
     pub(crate) fn give_up(&self, reason: &ExitReason) {
-        lock(&self.record).last_exit = Some(reason.clone());
+        self.set_last_exit(reason);
         self.close();
         if self.life.load().is_observed() {
             self.take_observers().notify(self.id, reason);
@@ -262,25 +272,6 @@ impl Header {
         }
     }
 
-    /// Fires the watcher once when the present incarnation ends; at once when there is none (OTP:
-    /// noproc).
-    pub(crate) fn monitor(&self, watcher: Watcher) {
-        let mut watchers = lock(&self.observed().watchers);
-        // `end` collects the watchers after the actor has ceased to be live, under this lock.
-        if self.is_alive() && !self.is_gone() {
-            watchers.push(watcher);
-        } else {
-            drop(watchers);
-            watcher.fire(ExitReason::Gone);
-        }
-    }
-
-    pub(crate) fn demonitor(&self, id: MonitorId) {
-        if let Some(rare) = self.rare.get() {
-            lock(&rare.watchers).retain(|watcher| watcher.id() != id);
-        }
-    }
-
     /// The actor's links, for a new one: once they are locked, the caller checks that the actor is
     /// [live](Self::is_alive).
     pub(crate) fn links(&self) -> &Links {
@@ -290,13 +281,6 @@ impl Header {
     /// The actor's links, if it ever had one.
     pub(crate) fn known_links(&self) -> Option<&Links> {
         self.rare.get().map(|rare| &rare.links)
-    }
-
-    fn take_observers(&self) -> Observers {
-        let rare = self.rare();
-        let watchers = std::mem::take(&mut *lock(&rare.watchers));
-        let links = rare.links.take();
-        Observers { watchers, links }
     }
 
     /// The rare state, for a caller that looks at the life next and is to be told of its changes.
@@ -332,8 +316,17 @@ impl Header {
     }
 
     /// Returns the exit reason of the last incarnation.
+    #[inline]
     pub(crate) fn last_exit(&self) -> Option<ExitReason> {
+        let life = self.life.load();
+        if life.is_normal() && !life.is_alive() {
+            return Some(ExitReason::Normal);
+        }
         lock(&self.record).last_exit.clone()
+    }
+
+    fn set_last_exit(&self, reason: &ExitReason) {
+        lock(&self.record).last_exit = Some(reason.clone());
     }
 
     /// Notes why the present incarnation ends. A reply port that is dropped on its behalf from now
@@ -346,9 +339,11 @@ impl Header {
     pub(crate) fn ending(&self, incarnation: u64) -> Option<ExitReason> {
         let record = lock(&self.record);
         // Under the lock, as the next incarnation begins under it.
-        (self.incarnation() == incarnation)
-            .then(|| record.ending.clone())
-            .flatten()
+        match self.life.load() {
+            life if life.incarnation() != incarnation => None,
+            life if life.is_normal() => Some(ExitReason::Normal),
+            _ => record.ending.clone(),
+        }
     }
 
     #[inline]
@@ -473,20 +468,5 @@ impl Header {
             .get(self.handling.load(Ordering::Relaxed) as usize)
             .copied()
             .unwrap_or("a handler")
-    }
-}
-
-/// The monitors and links of an incarnation that has ended.
-struct Observers {
-    watchers: Vec<Watcher>,
-    links: link::Held,
-}
-
-impl Observers {
-    fn notify(self, actor: ActorId, reason: &ExitReason) {
-        link::send_exit_signals(actor, self.links, reason);
-        for watcher in self.watchers {
-            watcher.fire(reason.clone());
-        }
     }
 }

@@ -8,7 +8,9 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::header::exit::ExitReason;
+use crate::header::{Header, link};
 use crate::id::ActorId;
+use crate::runtime::sync::lock;
 
 /// The number of a monitor, unique in this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -68,5 +70,48 @@ impl Watcher {
 impl fmt::Debug for Watcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Watcher").field(&self.id).finish()
+    }
+}
+
+impl Header {
+    /// Fires the watcher once when the present incarnation ends; at once when there is none (OTP:
+    /// noproc).
+    pub(crate) fn monitor(&self, watcher: Watcher) {
+        let mut watchers = lock(&self.observed().watchers);
+        // `end` collects the watchers after the actor has ceased to be live, under this lock.
+        if self.is_alive() && !self.is_gone() {
+            watchers.push(watcher);
+        } else {
+            drop(watchers);
+            watcher.fire(ExitReason::Gone);
+        }
+    }
+
+    pub(crate) fn demonitor(&self, id: MonitorId) {
+        if let Some(rare) = self.rare.get() {
+            lock(&rare.watchers).retain(|watcher| watcher.id() != id);
+        }
+    }
+
+    pub(super) fn take_observers(&self) -> Observers {
+        let rare = self.rare();
+        let watchers = std::mem::take(&mut *lock(&rare.watchers));
+        let links = rare.links.take();
+        Observers { watchers, links }
+    }
+}
+
+/// The monitors and links of an incarnation that has ended.
+pub(super) struct Observers {
+    watchers: Vec<Watcher>,
+    links: link::Held,
+}
+
+impl Observers {
+    pub(super) fn notify(self, actor: ActorId, reason: &ExitReason) {
+        link::send_exit_signals(actor, self.links, reason);
+        for watcher in self.watchers {
+            watcher.fire(reason.clone());
+        }
     }
 }

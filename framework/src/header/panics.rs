@@ -77,7 +77,7 @@ pub(crate) fn poll_caught<F: Future + ?Sized>(
 
 /// Runs `f`, and returns a panic as an exit reason. The reason is boxed, as most answers of `f` are
 /// smaller than a reason.
-#[inline]
+#[inline(always)]
 pub(crate) fn caught<T>(f: impl FnOnce() -> T) -> Result<T, Box<ExitReason>> {
     panics::caught(f).map_err(|panic| Box::new(reason_of(&panic)))
 }

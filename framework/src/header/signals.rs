@@ -64,8 +64,10 @@ impl ControlSignals {
     /// Forgets the signals to the last incarnation, but for the expiry of the lease.
     #[inline]
     pub(crate) fn reset(&self) {
-        self.flags
-            .fetch_and(AWAITED | Signal::LeaseExpired as u8, Ordering::SeqCst);
+        if self.flags.load(Ordering::SeqCst) != 0 {
+            self.flags
+                .fetch_and(AWAITED | Signal::LeaseExpired as u8, Ordering::SeqCst);
+        }
     }
 
     #[inline]

@@ -32,7 +32,7 @@ impl Drop for Panic {
 
 /// Runs `f` and catches its panic. The caller drops what `f` has left half done, and never uses it
 /// again.
-#[inline]
+#[inline(always)]
 pub(crate) fn caught<T>(f: impl FnOnce() -> T) -> Result<T, Panic> {
     catch_unwind(AssertUnwindSafe(f)).map_err(|payload| Panic(Some(payload)))
 }

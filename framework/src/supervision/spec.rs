@@ -255,7 +255,7 @@ impl<S: Supervisor> Spec for SupervisorSpec<S> {
             ..self.policy
         };
         let cell = ActorCell::<S>::new(
-            Header::new(type_of::<S>(), id.map(Label::id), None),
+            || Header::new(type_of::<S>(), id.map(Label::id), None),
             system,
             policy.mailbox,
             Some(&policy),

@@ -148,7 +148,7 @@ impl<A: Actor> Spec for ProbeSpec<A> {
             None,
         );
         let (mailbox, policy) = (self.policy.mailbox, Some(&self.policy));
-        let cell = ActorCell::<A>::new(header, system, mailbox, policy, None);
+        let cell = ActorCell::<A>::new(|| header, system, mailbox, policy, None);
         let child = ProbeChild {
             cell: Arc::clone(&cell),
             keep: self.keep,

@@ -128,6 +128,47 @@ async fn a_shutdown_during_a_start_ends_that_actor() {
     }
 }
 
+/// Keeps a call without an answer.
+#[actor(restart = permanent)]
+#[derive(Default)]
+pub struct Keeper(Option<ReplyPort<()>>);
+
+#[actor(local)]
+impl Keeper {
+    /// Keeps the call.
+    pub fn keep(&mut self, reply: ReplyPort<()>) {
+        self.0 = Some(reply);
+    }
+
+    /// Returns whether there is a call.
+    pub fn is_keeping(&mut self) -> bool {
+        self.0.is_some()
+    }
+}
+
+#[tokio::test]
+async fn callers_monitors_and_the_tree_learn_why_each_incarnation_of_an_idle_actor_has_ended() {
+    let system = system_of_worker().await;
+    let keeper = system.spawn(Keeper::spec()).await.unwrap();
+    for reason in [ExitReason::Normal, ExitReason::Killed] {
+        let end = async {
+            while !keeper.is_keeping().await.unwrap() {}
+            match reason {
+                ExitReason::Normal => ActorRef::stop(&keeper),
+                _ => ActorRef::kill(&keeper),
+            }
+        };
+        let (kept, exited, ()) =
+            tokio::join!(biased; keeper.keep().into_future(), ActorRef::exited(&keeper), end);
+        assert_eq!(kept, Err(CallError::Exited(reason.clone())));
+        assert_eq!(exited, reason);
+        if reason == ExitReason::Normal {
+            assert_eq!(keeper.is_keeping().await, Ok(false), "it has restarted");
+            assert_eq!(system.tree().await.children[0].last_exit, Some(reason));
+        }
+    }
+}
+
 /// Notes the threads on which it starts and is dropped. Each test has a type of its own, because
 /// the time of a start is measured for each type.
 macro_rules! noting_threads {

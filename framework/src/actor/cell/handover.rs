@@ -94,7 +94,16 @@ impl<T, S> Handover<T, S> {
         lock(&self.0).start = Some(start);
     }
 
+    /// Takes the start function out. Also returns whether no message was left here.
+    #[inline]
+    fn take_start_at_end(&self) -> (Option<S>, bool) {
+        let mut kept = lock(&self.0);
+        let is_empty = kept.inbox.as_ref().is_some_and(Batch::is_empty);
+        (kept.start.take(), is_empty)
+    }
+
     /// Takes the start function out.
+    #[inline]
     pub(super) fn take_start(&self) -> Option<S> {
         lock(&self.0).start.take()
     }
@@ -109,6 +118,7 @@ impl<T, S: Clone> Handover<T, S> {
 impl<A: Actor> ActorCell<A> {
     /// Returns the start function for an incarnation. `None` when the spec was forgotten meanwhile.
     /// For the last incarnation the function is taken out: refs may keep the cell for long.
+    #[inline]
     pub(crate) fn start_fn(&self, is_last: bool) -> Option<StartFn<A>> {
         if !is_last {
             return self.handover.start();
@@ -131,10 +141,29 @@ impl<A: Actor> ActorCell<A> {
 
     /// Forgets the spec: frees the name and the start function.
     pub(crate) fn forget(&self) {
+        self.free_name();
+        self.forget_start();
+    }
+
+    /// [Forgets](Self::forget) the spec and [closes](Self::close) the cell, after its last
+    /// incarnation. In this order, so that the name is free when `ActorRef::gone` returns.
+    #[inline]
+    pub(crate) fn forget_and_close(&self) {
+        self.free_name();
+        let (start, is_inbox_empty) = self.handover.take_start_at_end();
+        drop_start(start);
+        self.header.close();
+        // No incarnation can leave messages any more, and a later sender sweeps itself.
+        if !is_inbox_empty || !self.mailbox.is_empty(&Batch::NONE) {
+            self.sweep();
+        }
+    }
+
+    #[inline]
+    fn free_name(&self) {
         if let Some(name) = self.header.registered_name() {
             self.system.registry().remove(name, self.header.id);
         }
-        self.forget_start();
     }
 
     pub(super) fn forget_start(&self) {
@@ -213,7 +242,9 @@ impl<A: Actor> ActorCell<A> {
 /// Drops a start function, which may hold the last reference to any value.
 #[inline]
 pub(super) fn drop_start<A: Actor>(start: Option<StartFn<A>>) {
-    if panics::caught(|| drop(start)).is_err() {
+    if let Some(start) = start
+        && panics::caught(|| drop(start)).is_err()
+    {
         tracing::error!(
             target: "quorate::exit", actor = A::NAME,
             "dropping the arguments that an actor was started with panicked"

@@ -7,9 +7,8 @@
 //! A worker may run any such start, as it would run the queued one while it waits. Another thread,
 //! such as that of `main`, runs only a start whose type was measured as fast.
 
-use std::future::poll_fn;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::Context;
 
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -43,25 +42,34 @@ impl<A: Actor> ActorCell<A> {
         self: &Arc<Self>,
         child: Arc<dyn Child>,
         cx: &mut Context<'_>,
-    ) -> Option<Starting> {
+    ) -> Option<Box<Starting>> {
         let (is_worker, time) = (self.scheduler().is_worker(), self.start_time());
         let may_start = is_worker || time.is_some_and(StartTime::is_fast);
         let Some(_nesting) = may_start.then(|| self.enter_inline(cx)).flatten() else {
-            return Some(self.system.start_queued(child));
+            return Some(Box::new(self.system.start_queued(child)));
         };
         let root = self.system.shared_root();
         let Some((key, begun)) = root.add_begun(child) else {
-            return Some(self.system.start_queued(Arc::clone(self) as _));
+            return Some(Box::new(self.system.start_queued(Arc::clone(self) as _)));
         };
         let report = ReportTo::Root(Arc::clone(root)).into_report(key);
-        // SAFETY: the holder of `Begun` has the first turn, and nothing of the actor has run.
-        let (incarnation, first_turn) = unsafe { Incarnation::start_now(self, report) };
+        let start = self.start_fn_below(&report);
+        self.place(begun, Incarnation::new(None, report));
+        // SAFETY: the holder of `Begun` has the first turn, so no other reference to the slot
+        // exists. Nothing of the actor has run.
+        let first_turn = unsafe {
+            let incarnation = (*self.incarnation.get()).as_mut();
+            incarnation.map_or(FirstTurn::Ends, |it| it.start_now(self, start))
+        };
         budget::charge(cx, time.and_then(StartTime::nanos).unwrap_or(budget::UNIT));
-        self.place(begun, incarnation);
         let failing = if first_turn == FirstTurn::Ends {
             let (reply, answer) = oneshot::channel();
             root.reply_to_start(key, reply);
-            Some(Starting::new(&self.system, Arc::clone(self) as _, answer))
+            Some(Box::new(Starting::new(
+                &self.system,
+                Arc::clone(self) as _,
+                answer,
+            )))
         } else {
             self.header.life.run();
             root.mark_started(key);
@@ -85,18 +93,9 @@ impl<A: Actor> ActorCell<A> {
         failing
     }
 
-    /// Waits until the actor has ended and no successor is coming. Its last turn may run here.
-    #[inline]
+    /// Waits until the actor has ended and no successor is coming. Its turns may run here.
     pub(crate) async fn gone(&self) {
-        poll_fn(|cx| {
-            self.end_inline(cx);
-            Poll::Ready(())
-        })
-        .await;
-        let is_gone = || self.header.is_gone() && self.header.is_vacant();
-        if is_gone() {
-            return;
-        }
+        let is_gone = || self.is_gone_and_vacant();
         if !trace::is_traced() {
             inline::run_queued_before_wait(self.scheduler(), is_gone).await;
         }
@@ -104,9 +103,10 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Runs the queued turn of an actor that was told to end and has no `#[stopped]`. That turn
-    /// begins no handler, so the turn is not timed, and `main` may run it too.
+    /// begins no handler, so the turn is not timed, and `main` may run it too. Returns whether the
+    /// actor is [gone](Self::gone).
     #[inline]
-    fn end_inline(&self, cx: &mut Context<'_>) {
+    pub(crate) fn end_inline(&self, cx: &mut Context<'_>) -> bool {
         if !A::STOPPED
             && self.header.signals.signal().is_some()
             && let Some(_nesting) = self.enter_inline(cx)
@@ -115,6 +115,13 @@ impl<A: Actor> ActorCell<A> {
         {
             runnable.run();
         }
+        self.is_gone_and_vacant()
+    }
+
+    #[inline]
+    fn is_gone_and_vacant(&self) -> bool {
+        let life = self.header.life.load();
+        life.is_gone() && life.is_vacant()
     }
 
     /// Returns `None` when the task of `cx` may not run a turn of this actor. A handler never does,

@@ -50,7 +50,7 @@ pub(crate) mod state;
 use std::any::Any;
 use std::cell::UnsafeCell;
 use std::sync::atomic::AtomicU32;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, OnceLock};
 use std::task::Waker;
 use std::time::Duration;
 
@@ -164,32 +164,44 @@ impl<A: Actor> ActorCell<A> {
     ///
     /// `policy` is `None` when it is that of the actor's type. `start` is `None` for a cell that
     /// runs no actor: that of a supervisor or a test probe.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn new(
-        header: Header,
+        header: impl FnOnce() -> Header,
         system: &System,
         mailbox: usize,
         policy: Option<&Policy>,
         start: Option<StartFn<A>>,
     ) -> Arc<Self> {
-        Arc::new_cyclic(|this: &Weak<Self>| Self {
-            mailbox: Mailbox::new(mailbox),
-            self_ptr: SelfPtr(this.as_ptr()),
-            system: system.clone(),
-            custom_policy: policy.map(|policy| {
-                Box::new(CustomPolicy {
-                    policy: SharedPolicy::of::<A>(policy),
-                    idle_times: IdleTimes::of(policy),
-                })
-            }),
-            supervisor: OnceLock::new(),
-            header,
-            handler_time: system.handler_time(policy.unwrap_or(&A::POLICY).inline_calls),
-            handover: Handover::new(start),
-            end_marks: AtomicU32::new(0),
-            incarnation: UnsafeCell::new(None),
-            state: StateCell::new(),
-        })
+        // All that may panic comes before the header, so that the cell is built in place. A copy
+        // from the stack would wait for the writes to it.
+        let cell = Arc::<Self>::new_uninit();
+        let custom_policy = policy.map(|policy| {
+            Box::new(CustomPolicy {
+                policy: SharedPolicy::of::<A>(policy),
+                idle_times: IdleTimes::of(policy),
+            })
+        });
+        let handler_time = system.handler_time(policy.unwrap_or(&A::POLICY).inline_calls);
+        let header = header();
+        let place = Arc::into_raw(cell).cast::<Self>();
+        // SAFETY: `place` is the memory of a new `Arc` of this type, to which nothing else refers.
+        // It is initialised before `from_raw` takes the one reference back.
+        unsafe {
+            place.cast_mut().write(Self {
+                mailbox: Mailbox::new(mailbox),
+                self_ptr: SelfPtr(place),
+                system: system.clone(),
+                custom_policy,
+                supervisor: OnceLock::new(),
+                header,
+                handler_time,
+                handover: Handover::new(start),
+                end_marks: AtomicU32::new(0),
+                incarnation: UnsafeCell::new(None),
+                state: StateCell::new(),
+            });
+            Arc::from_raw(place)
+        }
     }
 
     /// Returns a counted reference to the header.

@@ -53,13 +53,14 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Puts an incarnation into the cell. The caller has its first turn.
-    #[inline]
+    #[inline(always)]
     pub(super) fn place(self: &Arc<Self>, _: Begun, incarnation: Incarnation<A>) {
         // Given up here, and taken back by `end_incarnation`.
         std::mem::forget(Arc::clone(self));
         // SAFETY: no other reference to the slot exists. The holder of `Begun` is the only thread
         // between `begin`, which needs a vacant cell, and the first turn, which begins here.
-        unsafe { *self.incarnation.get() = Some(incarnation) };
+        // Nothing leaks, as the slot of a vacant cell is empty.
+        unsafe { self.incarnation.get().write(Some(incarnation)) };
     }
 
     /// Queues the loop.
@@ -86,6 +87,23 @@ impl<A: Actor> ActorCell<A> {
         unsafe { Runnable::new(&self.arc()) }.run_up_to(TURNS_MAX);
     }
 
+    /// [Ends the incarnation](Self::end_incarnation), and tells the supervisor.
+    ///
+    /// # Safety
+    ///
+    /// As for `end_incarnation`.
+    unsafe fn end_and_report(&self, exit: &Exit) -> TurnEnd {
+        // SAFETY: the caller has the turn and no reference to the incarnation, and uses the turn no
+        // more.
+        let Some((cell, report)) = (unsafe { self.end_incarnation(Some(exit)) }) else {
+            return TurnEnd::Ended(None);
+        };
+        step("telling the supervisor of an actor", || {
+            report.ended(self, exit);
+        });
+        TurnEnd::Ended(Some(cell))
+    }
+
     /// Ends the incarnation: drops what is left of it, lets the next one begin, and tells the
     /// observers. Returns the reference that has kept the cell alive, and the supervisor's address.
     ///
@@ -94,7 +112,7 @@ impl<A: Actor> ActorCell<A> {
     /// # Safety
     ///
     /// The caller has the loop's turn, no reference to the incarnation, and uses the turn no more.
-    #[inline]
+    #[inline(always)]
     unsafe fn end_incarnation(&self, exit: Option<&Exit>) -> Option<(Arc<Self>, Report)> {
         // SAFETY: the caller has the turn and no other reference.
         let slot = unsafe { &mut *self.incarnation.get() };
@@ -112,11 +130,16 @@ impl<A: Actor> ActorCell<A> {
 }
 
 /// Runs one step of an end. A panic in it must not keep the next step from running.
-#[inline]
+#[inline(always)]
 fn step(what: &str, step: impl FnOnce()) {
     if let Err(reason) = panics::caught(step) {
-        tracing::error!(target: "quorate::exit", %reason, "{what} panicked");
+        log_step_panic(what, &reason);
     }
+}
+
+#[cold]
+fn log_step_panic(what: &str, reason: &ExitReason) {
+    tracing::error!(target: "quorate::exit", %reason, "{what} panicked");
 }
 
 impl<A: Actor> Schedulable for ActorCell<A> {
@@ -134,6 +157,12 @@ impl<A: Actor> Schedulable for ActorCell<A> {
         let Some(incarnation) = (unsafe { &mut *self.incarnation.get() }) else {
             return TurnEnd::Idle;
         };
+        // SAFETY: the caller has the turn, and nothing of the actor runs.
+        if unsafe { incarnation.stop_if_idle(self) } {
+            // SAFETY: the turn is this thread's, and neither `incarnation` nor the turn is used any
+            // more.
+            return unsafe { self.end_and_report(const { &Exit::Ended(ExitReason::Normal) }) };
+        }
         let (cell, waker) = (self.arc(), self.waker());
         let task = &mut Context::from_waker(&waker);
         let exit = match panics::caught(|| incarnation.poll(&cell, task)) {
@@ -146,13 +175,7 @@ impl<A: Actor> Schedulable for ActorCell<A> {
         };
         // SAFETY: the turn is this thread's, and neither `incarnation` nor the turn is used any
         // more.
-        let Some((cell, report)) = (unsafe { self.end_incarnation(Some(&exit)) }) else {
-            return TurnEnd::Ended(None);
-        };
-        step("telling the supervisor of an actor", || {
-            report.ended(self, exit);
-        });
-        TurnEnd::Ended(Some(cell))
+        unsafe { self.end_and_report(&exit) }
     }
 
     /// # Safety

@@ -41,6 +41,22 @@ pub(crate) struct TurnNotes {
     pub(crate) timers: Option<Box<Timers>>,
 }
 
+impl TurnNotes {
+    #[inline]
+    fn is_empty(&self) -> bool {
+        matches!(
+            self,
+            Self {
+                span: None,
+                message_span: None,
+                sample: None,
+                crash: None,
+                timers: None,
+            }
+        )
+    }
+}
+
 /// The part of a cell that belongs to the holder of the turn.
 pub(crate) struct StateCell<A: Actor> {
     /// The async handler that runs or waits. It borrows `state`, so it is dropped first.
@@ -89,10 +105,22 @@ impl<'a, A: Actor> Turn<'a, A> {
         }
     }
 
+    /// Returns whether the actor has no handler, no task and no end of its own to come.
+    #[inline]
+    pub(crate) fn is_idle(&mut self) -> bool {
+        self.state.handler().is_none()
+            && self.notes.crash.is_none()
+            && (self.state.slot().as_ref())
+                .is_some_and(|it| !it.cx.has_asked() && !it.cx.has_tasks())
+    }
+
     /// Takes the state out, and leaves nothing of the incarnation in the cell.
+    #[inline]
     pub(crate) fn take_state(&mut self) -> Option<ActorState<A>> {
         self.state.abort_handler();
-        *self.notes = TurnNotes::default();
+        if !self.notes.is_empty() {
+            *self.notes = TurnNotes::default();
+        }
         let mut state = self.state.slot().take();
         if let Some(state) = &mut state {
             state.cx.sampler.end::<A>();
@@ -181,8 +209,14 @@ pub(super) fn log_handler_drop_panic<A: Actor>() {
 }
 
 /// Drops an actor's state, or a future that has it. A panic is logged.
+#[inline]
 pub(super) fn drop_state<A: Actor>(state: impl Sized) {
     if panics::caught(|| drop(state)).is_err() {
-        tracing::error!(target: "quorate::exit", actor = A::NAME, "dropping the actor's state panicked");
+        log_state_drop_panic(A::NAME);
     }
+}
+
+#[cold]
+fn log_state_drop_panic(actor: &str) {
+    tracing::error!(target: "quorate::exit", actor, "dropping the actor's state panicked");
 }

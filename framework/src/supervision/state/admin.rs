@@ -34,7 +34,7 @@ impl<E> StateMachine<E> {
         let key = Key(self.next_key);
         self.next_key += 1;
         self.children
-            .push(key, ChildRecord::new(entry, policy.into()));
+            .push(key, || ChildRecord::new(entry, policy.into()));
         if self.phase == Phase::Running {
             self.start(key, Cause::Added);
         }

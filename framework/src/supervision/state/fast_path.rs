@@ -18,9 +18,10 @@ impl<E> StateMachine<E> {
         }
         let key = Key(self.next_key);
         self.next_key += 1;
-        let mut child = ChildRecord::new(entry, policy);
+        self.children.push(key, || ChildRecord::new(entry, policy));
+        let child = self.children.get_mut(key)?;
         (child.state, child.is_new) = (ChildState::Starting(Cause::Added), true);
-        Some((key, &self.children.push(key, child).entry))
+        Some((key, &child.entry))
     }
 
     /// Does what [`handle_started`](Self::handle_started) does in a root, where no other child

@@ -41,6 +41,7 @@ pub(super) struct RecordExt {
 }
 
 impl<E> ChildRecord<E> {
+    #[inline(always)]
     pub(super) fn new(entry: E, policy: SharedPolicy) -> Self {
         let (type_policy, ext) = match policy {
             SharedPolicy::Type(policy) => (policy, None),

@@ -4,6 +4,7 @@
 //! leaves a hole. The table is compacted when more than half of it are holes: operations are fast
 //! on average, and a supervisor of many short-lived children keeps no memory for them.
 
+use std::iter::once_with;
 use std::ops::RangeFrom;
 
 use super::Key;
@@ -32,8 +33,8 @@ impl<T> ChildTable<T> {
     }
 
     /// Adds an entry with the highest key.
-    #[inline]
-    pub(crate) fn push(&mut self, key: Key, value: T) -> &T {
+    #[inline(always)]
+    pub(crate) fn push(&mut self, key: Key, make: impl FnOnce() -> T) {
         debug_assert!(
             self.entries.last().is_none_or(|(last, _)| *last < key),
             "keys grow"
@@ -41,8 +42,9 @@ impl<T> ChildTable<T> {
         if self.entries.len() == self.entries.capacity() {
             self.grow();
         }
+        // Made last, so that the value is built in its place.
+        self.entries.extend(once_with(|| (key, Some(make()))));
         self.len += 1;
-        self.entries.push_mut((key, None)).1.insert(value)
     }
 
     #[inline]
@@ -73,7 +75,11 @@ impl<T> ChildTable<T> {
         if !self.entries[at].1.as_ref().is_some_and(condition) {
             return false;
         }
-        self.entries[at].1 = None;
+        if at + 1 == self.entries.len() {
+            self.entries.truncate(at);
+        } else {
+            self.entries[at].1 = None;
+        }
         self.len -= 1;
         self.remove_holes();
         true
@@ -83,7 +89,7 @@ impl<T> ChildTable<T> {
     #[inline]
     fn remove_holes(&mut self) {
         while let Some((_, None)) = self.entries.last() {
-            self.entries.pop();
+            self.entries.truncate(self.entries.len() - 1);
         }
         let holes = self.entries.len() - self.len;
         if self.entries.len() > COMPACT_MIN && holes > self.len {
@@ -145,7 +151,7 @@ mod tests {
         let (mut table, mut map) = (ChildTable::new(), BTreeMap::new());
         let mut seed = 7_u64;
         for key in 0..2_000 {
-            table.push(Key(key), key);
+            table.push(Key(key), || key);
             map.insert(Key(key), key);
             seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             for other in [seed >> 33, seed >> 40] {
@@ -174,13 +180,13 @@ mod tests {
     #[test]
     fn frees_the_memory_of_removed_entries() {
         let mut table = ChildTable::new();
-        table.push(Key(0), ());
+        table.push(Key(0), || ());
         for key in 1..10_000 {
-            table.push(Key(key), ());
+            table.push(Key(key), || ());
             assert_eq!(table.remove(Key(key)), Some(()));
         }
         for key in 10_000..20_000 {
-            table.push(Key(key), ());
+            table.push(Key(key), || ());
         }
         for key in 10_000..20_000 {
             table.remove(Key(key));

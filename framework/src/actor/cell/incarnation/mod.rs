@@ -7,7 +7,8 @@
 //! ```
 //! - `Dormant` waits for a message. Only the successor of an idle end begins here.
 //! - `Starting` runs `#[init]`, then tells the supervisor.
-//! - `Running` is the [message loop](message_loop): one message at a time.
+//! - `Running` is the [message loop](message_loop): one message at a time. A plain stop of an idle
+//!   actor [skips the loop](Incarnation::stop_if_idle).
 //! - `Stopping` runs `#[stopped]`, drops the state and ends the actor's tasks. The mailbox is
 //!   drained first. An actor that has no such hook, no task and no lease skips this stage.
 //!
@@ -39,6 +40,7 @@ use crate::actor::cell::state::{ActorState, Turn, drop_state};
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::child::{self, Report};
 use crate::actor::request::Refusal;
+use crate::actor::start_fn::StartFn;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::signals::Signal;
 use crate::header::{Header, current, panics};
@@ -49,7 +51,7 @@ use crate::runtime::memory::pooled_future::PooledFuture;
 pub(crate) struct Incarnation<A: Actor> {
     span: Option<Arc<Span>>,
     report: Report,
-    /// Messages that were taken out of the mailbox. `None` before the start.
+    /// Messages that were taken out of the mailbox. `None` until the loop first looks for one.
     inbox: Option<Inbox<A>>,
     stage: Stage,
 }
@@ -99,6 +101,7 @@ impl Exit {
 
 impl<A: Actor> Incarnation<A> {
     /// Makes an incarnation that runs in this span, if the span is enabled.
+    #[inline]
     pub(crate) fn new(span: Option<Arc<Span>>, report: Report) -> Self {
         Self {
             span,
@@ -129,41 +132,68 @@ impl<A: Actor> Incarnation<A> {
         }
     }
 
-    /// Makes the first incarnation of a child of the root, and runs its start, which does not wait.
+    /// Runs the start of a new incarnation below the root. The start does not wait.
+    ///
+    /// # Safety
+    ///
+    /// The caller has the loop's turn, and no `Turn` of this cell.
+    #[inline(always)]
+    pub(super) unsafe fn start_now(
+        &mut self,
+        cell: &Arc<ActorCell<A>>,
+        start: Option<StartFn<A>>,
+    ) -> FirstTurn {
+        let started = panics::caught(|| {
+            if let Some(span) = child::span(&cell.header, &self.report) {
+                self.span = Some(Arc::new(span));
+            }
+            let _in_span = self.span.as_deref().map(Span::enter);
+            // SAFETY: the caller has the turn, and no `Turn`.
+            current::enter(&**cell, || unsafe {
+                start::start_now(cell, start, self.span.clone())
+            })
+        });
+        let ending = match started {
+            Ok(Ok(has_work)) => {
+                self.stage = Stage::Running(MessageLoop::new(cell.handler_time()));
+                return if has_work {
+                    FirstTurn::HasWork
+                } else {
+                    FirstTurn::IsIdle
+                };
+            }
+            Ok(Err(ending)) => ending,
+            // The actor's own code has a boundary of its own. This was a subscriber of the log.
+            Err(reason) => PooledFuture::new(std::future::ready(Exit::Ended(*reason))),
+        };
+        self.stage = Stage::Stopping(ending);
+        FirstTurn::Ends
+    }
+
+    /// Takes the place of a turn that would only find the signal `Stop`, for an actor with nothing
+    /// to do or to answer at its end. Returns whether the actor ends, for the reason `Normal`.
     ///
     /// # Safety
     ///
     /// The caller has the loop's turn, and no `Turn` of this cell.
     #[inline]
-    pub(super) unsafe fn start_now(cell: &Arc<ActorCell<A>>, report: Report) -> (Self, FirstTurn) {
-        let (inbox, start) = (Some(cell.take_inbox()), cell.start_fn_below(&report));
-        let mut span = None;
-        let started = panics::caught(|| {
-            span = child::span(&cell.header, &report).map(Arc::new);
-            let _in_span = span.as_deref().map(Span::enter);
-            // SAFETY: the caller has the turn, and no `Turn`.
-            current::enter(&**cell, || unsafe {
-                start::start_now(cell, start, span.clone())
-            })
-        });
-        let running = || Stage::Running(MessageLoop::new(cell.handler_time()));
-        let (stage, first_turn) = match started {
-            Ok(Ok(true)) => (running(), FirstTurn::HasWork),
-            Ok(Ok(false)) => (running(), FirstTurn::IsIdle),
-            Ok(Err(ending)) => (Stage::Stopping(ending), FirstTurn::Ends),
-            // The actor's own code has a boundary of its own. This was a subscriber of the log.
-            Err(reason) => {
-                let ending = PooledFuture::new(std::future::ready(Exit::Ended(*reason)));
-                (Stage::Stopping(ending), FirstTurn::Ends)
+    pub(super) unsafe fn stop_if_idle(&mut self, cell: &ActorCell<A>) -> bool {
+        let header = &cell.header;
+        let is_idle = !A::STOPPED
+            && header.signals.signal() == Some(Signal::Stop)
+            && matches!(self.stage, Stage::Running(_))
+            && header.lease().is_none()
+            && !header.life.load().is_ending()
+            && (cell.mailbox()).is_empty(self.inbox.as_ref().unwrap_or(&Inbox::NONE))
+            // SAFETY: the caller has the turn, and no other `Turn`.
+            && unsafe { Turn::new(cell) }.is_idle();
+        if is_idle {
+            header.life.stop_normally();
+            if let Some(inbox) = &mut self.inbox {
+                cell.mailbox().release_capacity(inbox);
             }
-        };
-        let incarnation = Self {
-            span,
-            report,
-            inbox,
-            stage,
-        };
-        (incarnation, first_turn)
+        }
+        is_idle
     }
 
     /// Runs the actor until it waits. Ready when the incarnation has ended.
@@ -181,7 +211,7 @@ impl<A: Actor> Incarnation<A> {
             match &mut self.stage {
                 // First, as most turns are here.
                 Stage::Running(messages) => {
-                    let inbox = self.inbox.as_mut().expect("`start` has taken it");
+                    let inbox = self.inbox.get_or_insert_with(|| cell.take_inbox());
                     // SAFETY: only the loop's turn reaches the incarnation, and each stage makes
                     // its own `Turn`.
                     let turn = unsafe { Turn::new(cell) };
@@ -247,14 +277,17 @@ impl<A: Actor> Incarnation<A> {
         let _in_span = self.span.as_deref().map(Span::enter);
         current::enter(cell, || {
             // First, as it may borrow the state.
-            drop_state::<A>(std::mem::replace(&mut self.stage, Stage::New));
+            if !matches!(self.stage, Stage::Running(_)) {
+                drop_state::<A>(std::mem::replace(&mut self.stage, Stage::New));
+            }
             // SAFETY: this is called in the loop's last turn, and no stage is left to have a
             // `Turn`.
             if let Some(ActorState { actor, cx }) = unsafe { Turn::new(cell) }.take_state() {
                 drop_state::<A>(actor);
                 drop_state::<A>(cx);
             }
-            if let Some(mut inbox) = self.inbox.take() {
+            let untaken = || (cell.header.life.load().has_messages()).then(|| cell.take_inbox());
+            if let Some(mut inbox) = self.inbox.take().or_else(untaken) {
                 // Without its runtime the actor's messages are answered when its supervisor closes
                 // the cell.
                 if let Some(exit) = exit {
@@ -278,7 +311,9 @@ impl<A: Actor> Incarnation<A> {
             stage,
         } = self;
         // The end of a span runs a subscriber of the log, which may panic.
-        drop_state::<A>((stage, inbox, span));
+        if span.is_some() || inbox.is_some() || !matches!(stage, Stage::Running(_)) {
+            drop_state::<A>((stage, inbox, span));
+        }
         report
     }
 }

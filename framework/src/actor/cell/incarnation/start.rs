@@ -64,17 +64,19 @@ pub(super) unsafe fn start_now<A: Actor>(
     // returned future, which lies in the cell.
     let mut cx = unsafe { Context::new(cell) };
     let runner = Runner::new(cell);
-    let started = match (&start, runner.interruption(Signal::Stop)) {
+    let mut started = None;
+    let failed = match (&start, runner.interruption(Signal::Stop)) {
         (Some(StartFn::Sync(start)), None) => {
-            panics::caught(|| run_measured(&**start, &mut cx)).map_err(|panic| *panic)
+            panics::caught(|| started = Some(run_measured(&**start, &mut cx))).err()
         }
-        (_, Some(signal)) => Err(signal.reason()),
-        (_, None) => Err(forgotten()),
+        (_, Some(signal)) => Some(Box::new(signal.reason())),
+        (_, None) => None,
     };
-    runner.finish(started.as_ref().err());
+    runner.finish(failed.as_deref());
     drop_start(start);
+    let started = started.unwrap_or_else(|| Err(failed.map_or_else(forgotten, |it| *it)));
     // SAFETY: the caller has the turn, and no other `Turn`.
-    install(unsafe { Turn::new(cell) }, started.flatten(), cx, span).map_err(|(exit, mut cx)| {
+    install(unsafe { Turn::new(cell) }, started, cx, span).map_err(|(exit, mut cx)| {
         PooledFuture::new(async move {
             cx.end_tasks().await;
             exit
@@ -95,7 +97,9 @@ fn install<A: Actor>(
         Ok(Start::Ready(_)) if cx.starts_anew() => Exit::NotStarted(not_saved()),
         Ok(Start::Ready(actor)) => {
             turn.notes.span = span;
-            turn.notes.timers = Timers::new::<A>(cx.cell().idle_times());
+            if let Some(timers) = Timers::new::<A>(cx.cell().idle_times()) {
+                turn.notes.timers = Some(timers);
+            }
             let has_work = cx.has_asked() || turn.notes.timers.is_some();
             *turn.state.slot() = Some(ActorState { actor, cx });
             return Ok(has_work);
