@@ -10,6 +10,7 @@
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
 
 use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::watch;
@@ -33,24 +34,12 @@ pub(crate) struct RedirectTarget<A: Actor> {
     pub(crate) is_received: bool,
     /// The instance that the sender of this ref knew. The ref has its id.
     pub(crate) sent_as: Option<RawRef<A>>,
-    /// See [`Redirector::move_with`].
-    moves_with: OnceLock<Arc<dyn LastEpoch>>,
+    /// The epoch of the other ref of [`Redirector::move_with`].
+    moves_with: OnceLock<Arc<AtomicU64>>,
     /// See [`Redirector::hold_casts`].
     pub(crate) held_casts: OnceLock<Arc<HeldCasts<A>>>,
     /// See [`Redirector::choose_among_many`].
     has_many_actors: OnceLock<()>,
-}
-
-/// The target of a redirected ref, without its actor's type.
-trait LastEpoch: Send + Sync {
-    /// Returns the epoch of the newest location that was set.
-    fn last_epoch(&self) -> u64;
-}
-
-impl<A: Actor> LastEpoch for RedirectTarget<A> {
-    fn last_epoch(&self) -> u64 {
-        self.location.borrow().epoch
-    }
 }
 
 type Locate<A> = Arc<dyn Fn(Redirector<A>) + Send + Sync>;
@@ -64,6 +53,8 @@ pub(crate) struct Located<A: Actor> {
     /// Grows with each new location. A call that was refused waits for a higher one.
     pub(crate) version: u64,
     epoch: u64,
+    /// A copy of `epoch` for the refs that move with this one, which read it without a lock.
+    shared_epoch: Option<Arc<AtomicU64>>,
     /// An instance from a message, for as long as it is a better guess than `raw`.
     heard: Option<(RawRef<A>, Rank)>,
 }
@@ -86,6 +77,7 @@ impl<A: Actor> Clone for Located<A> {
             failure: self.failure.clone(),
             version: self.version,
             epoch: self.epoch,
+            shared_epoch: self.shared_epoch.clone(),
             heard: self.heard.clone(),
         }
     }
@@ -98,6 +90,7 @@ impl<A: Actor> RedirectTarget<A> {
             failure: None,
             version: 0,
             epoch: 0,
+            shared_epoch: None,
             heard: None,
         });
         Arc::new(Self {
@@ -167,14 +160,15 @@ impl<A: Actor> RedirectTarget<A> {
     }
 
     fn least_epoch(&self) -> u64 {
-        self.moves_with.get().map_or(0, |it| it.last_epoch())
+        // Relaxed: the number is only compared, and guards no other memory.
+        (self.moves_with.get()).map_or(0, |it| it.load(Ordering::Relaxed))
     }
 
     /// Returns the location for a call and its version, if the call need not
     /// [wait](Self::next_for_call).
     #[inline]
     pub(crate) fn ready_for_call(&self, after: u64) -> Option<(RawRef<A>, u64)> {
-        if self.held_casts.get().is_some_and(|it| !it.is_flushed()) {
+        if self.held_casts.get().is_some_and(|it| !it.is_empty()) {
             return None;
         }
         let least = self.least_epoch();
@@ -275,7 +269,11 @@ impl<A: Actor> Redirector<A> {
                 return false;
             }
             let (heard, own) = (located.heard.take(), Rank::of(raw, epoch));
+            if let Some(shared) = &located.shared_epoch {
+                shared.store(epoch, Ordering::Relaxed);
+            }
             *located = Located {
+                shared_epoch: located.shared_epoch.take(),
                 heard: heard.filter(|(at, rank)| rank.is_after(own) && at.is_reachable()),
                 raw: Some(raw.clone()),
                 failure: None,
@@ -291,7 +289,12 @@ impl<A: Actor> Redirector<A> {
     #[doc(hidden)]
     pub fn move_with<B: Actor>(&self, other: &ActorRef<B>) {
         if let To::Redirected(target) = &ActorRef::raw(other).to {
-            self.0.moves_with.get_or_init(|| Arc::clone(target) as _);
+            target.location.send_if_modified(|other| {
+                let share = || Arc::new(AtomicU64::new(other.epoch));
+                let shared = other.shared_epoch.get_or_insert_with(share);
+                self.0.moves_with.get_or_init(|| Arc::clone(shared));
+                false
+            });
         }
     }
 

@@ -27,6 +27,14 @@ pub trait Validity: Send + Sync + 'static {
     /// Called before every message and every effect of the actor. So it must be cheap, and must
     /// neither block nor panic.
     fn is_valid(&self) -> bool;
+
+    /// Returns true when the lease was ended. It may return false for a lease whose time has only
+    /// run out, if the actor will be [told](crate::ActorRef::expire_lease) of that. So it needs no
+    /// clock.
+    #[doc(hidden)]
+    fn was_ended(&self) -> bool {
+        !self.is_valid()
+    }
 }
 
 /// The right of one instance of a singleton to have effects, as long as it is valid.
@@ -107,6 +115,14 @@ impl Lease {
         }
     }
 
+    /// Returns this lease with another validity, which must end with this lease at the latest. A
+    /// look at it is cheaper than at a lease that was [restricted](Self::restricted) many times.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_validity(self, validity: Arc<dyn Validity>) -> Self {
+        Self { validity, ..self }
+    }
+
     /// Returns this lease for one of many actors, whose failures go to `log` with `key`. The caller
     /// logs the end of this lease, once for all actors.
     #[doc(hidden)]
@@ -144,6 +160,8 @@ impl Lease {
 
     /// Notes that this thread runs code under the lease from now on. `None` when the lease is not
     /// valid any more: then the thread runs none of the actor's code, and only ends the actor.
+    ///
+    /// The caller must then check that the lease [was not ended](Self::was_ended) meanwhile.
     pub(crate) fn begin_code(&self) -> Option<Running<'_>> {
         // A thread that only ends the actor is not counted, however long it is paused.
         if !self.is_valid() {
@@ -151,12 +169,16 @@ impl Lease {
         }
         self.running.fetch_add(1, Ordering::Relaxed);
         fence(Ordering::SeqCst);
-        let running = Running(&self.running);
-        self.is_valid().then_some(running)
+        Some(Running(&self.running))
     }
 
     pub(crate) fn is_valid(&self) -> bool {
         self.validity.is_valid()
+    }
+
+    /// See [`Validity::was_ended`].
+    pub(crate) fn was_ended(&self) -> bool {
+        self.validity.was_ended()
     }
 }
 
@@ -166,6 +188,10 @@ struct Both<V>(Arc<dyn Validity>, V);
 impl<V: Validity> Validity for Both<V> {
     fn is_valid(&self) -> bool {
         self.0.is_valid() && self.1.is_valid()
+    }
+
+    fn was_ended(&self) -> bool {
+        self.0.was_ended() || self.1.was_ended()
     }
 }
 

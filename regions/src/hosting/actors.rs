@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use crate::records::WallTime;
 
 use super::host::START_MAX;
-use super::lease::{Revocation, ShardLease};
+use super::lease::ShardLease;
 use super::readers::ShardData;
 use super::saved::{DueTimes, KeyStore};
 use super::shard::{KeyAddress, Opened};
@@ -167,8 +167,8 @@ impl<A: Actor> ShardActors<A> {
         key: &str,
         mut spec: ChildSpec<A>,
     ) -> Result<Running<A>, StartError> {
-        let abandoned = Revocation::default();
-        spec = spec.lease(self.lease.of_key(key, abandoned.clone()));
+        let (lease, validity) = self.lease.of_key(key);
+        spec = spec.lease(lease);
         let (records, clock) = (Arc::clone(&self.data.records), self.data.store.clock());
         let is_keyed = self.asleep.is_some();
         let store = Arc::new(KeyStore::new(
@@ -176,7 +176,7 @@ impl<A: Actor> ShardActors<A> {
             records,
             spec.lifetime(),
             clock,
-            abandoned,
+            validity,
             is_keyed,
         ));
         if !spec.has_store() {

@@ -26,6 +26,10 @@ impl Validity for ValidityCell {
     fn is_valid(&self) -> bool {
         Self::is_valid(self)
     }
+
+    fn was_ended(&self) -> bool {
+        Self::was_ended(self)
+    }
 }
 
 /// The manager's view of a singleton, without the actor's type.

@@ -43,9 +43,15 @@ impl ShardLease {
         self.lease.shared(&self.log, None)
     }
 
-    /// Returns the lease for the actor of a key. `own` ends it while the other actors go on.
-    pub(super) fn of_key(&self, key: &str, own: Revocation) -> Lease {
-        self.lease.shared(&self.log, Some(key)).restricted(own)
+    /// Returns the lease for the actor of a key, and the means to end it while the others go on.
+    pub(super) fn of_key(&self, key: &str) -> (Lease, Arc<KeyValidity>) {
+        let own = Arc::new(KeyValidity {
+            cell: Arc::clone(&self.cell),
+            shard: self.ended.clone(),
+            is_ended: AtomicBool::new(false),
+        });
+        let lease = self.lease.shared(&self.log, Some(key));
+        (lease.with_validity(Arc::clone(&own) as _), own)
     }
 
     /// Ends the leases of all actors with one write. No actor has an effect after that.
@@ -77,12 +83,35 @@ impl ShardLease {
     }
 }
 
+/// The validity of one key's actor: that of its shard, unless it is ended earlier.
+pub(super) struct KeyValidity {
+    cell: Arc<ValidityCell>,
+    shard: Revocation,
+    is_ended: AtomicBool,
+}
+
+impl KeyValidity {
+    pub(super) fn end(&self) {
+        self.is_ended.store(true, Ordering::Release);
+    }
+}
+
+impl Validity for KeyValidity {
+    fn is_valid(&self) -> bool {
+        !self.was_ended() && self.cell.is_valid()
+    }
+
+    fn was_ended(&self) -> bool {
+        self.is_ended.load(Ordering::Acquire) || self.shard.was_ended() || self.cell.was_ended()
+    }
+}
+
 /// A flag that ends a lease before its time. Clones share the flag.
 #[derive(Clone, Default)]
-pub(super) struct Revocation(Arc<AtomicBool>);
+struct Revocation(Arc<AtomicBool>);
 
 impl Revocation {
-    pub(super) fn set(&self) {
+    fn set(&self) {
         self.0.store(true, Ordering::Release);
     }
 }

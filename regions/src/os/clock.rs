@@ -100,6 +100,9 @@ fn nanos(clock: ClockId) -> u64 {
 pub(crate) struct ValidityCell {
     boottime: AtomicU64,
     raw: AtomicU64,
+    /// The instant, by `CLOCK_BOOTTIME`, at which half of the time has passed. Until then one clock
+    /// is read, as NTP cannot slow it to half the rate of the other.
+    halfway: AtomicU64,
     ended: AtomicBool,
 }
 
@@ -108,8 +111,10 @@ impl ValidityCell {
     /// does not count: the thread may have been paused since it read the clocks.
     pub(crate) fn set_end(&self, at: ClockReadings, remaining: Duration) {
         let remaining = u64::try_from(remaining.as_nanos()).unwrap_or(u64::MAX);
-        // Only one thread writes. Between these two stores, a reader sees one old and one new end.
-        // The earlier one counts, so the mix never allows more than the later of the two ends.
+        // Only one thread writes. Between these stores, a reader sees old and new values. The mix
+        // never allows more than the later of the two ends.
+        self.halfway
+            .store(at.boottime.saturating_add(remaining / 2), Ordering::Release);
         self.boottime
             .store(at.boottime.saturating_add(remaining), Ordering::Release);
         self.raw.store(
@@ -123,11 +128,20 @@ impl ValidityCell {
         self.ended.store(true, Ordering::Release);
     }
 
+    /// Returns whether [`end`](Self::end) was called.
+    pub(crate) fn was_ended(&self) -> bool {
+        self.ended.load(Ordering::Acquire)
+    }
+
     /// Returns whether the actor of this epoch may act now.
     pub(crate) fn is_valid(&self) -> bool {
-        !self.ended.load(Ordering::Acquire)
-            && nanos(ClockId::Boottime) < self.boottime.load(Ordering::Acquire)
-            && nanos(ClockId::MonotonicRaw) < self.raw.load(Ordering::Acquire)
+        if self.was_ended() {
+            return false;
+        }
+        let now = nanos(ClockId::Boottime);
+        now < self.halfway.load(Ordering::Acquire)
+            || (now < self.boottime.load(Ordering::Acquire)
+                && nanos(ClockId::MonotonicRaw) < self.raw.load(Ordering::Acquire))
     }
 }
 
@@ -164,6 +178,22 @@ mod tests {
         };
         cell.set_end(one_clock_stood_still, Duration::from_secs(4));
         assert!(!cell.is_valid(), "the clock that counted the pause decides");
+    }
+
+    #[test]
+    fn in_the_second_half_the_raw_clock_ends_a_lease_whose_boot_clock_is_slow() {
+        let (cell, now) = (ValidityCell::default(), readings());
+        let term = Duration::from_nanos(now.boottime.min(now.monotonic_raw));
+        let ago = |nanos: u64, time: Duration| nanos - u64::try_from(time.as_nanos()).unwrap();
+        for (raw_elapsed, is_valid) in [(term / 2, true), (term, false)] {
+            let at = ClockReadings {
+                boottime: ago(now.boottime, term / 2),
+                monotonic_raw: ago(now.monotonic_raw, raw_elapsed),
+                ..now
+            };
+            cell.set_end(at, term);
+            assert_eq!(cell.is_valid(), is_valid);
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 pub mod actors_idle;
 pub mod actors_lease;
+mod actors_lease_lapse;
 pub mod actors_lifecycle;
 pub mod actors_race;
 pub mod actors_self_stop;

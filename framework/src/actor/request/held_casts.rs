@@ -63,6 +63,8 @@ impl CastLimits {
 /// The held casts of all equal refs. One task sends them, while there are any.
 pub(crate) struct HeldCasts<A: Actor> {
     limits: Arc<CastLimits>,
+    /// Whether a cast was ever held. Until then a call needs no lock.
+    has_held: AtomicBool,
     queue: Mutex<Queue<A>>,
     progress: Notify,
 }
@@ -105,6 +107,7 @@ impl<A: Actor> HeldCasts<A> {
     pub(crate) fn new(limits: Arc<CastLimits>) -> Self {
         Self {
             limits,
+            has_held: AtomicBool::new(false),
             queue: Mutex::new(Queue {
                 waiting: VecDeque::new(),
                 held: 0,
@@ -149,6 +152,8 @@ impl<A: Actor> HeldCasts<A> {
             _room: room,
         };
         queue.held += 1;
+        // Relaxed: only a call that happens after this cast must see it.
+        self.has_held.store(true, Ordering::Relaxed);
         if ahead > 0 {
             queue.waiting.push_back(cast);
         } else {
@@ -159,14 +164,13 @@ impl<A: Actor> HeldCasts<A> {
         Ok(())
     }
 
+    /// Returns whether all casts that were held are sent or given up.
+    #[inline]
     pub(crate) fn is_empty(&self) -> bool {
-        let queue = self.queue();
-        queue.held == queue.released
-    }
-
-    pub(crate) fn is_flushed(&self) -> bool {
-        let queue = self.queue();
-        queue.released >= queue.held
+        !self.has_held.load(Ordering::Relaxed) || {
+            let queue = self.queue();
+            queue.held == queue.released
+        }
     }
 
     /// Waits until the casts that are held at the first poll are sent or given up.

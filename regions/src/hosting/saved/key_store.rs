@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate::{StateStore, StoredState, Storing, WallClock};
 use tokio::sync::watch;
 
-use crate::hosting::lease::Revocation;
+use crate::hosting::lease::KeyValidity;
 use crate::lease::State;
 use crate::records::{Record, WallTime};
 
@@ -18,7 +18,7 @@ pub(in crate::hosting) struct KeyStore {
     shared: Arc<Shared>,
     clock: Arc<dyn WallClock>,
     /// Ends the lease of an actor that has dropped a save.
-    abandoned: Revocation,
+    validity: Arc<KeyValidity>,
     is_keyed: bool,
 }
 
@@ -59,7 +59,7 @@ impl KeyStore {
         records: Arc<ShardRecords>,
         lifetime: Option<Duration>,
         clock: Arc<dyn WallClock>,
-        abandoned: Revocation,
+        validity: Arc<KeyValidity>,
         is_keyed: bool,
     ) -> Self {
         let shared = Arc::new(Shared {
@@ -72,7 +72,7 @@ impl KeyStore {
         Self {
             shared,
             clock,
-            abandoned,
+            validity,
             is_keyed,
         }
     }
@@ -124,7 +124,7 @@ impl StateStore for KeyStore {
     }
 
     fn abandon(&self) {
-        self.abandoned.set();
+        self.validity.end();
     }
 
     fn clock(&self) -> Arc<dyn WallClock> {

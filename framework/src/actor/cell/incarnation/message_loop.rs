@@ -10,7 +10,7 @@
 //! 3. **An end that the actor has asked for** comes before signals, so that its reason is kept.
 //!    Without one, an end mark stems from a panic that the actor has caught, and is taken back.
 //! 4. **A signal or an expired lease** ends the actor. All later steps run the actor's code, and
-//!    could put off a stop for ever.
+//!    could put off a stop for ever. The clock of the lease is read only when such code follows.
 //! 5. **A state that was not saved** is made anew, before a hook or a message can act on it.
 //!    After a save that has changed the next reminder, its timer is set.
 //! 6. **`#[continued]`** finishes the work of the last handler, so no tick or message comes
@@ -37,6 +37,7 @@ use crate::actor::cell::state::Turn;
 use crate::actor::cell::{self, Inbox};
 use crate::actor::context::AfterSave;
 use crate::actor::once;
+use crate::actor::request::Refusal;
 use crate::actor::saved::reminders;
 use crate::header::exit::ExitReason;
 use crate::header::panics;
@@ -49,6 +50,8 @@ use crate::runtime::memory::pooled_future::PooledFuture;
 pub(super) struct MessageLoop {
     /// How many messages the loop may handle before other tasks have their turn.
     left: u32,
+    /// The lease was valid at the start of this turn, and no code of the actor has run since.
+    pub(super) is_lease_fresh: bool,
 }
 
 /// The next step of the loop. It is passed on by value, so it is small.
@@ -67,9 +70,11 @@ enum Next<A: Actor> {
 }
 
 impl MessageLoop {
+    #[inline]
     pub(super) fn new(time: &HandlerTime) -> Self {
         Self {
             left: time.messages_a_turn(),
+            is_lease_fresh: false,
         }
     }
 
@@ -85,6 +90,7 @@ impl MessageLoop {
         let cell = runner.cell;
         loop {
             if let Some(handler) = turn.state.handler() {
+                self.is_lease_fresh = false;
                 let result = {
                     let _in_message = turn.notes.message_span.as_deref().map(Span::enter);
                     ready!(runner.poll(handler, Signal::LeaseExpired, task))
@@ -103,6 +109,7 @@ impl MessageLoop {
             cell.mailbox().release_capacity(inbox);
             // A handler that panicked or was interrupted is still there.
             turn.state.abort_handler();
+            self.is_lease_fresh = false;
             if let Err(exit) = begin_hook(runner, &mut turn, next) {
                 return Poll::Ready(exit);
             }
@@ -149,7 +156,7 @@ impl MessageLoop {
                 return Some(Next::End(reason));
             }
             runner.header.life.resume();
-            if let Some(signal) = runner.interruption(Signal::Stop) {
+            if let Some(signal) = runner.end_signal() {
                 return Some(Next::Interrupted(signal));
             }
             if state.cx.after_save != AfterSave::Nothing {
@@ -186,6 +193,16 @@ impl MessageLoop {
                 self.left = time.messages_a_turn();
                 return None;
             };
+            if let Some(lease) = runner.header.lease()
+                && !std::mem::take(&mut self.is_lease_fresh)
+                && !lease.is_valid()
+            {
+                cell::refuse(
+                    item.into_inner(),
+                    &Refusal::Exited(ExitReason::LeaseExpired),
+                );
+                return Some(Next::Interrupted(Signal::LeaseExpired));
+            }
             self.left -= 1;
             if let Some(timers) = &mut notes.timers {
                 timers.end_idle();
@@ -249,8 +266,12 @@ fn begin_hook<A: Actor>(
 ) -> Result<(), Exit> {
     match next {
         Next::End(reason) => return Err(Exit::Ended(*reason)),
-        Next::Idle => return Err(Exit::Idle),
         Next::Interrupted(signal) => return Err(Exit::Ended(signal.reason())),
+        // An item was taken after a look at the lease.
+        _ if !matches!(next, Next::Item(_)) && !runner.header.has_valid_lease() => {
+            return Err(Exit::Ended(ExitReason::LeaseExpired));
+        }
+        Next::Idle => return Err(Exit::Idle),
         Next::AfterSave if state.get().cx.starts_anew() => {
             let start = runner.cell.start_fn(false);
             state.begin_handler(|actor, cx| PooledFuture::new(start::start_anew(start, actor, cx)));

@@ -201,7 +201,10 @@ impl<A: Actor> Incarnation<A> {
     pub(crate) fn poll(&mut self, cell: &Arc<ActorCell<A>>, task: &mut Context<'_>) -> Poll<Exit> {
         let span = self.span.clone();
         let _in_span = span.as_deref().map(Span::enter);
-        let _running = cell.header.begin_leased_code();
+        let running = cell.header.begin_leased_code();
+        if let Stage::Running(messages) = &mut self.stage {
+            messages.is_lease_fresh = running.is_some();
+        }
         current::enter(&**cell, || self.poll_stages(cell, task))
     }
 

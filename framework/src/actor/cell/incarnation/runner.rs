@@ -16,6 +16,7 @@ use crate::header::exit::ExitReason;
 use crate::header::link::{ExitSignal, Info, Via};
 use crate::header::signals::Signal;
 use crate::header::{Header, panics};
+use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
 use crate::metrics;
 use crate::runtime::stopwatch;
@@ -191,6 +192,13 @@ impl<'a, A: Actor> Runner<'a, A> {
             // Before the code is dropped: its reply ports answer this.
             self.header.set_ending(reason);
         }
+    }
+
+    /// Returns the signal that ends the loop. Reads no clock, so the lease may have run out.
+    #[inline]
+    pub(super) fn end_signal(&self) -> Option<Signal> {
+        let was_ended = || self.header.lease().is_some_and(Lease::was_ended);
+        (self.header.signals.signal()).or_else(|| was_ended().then_some(Signal::LeaseExpired))
     }
 
     /// Returns the signal that interrupts code of this rank, if there is one.

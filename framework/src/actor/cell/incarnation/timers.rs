@@ -11,11 +11,12 @@ use std::pin::{Pin, pin};
 use std::task::Context;
 use std::time::Duration;
 
-use tokio::task::coop::cooperative;
-use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep};
+use tokio::task::coop::{cooperative, unconstrained};
+use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sleep_until};
 
 use crate::actor::Actor;
 use crate::actor::cell::IdleTimes;
+use crate::actor::request::LONGEST;
 use crate::actor::saved::Alarm;
 
 /// The timers of an actor that ticks, has a reminder, or does something when it is idle.
@@ -40,6 +41,7 @@ pub(super) enum Due {
 
 impl Timers {
     /// Starts the timers. `None` for an actor that needs none.
+    #[inline]
     pub(super) fn new<A: Actor>(idle: IdleTimes) -> Option<Box<Self>> {
         let is_needed = !A::TICKS.is_empty() || idle.hibernate.or(idle.stop).is_some();
         is_needed.then(|| {
@@ -115,34 +117,33 @@ impl Timers {
 }
 
 /// Tells when an actor has been idle for so long.
+///
+/// A message only moves the deadline. The timer follows when it fires, which is cheaper.
 #[derive(Default)]
 struct Idle {
     after: Option<Duration>,
-    sleep: Option<Pin<Box<Sleep>>>,
-    /// The actor has been busy since `sleep` was set. Moving a timer costs less than a new one.
-    is_stale: bool,
+    /// `None` from a message until the actor is idle again.
+    deadline: Option<Instant>,
+    /// The timer and its deadline. The timer has the waker of the loop.
+    sleep: Option<(Pin<Box<Sleep>>, Instant)>,
     is_over: bool,
 }
 
 impl Idle {
     fn new(after: Option<Duration>) -> Self {
         Self {
-            after,
+            after: after.map(|it| it.min(LONGEST)),
             ..Self::default()
         }
     }
 
     fn end(&mut self) {
-        (self.is_stale, self.is_over) = (true, false);
+        (self.deadline, self.is_over) = (None, false);
     }
 
     /// Moves the deadline. The timer keeps the waker of the loop, or has woken the loop already.
     fn restart(&mut self) {
-        if let (Some(after), Some(sleep)) = (self.after, &mut self.sleep)
-            && let Some(deadline) = Instant::now().checked_add(after)
-        {
-            sleep.as_mut().reset(deadline);
-        }
+        self.deadline = self.after.map(|after| Instant::now() + after);
     }
 
     /// Returns true once, when the actor has been idle for long enough.
@@ -150,14 +151,19 @@ impl Idle {
         let Some(after) = self.after.filter(|_| !self.is_over) else {
             return false;
         };
-        if std::mem::take(&mut self.is_stale) {
-            self.restart();
+        let now = Instant::now();
+        let deadline = *self.deadline.get_or_insert(now + after);
+        if self
+            .sleep
+            .as_ref()
+            .is_some_and(|(_, fires_at)| now < *fires_at)
+        {
+            return false;
         }
-        let sleep = self.sleep.get_or_insert_with(|| Box::pin(sleep(after)));
-        if sleep.as_mut().poll(task).is_ready() {
-            self.sleep = None;
-            self.is_over = true;
-        }
+        let mut sleep = Box::pin(sleep_until(deadline));
+        // Without budget the timer would not take the waker.
+        self.is_over = now >= deadline || pin!(unconstrained(&mut sleep)).poll(task).is_ready();
+        self.sleep = (!self.is_over).then_some((sleep, deadline));
         self.is_over
     }
 }
