@@ -20,6 +20,9 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two requests of a replica for a seat.
 const JOIN_INTERVAL: Duration = Duration::from_secs(2);
+/// How many learners of a region ask for a vote in that time. More of them take turns, as any one
+/// can fill a vacancy.
+const ASKS_MAX: usize = 4;
 
 impl RaftGroup {
     pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
@@ -88,12 +91,15 @@ impl RaftGroup {
                 if matches!(status.role, Role::Stopped(_)) {
                     return;
                 }
+                let mut pause = JOIN_INTERVAL;
                 if !replica.is_led() || !status.voters.contains_key(&id) {
                     let targets = contacts.borrow().targets();
                     let seat = (replica.group(), id);
-                    ask_for_seat(&actors, &region, &node, seat, targets).await;
+                    if ask_for_seat(&actors, &region, &node, seat, targets).await {
+                        pause *= status.learners.len().div_ceil(ASKS_MAX).max(1) as u32;
+                    }
                 }
-                tokio::time::sleep(JOIN_INTERVAL).await;
+                tokio::time::sleep(pause).await;
             }
         });
     }
@@ -132,14 +138,15 @@ pub(super) async fn new_id(
     None
 }
 
-/// Asks these nodes in turn for a vote, until the leader answers.
+/// Asks these nodes in turn for a vote, until the leader answers. Returns whether the leader has
+/// answered that there is no vacancy.
 async fn ask_for_seat(
     actors: &RemoteActors<Voter>,
     region: &RegionName,
     node: &RaftNode,
     (group, id): (GroupId, RaftId),
     nodes: Vec<HostPort>,
-) {
+) -> bool {
     for contact in nodes {
         let Ok(voter) = actors.get_in(region, &contact, REQUEST_TIMEOUT).await else {
             continue;
@@ -150,8 +157,10 @@ async fn ask_for_seat(
             Ok(JoinReply::Refused(why)) => {
                 tracing::error!("the region does not accept this node as a voter: {why}");
             }
-            Ok(JoinReply::Voter | JoinReply::Learner) => return,
+            Ok(JoinReply::Voter) => return false,
+            Ok(JoinReply::Learner) => return true,
             _ => {}
         }
     }
+    false
 }

@@ -67,7 +67,7 @@ fn needs_clock(
 /// [fewer messages](super::raft::learners), and starts no election.
 fn silence_max(state: ServerState, timing: &RaftTiming) -> Duration {
     match state {
-        ServerState::Learner => 2 * timing.election_max,
+        ServerState::Learner => 3 * timing.election_max,
         _ => timing.election_min,
     }
 }
@@ -84,8 +84,8 @@ mod tests {
             (ServerState::Follower, timing.heartbeat, timing.election_min),
             (
                 ServerState::Learner,
-                timing.election_max,
                 2 * timing.election_max,
+                3 * timing.election_max,
             ),
         ] {
             assert!(!needs_clock(state, &timing, silent_for(short)));

@@ -163,8 +163,14 @@ impl RegionStore {
     /// Returns whether this replica leads, or has heard of a leader lately. A replica that has lost
     /// its seat does not, whatever its own log says.
     pub(crate) fn is_led(&self) -> bool {
-        let recent = 2 * self.inner.timing.election_max;
-        self.status().is_leader() || self.inner.rpc_server.has_heard_within(recent)
+        let timeouts = match self.role() {
+            Role::Leader => return true,
+            // A learner gets fewer messages.
+            Role::Learner { .. } => 3,
+            Role::Follower { .. } | Role::Stopped(_) => 2,
+        };
+        let recent = timeouts * self.inner.timing.election_max;
+        self.inner.rpc_server.has_heard_within(recent)
     }
 
     /// Returns the replicas whose silence does not cost them their seat yet; `None` while this

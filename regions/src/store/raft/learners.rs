@@ -21,7 +21,7 @@ use super::super::status::ReplicaStatus;
 use super::Types;
 
 /// The longest time between two rounds.
-const ROUND_MAX: Duration = Duration::from_secs(1);
+const ROUND_MAX: Duration = Duration::from_secs(2);
 
 /// Decides for all clients of a replica which messages wait.
 pub(in super::super) struct LearnerPace {
@@ -58,8 +58,9 @@ impl LearnerPace {
     pub(in super::super) fn new(timing: &RaftTiming, urgent: watch::Sender<u64>) -> Self {
         Self {
             origin: Instant::now(),
-            // A learner that hears nothing for twice `election_max` believes it has no leader.
-            round: (timing.election_max * 3 / 4).min(ROUND_MAX),
+            // A learner of an earlier release believes after twice `election_max` that it has no
+            // leader.
+            round: (timing.election_max * 3 / 2).min(ROUND_MAX),
             urgent,
             status: OnceLock::new(),
         }

@@ -12,7 +12,7 @@ use super::region::{
 };
 
 /// The time between two messages with renewals to a learner, with the timing of these tests.
-const ROUND: Duration = Duration::from_secs(1);
+const ROUND: Duration = Duration::from_secs(2);
 
 /// Returns a region, its leader, a follower and a learner.
 async fn with_learner() -> (Region, [RegionStore; 3]) {
