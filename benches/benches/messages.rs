@@ -9,8 +9,11 @@
 use std::time::Duration;
 
 use benches::framework::{self, Framework, Visitor};
+use benches::frameworks::channel::TokioChannel;
+use benches::frameworks::quorate::Quorate;
 use benches::groups::{GROUPS, Group};
 use benches::runner::GroupRunner;
+use benches::turns;
 use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, Throughput};
 
@@ -34,7 +37,25 @@ impl Visitor for Measured<'_> {
     }
 }
 
+fn compare_in_turns(group: Group) {
+    let mut quorate = GroupRunner::<Quorate>::open(group);
+    let mut channel = GroupRunner::<TokioChannel>::open(group);
+    turns::compare(
+        group.name,
+        &mut [
+            (Quorate::NAME, Box::new(|count| quorate.run(count))),
+            (TokioChannel::NAME, Box::new(|count| channel.run(count))),
+        ],
+    );
+    quorate.close();
+    channel.close();
+}
+
 fn main() {
+    if turns::are_wanted() {
+        let chosen = GROUPS.into_iter().filter(|it| turns::is_chosen(it.name));
+        return chosen.for_each(compare_in_turns);
+    }
     let mut criterion = Criterion::default()
         .warm_up_time(Duration::from_secs(1))
         .measurement_time(Duration::from_secs(3))

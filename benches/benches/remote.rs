@@ -2,50 +2,73 @@
 //!
 //! A message is `{id, account, amount, memo: 16 bytes}`, or 64 KiB in `remote_cast_64_kib`.
 //! `quorate_tls` sends the same over mutual TLS. `quorate_own_actors` has an actor for each caller.
-//! With the feature `regions`, `quorate_keyed` has a keyed one.
-
-#![allow(missing_docs, reason = "criterion's macros make public items")]
+//! With the feature `regions`, `quorate_keyed` has a keyed one. The sessions of `quorate_sleeping`
+//! never poll their sockets, as those of `raw_tcp` do not.
 
 use benches::remote::{GROUPS, Load, RawSockets, TwoSystems};
-use criterion::{Criterion, criterion_group, criterion_main};
+use benches::turns::{self, Way};
+use criterion::Criterion;
 use quorate::remote::{Pem, Tls};
 
-fn groups(criterion: &mut Criterion) {
-    let tls = tls();
+fn main() {
+    if turns::are_wanted() {
+        for (name, load) in GROUPS.into_iter().filter(|it| turns::is_chosen(it.0)) {
+            with_ways(load, |ways| turns::compare(name, ways));
+        }
+        return;
+    }
+    let mut criterion = Criterion::default().configure_from_args();
     for (name, load) in GROUPS {
         let mut group = criterion.benchmark_group(name);
         group.throughput(load.throughput());
-        let plain = TwoSystems::open();
-        let protected = TwoSystems::open_with(|listen, connect| {
-            (listen.tls(tls.clone()), connect.tls(tls.clone()))
+        with_ways(load, |ways| {
+            for (name, run) in ways {
+                group.bench_function(*name, |it| it.iter_custom(&mut *run));
+            }
         });
-        for (name, systems) in [("quorate", plain), ("quorate_tls", protected)] {
-            group.bench_function(name, |it| it.iter_custom(|count| systems.run(load, count)));
-            systems.close();
-        }
-        if let Load::Calls {
-            callers: callers @ 2..,
-        } = load
-        {
-            let systems = TwoSystems::open();
-            let run = systems.with_own_actors(callers);
-            group.bench_function("quorate_own_actors", |it| it.iter_custom(&run));
-            drop(run);
-            systems.close();
+        group.finish();
+    }
+    criterion.final_summary();
+}
+
+/// Opens all ways to send this load for the time of `measure`.
+fn with_ways(load: Load, measure: impl FnOnce(&mut [Way<'_>])) {
+    let tls = tls();
+    let plain = TwoSystems::open();
+    let protected = TwoSystems::open_with(|listen, connect| {
+        (listen.tls(tls.clone()), connect.tls(tls.clone()))
+    });
+    let (sleeping, raw) = (TwoSystems::open_sleeping(), RawSockets::open());
+    #[cfg(feature = "regions")]
+    let nodes = matches!(load, Load::Calls { .. }).then(benches::remote::TwoNodes::open);
+    let mut ways: Vec<Way<'_>> = vec![
+        ("quorate", Box::new(|count| plain.run(load, count))),
+        ("quorate_tls", Box::new(|count| protected.run(load, count))),
+    ];
+    if let Load::Calls { callers } = load {
+        let run = |count| sleeping.run(load, count);
+        ways.push(("quorate_sleeping", Box::new(run)));
+        if callers > 1 {
+            let run = plain.with_own_actors(callers);
+            ways.push(("quorate_own_actors", Box::new(run)));
         }
         #[cfg(feature = "regions")]
-        if let Load::Calls { callers } = load {
-            let nodes = benches::remote::TwoNodes::open();
+        if let Some(nodes) = &nodes {
             // Starts the actors, which would else take all the time to warm up.
             nodes.run(callers, callers);
-            group.bench_function("quorate_keyed", |it| {
-                it.iter_custom(|count| nodes.run(callers, count));
-            });
-            nodes.close();
+            let run = move |count| nodes.run(callers, count);
+            ways.push(("quorate_keyed", Box::new(run)));
         }
-        let raw = RawSockets::open();
-        group.bench_function("raw_tcp", |it| it.iter_custom(|count| raw.run(load, count)));
-        group.finish();
+    }
+    ways.push(("raw_tcp", Box::new(|count| raw.run(load, count))));
+    measure(&mut ways);
+    drop(ways);
+    for systems in [plain, protected, sleeping] {
+        systems.close();
+    }
+    #[cfg(feature = "regions")]
+    if let Some(nodes) = nodes {
+        nodes.close();
     }
 }
 
@@ -60,6 +83,3 @@ fn tls() -> Tls {
     })
     .expect("the key is that of the certificate")
 }
-
-criterion_group!(remote, groups);
-criterion_main!(remote);

@@ -11,6 +11,7 @@
 //!   tally       the state of every measured actor, and the progress of a run
 //!   framework   the traits that each framework implements, in frameworks/*
 //!   host        the threads: a tokio runtime, or actix's system with its arbiters
+//!   turns       ratios from short turns, in place of criterion
 //! ```
 //!
 //! The clock stops when the last message has been counted by its receiver, and each run asserts the
@@ -25,6 +26,7 @@ pub mod host;
 pub mod remote;
 pub mod runner;
 pub mod tally;
+pub mod turns;
 
 /// The number of threads for messages within a process, unless a group has one.
 pub const WORKERS: usize = 2;

@@ -77,6 +77,15 @@ impl TwoSystems {
         Self::open_with(|listen, connect| (listen, connect))
     }
 
+    /// Starts both ends without TLS, and with sessions that never poll.
+    pub fn open_sleeping() -> Self {
+        let opened = Self::open();
+        for system in &opened.systems {
+            system.set_busy_poll(Duration::ZERO);
+        }
+        opened
+    }
+
     /// Starts both ends with the options that `adapt` returns.
     pub fn open_with(
         adapt: impl FnOnce(ListenOptions, ConnectOptions) -> (ListenOptions, ConnectOptions),

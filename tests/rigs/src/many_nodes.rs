@@ -74,7 +74,11 @@ pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
         costs.push([cpu, megabytes(child, "Pss:")?, megabytes(child, "Rss:")?]);
     }
     let (voters, others) = costs.split_at(VOTERS);
-    for (name, costs) in [("voter", voters), ("node without a vote", others)] {
+    for (name, costs) in [
+        ("node", &costs[..]),
+        ("voter", voters),
+        ("node without a vote", others),
+    ] {
         let [(cpu, cpu_max), (memory, memory_max), (resident, _)] =
             [0, 1, 2].map(|at| mean_and_max(costs.iter().map(|it| it[at])));
         println!(
