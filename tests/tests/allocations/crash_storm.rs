@@ -20,6 +20,9 @@ const STORM_TIME: Duration = Duration::from_secs(10);
 const GROWTH_MAX: usize = CHILDREN / 10 + BLOCK_BYTES;
 /// Size of the block that a thread keeps for the next handler that waits.
 const BLOCK_BYTES: usize = 1024;
+/// A leak grows in every round. A queue may also grow once, by some kilobytes, in a round in which
+/// the machine ends many children at a time.
+const ROUNDS_MAX: usize = 3;
 
 /// Runs two storms over 10,000 children and then ends the children.
 ///
@@ -57,19 +60,21 @@ fn a_crash_storm_of_ten_thousand_children_leaks_no_memory() {
             leaked_names(100),
             FaultInjector::new(42, 8),
         );
-        let [_, _, before] = run_storms(&system, &names, &faults).await;
-        let [live_before, live_after, after] = run_storms(&system, &names, &faults).await;
-        println!(
-            "{live_before} bytes while they live, {live_after} after a storm; {before} and {after} at the end"
-        );
-        assert!(
-            live_after <= live_before + GROWTH_MAX,
-            "while they live: {live_before} to {live_after}"
-        );
-        assert!(
-            after <= before + GROWTH_MAX,
-            "after their end: {before} to {after}"
-        );
+        let [_, _, mut before] = run_storms(&system, &names, &faults).await;
+        let mut growths = Vec::new();
+        while growths.last().is_none_or(|growth| *growth > GROWTH_MAX) {
+            assert!(growths.len() < ROUNDS_MAX, "after their end: {growths:?}");
+            let [live_before, live_after, after] = run_storms(&system, &names, &faults).await;
+            println!(
+                "{live_before} bytes while they live, {live_after} after a storm; {before} and {after} at the end"
+            );
+            assert!(
+                live_after <= live_before + GROWTH_MAX,
+                "while they live: {live_before} to {live_after}"
+            );
+            growths.push(after.saturating_sub(before));
+            before = after;
+        }
         system.shutdown().await.unwrap();
     });
 }
