@@ -28,9 +28,8 @@ pub trait Validity: Send + Sync + 'static {
     /// neither block nor panic.
     fn is_valid(&self) -> bool;
 
-    /// Returns true when the lease was ended. It may return false for a lease whose time has only
-    /// run out, if the actor will be [told](crate::ActorRef::expire_lease) of that. So it needs no
-    /// clock.
+    /// Returns true when the lease was ended. Needs no clock: a lease whose time has only run out
+    /// may return false, if the actor will be [told](crate::ActorRef::expire_lease) of the expiry.
     #[doc(hidden)]
     fn was_ended(&self) -> bool {
         !self.is_valid()

@@ -161,7 +161,7 @@ impl Reader {
     }
 
     /// Delivers requests that find room, and replies that find their caller. Returns the first
-    /// other frame, if one has arrived: its way through an [`Action`] costs more.
+    /// other frame, if one has arrived. That frame takes the slower way, through an [`Action`].
     fn deliver_directly(&mut self, frames: &mut usize) -> Option<Frame> {
         loop {
             match self.incoming.poll() {
@@ -195,7 +195,7 @@ impl Reader {
         self.last_call = self.last_call.max(head.request);
         self.had_call |= head.request > 0;
         if (self.last_target.as_ref()).is_none_or(|(target, _)| *target != head.target) {
-            // The next message that finds room must remove the actor from this set.
+            // Left to `deliver`, which removes the actor from this set when there is room again.
             if self.full_targets.contains(&head.target) {
                 return false;
             }

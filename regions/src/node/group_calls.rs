@@ -20,8 +20,8 @@ pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time between two requests of a replica for a seat.
 const JOIN_INTERVAL: Duration = Duration::from_secs(2);
-/// How many learners of a region ask for a vote in that time. More of them take turns, as any one
-/// can fill a vacancy.
+/// How many learners of a region ask for a vote in each [`JOIN_INTERVAL`]. With more learners each
+/// asks less often, as any one can fill a vacancy.
 const ASKS_MAX: usize = 4;
 
 impl RaftGroup {

@@ -94,8 +94,9 @@ fn nanos(clock: ClockId) -> u64 {
 /// The instant until which the actor of one epoch may act. The manager's thread writes it; the
 /// framework reads it before each message and each effect.
 ///
-/// An epoch is valid only while *both* clocks say so. After [`end`](Self::end) the cell never
-/// becomes valid again, and no other epoch uses it ([L13](crate::docs::lease_protocol)).
+/// In the second half of its time, an epoch is valid only while *both* clocks say so. After
+/// [`end`](Self::end) the cell never becomes valid again, and no other epoch uses the cell
+/// ([L13](crate::docs::lease_protocol)).
 #[derive(Debug, Default)]
 pub(crate) struct ValidityCell {
     boottime: AtomicU64,
