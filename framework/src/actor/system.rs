@@ -179,9 +179,9 @@ impl System {
         RECEIVER.sync_scope(self, read)
     }
 
-    /// Runs a future that reads messages for this system.
-    pub(crate) async fn receiving<F: Future>(self, reading: F) -> F::Output {
-        RECEIVER.scope(self, reading).await
+    /// Runs a future that reads messages for this system. An `async fn` would store it twice.
+    pub(crate) fn receiving<F: Future>(self, reading: F) -> impl Future<Output = F::Output> {
+        RECEIVER.scope(self, reading)
     }
 
     /// Returns the system for which a message is being read.

@@ -89,7 +89,8 @@ async fn drive(session: Arc<OpenSession>, connection: Connection, system: System
     // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
     // the connection, and the peer would not see the goodbye.
     let drain = async {
-        let mut scratch = [0; 4096];
+        // An array would be a part of each session's task, however long the session lasts.
+        let mut scratch = vec![0; 4096];
         while reading
             .read(&mut scratch)
             .await

@@ -6,10 +6,10 @@
 //! new one begins. When they fill less, they are copied out of it, because a message of 100 bytes
 //! must not keep 64 KiB alive.
 //!
-//! The buffer grows with the bytes that arrive, to at most twice as many. So a quiet session has a
-//! small one, and a peer that announces a long body and sends nothing costs no memory. A body
-//! beyond the bound of its kind is refused at its header. A buffer whose frames are all dropped is
-//! used again.
+//! The buffer grows with the bytes that arrive, to at most twice as many, and shrinks after some
+//! short reads. So a quiet session has a small one, and a peer that announces a long body and sends
+//! nothing costs no memory. A body beyond the bound of its kind is refused at its header. A buffer
+//! whose frames are all dropped is used again.
 //!
 //! Pure: reads no socket. Never panics, whatever the bytes.
 
@@ -25,12 +25,14 @@ use super::series::{self, ReceivedSeries};
 pub const RECEIVE_BYTES: usize = 64 << 10;
 
 /// Bytes of the first buffer of a session.
-const FIRST_BYTES: usize = 4 << 10;
+const FIRST_BYTES: usize = 1 << 10;
 /// The longest buffer that is used again.
 const SPARE_BYTES_MAX: usize = 4 * RECEIVE_BYTES;
 
 /// Bytes that fill less than one part in so many of the buffer are copied out of it.
 const COPY_BELOW: usize = 4;
+/// After so many reads in a row that would fit the first buffer, a longer one is freed.
+const SHORT_READS_MAX: u8 = 8;
 
 /// Cuts a stream into frames.
 pub struct Incoming {
@@ -45,6 +47,7 @@ pub struct Incoming {
     /// The error at which the stream stopped to consist of frames.
     failed: Option<FrameError>,
     is_protected: bool,
+    short_reads: u8,
     spare: Arc<Spare>,
 }
 
@@ -84,6 +87,7 @@ impl Incoming {
             series: None,
             failed: None,
             is_protected: false,
+            short_reads: 0,
             spare: Arc::default(),
         }
     }
@@ -199,10 +203,16 @@ impl Incoming {
     /// Moves the bytes that have arrived to `chunk`.
     fn take_buffer(&mut self) {
         let (filled, length) = (std::mem::take(&mut self.filled), self.buffer.len());
+        let is_short = filled < FIRST_BYTES.min(length / COPY_BELOW) && length > FIRST_BYTES;
+        self.short_reads = if is_short { self.short_reads + 1 } else { 0 };
         if filled < length / COPY_BELOW {
             let mut copy = AlignedVec::<16>::with_capacity(filled);
             copy.extend_from_slice(&self.buffer[..filled]);
             self.chunk = Bytes::from_owner(copy);
+            if self.short_reads == SHORT_READS_MAX {
+                (self.buffer, self.spare) = (fresh(FIRST_BYTES), Arc::default());
+                self.short_reads = 0;
+            }
             return;
         }
         // A buffer that a read has filled was too short.

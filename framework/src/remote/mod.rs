@@ -72,6 +72,7 @@ pub mod frame;
 pub mod handshake;
 mod header;
 pub mod incoming;
+mod large_writes;
 mod listener;
 mod liveness;
 pub(crate) mod node_table;

@@ -158,6 +158,13 @@ impl Outgoing {
         batch
     }
 
+    /// Frees the buffer of the next batch, unless frames wait in it.
+    pub(super) fn free_buffer(&mut self) {
+        if self.batch.is_empty() {
+            self.batch = AlignedVec::new();
+        }
+    }
+
     /// Notes that `count` of the bytes that were taken are written.
     ///
     /// # Panics

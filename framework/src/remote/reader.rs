@@ -155,7 +155,8 @@ impl Reader {
         while let Some(frame) = self.deliver_directly(&mut frames) {
             self.last_target = None;
             let action = self.session.session().handle_frame(frame);
-            self.act(action).await;
+            // Few frames come this way, and the future would be a part of each session's task.
+            Box::pin(self.act(action)).await;
         }
         frames
     }

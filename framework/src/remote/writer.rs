@@ -16,12 +16,14 @@ use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::task::{Context, Poll, Wake, Waker, ready};
+use std::time::Instant;
 
 use rkyv::util::AlignedVec;
 use tokio::io::{AsyncWrite, WriteHalf};
 use tokio::sync::Notify;
 use tokio::task::coop;
 
+use super::large_writes::{LargeWrites, SMALL_WRITE_BYTES};
 use super::open_session::{FLUSH_TIMEOUT, OpenSession};
 use super::session::CloseReason;
 use super::socket::Connection;
@@ -62,6 +64,7 @@ struct Half {
     batch: AlignedVec<16>,
     /// Length of the written part of `batch`.
     written: usize,
+    large_writes: LargeWrites,
 }
 
 impl Writer {
@@ -125,6 +128,7 @@ impl Writer {
             connection,
             batch: AlignedVec::new(),
             written: 0,
+            large_writes: LargeWrites::default(),
         });
         while session.is_open() && self.write_all(session).is_some() {
             self.work.0.notified().await;
@@ -188,7 +192,13 @@ impl Writer {
                 batches -= 1;
                 half.batch = session.outgoing().take(std::mem::take(&mut half.batch));
                 half.written = 0;
-                if half.batch.is_empty() {
+                if half.batch.len() > SMALL_WRITE_BYTES {
+                    half.large_writes.handle_write(Instant::now());
+                } else if half.batch.is_empty() {
+                    if half.large_writes.handle_idle(Instant::now) {
+                        half.batch = AlignedVec::new();
+                        session.outgoing().free_buffer();
+                    }
                     return Poll::Ready(Ok(()));
                 }
             }

@@ -7,6 +7,7 @@ pub mod casts;
 pub mod crash_storm;
 pub mod hibernation;
 pub mod idle_actors;
+pub mod quiet_sessions;
 pub mod remote_casts;
 
 use std::alloc::System as SystemAllocator;

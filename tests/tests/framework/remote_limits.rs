@@ -457,8 +457,7 @@ fn an_outcome_is_cut_to_its_limit() {
     };
     let mut incoming = Incoming::new();
     let bytes = bytes_of(&Frame::Goodbye { outcome });
-    incoming.space()[..bytes.len()].copy_from_slice(&bytes);
-    incoming.advance(bytes.len());
+    tests::frames::feed(&mut incoming, &bytes);
     let Ok(Some(Frame::Goodbye { outcome })) = incoming.poll() else {
         panic!("the frame is not whole")
     };
