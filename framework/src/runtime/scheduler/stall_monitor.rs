@@ -27,9 +27,11 @@ const PAUSE_MAX: Duration = Duration::from_millis(1);
 const TASKS_MAX: usize = 64;
 /// Looks that find nothing, before the monitor sleeps.
 const QUIET_MAX: u32 = 16;
-/// The longest sleep. The check whether to wake the monitor has no fence, and may miss a sleep that
+/// The first sleep. The check whether to wake the monitor has no fence, and may miss a sleep that
 /// begins at the same time.
-const SLEEP_MAX: Duration = Duration::from_millis(250);
+const FIRST_SLEEP: Duration = Duration::from_millis(250);
+/// Each further sleep. All threads have long seen that the monitor sleeps.
+const SLEEP_MAX: Duration = Duration::from_secs(10);
 
 /// How far a queue has moved, and which dispatcher empties it.
 pub(super) struct QueueProgress {
@@ -140,14 +142,14 @@ fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
             thread::sleep(pause);
             continue;
         }
-        scheduler.monitor.is_asleep.store(true, Ordering::SeqCst);
+        let has_slept = scheduler.monitor.is_asleep.swap(true, Ordering::SeqCst);
         // Orders the store before the reads of the queues: this sees an actor that was queued
         // before, or the thread that queues one sees that the monitor sleeps.
         fence(Ordering::SeqCst);
         let activity = scheduler.observe(&mut last);
         drop(scheduler);
         if matches!(activity, Activity::Quiet) {
-            thread::park_timeout(SLEEP_MAX);
+            thread::park_timeout(if has_slept { SLEEP_MAX } else { FIRST_SLEEP });
         }
         // One more look is enough if nothing has run meanwhile.
         pause = PAUSE_MIN;
