@@ -228,7 +228,8 @@ async fn submit(raft: Raft, batch: Vec<Proposal>) {
     }
     // On a leader without a connection to its followers, this write never completes. So it ends at
     // the last deadline of its callers.
-    let written = timeout_at(deadline, quietly(raft.client_write(Batch::Leases(ops)))).await;
+    let write = raft.client_write(Batch::Leases(ops.into()));
+    let written = timeout_at(deadline, quietly(write)).await;
     let outcome = match written {
         Err(_) => Err(ProposeError::Unknown),
         Ok(Ok(written)) => Ok(written.data.leases),

@@ -15,7 +15,7 @@ use super::super::error::OpenError;
 /// The name of the file in the data directory.
 pub(in super::super) const FILE: &str = "quorate.redb";
 /// The size of redb's page cache. It can be small, because the newest entries are in memory anyway.
-const CACHE_BYTES: usize = 4 * 1024 * 1024;
+const CACHE_BYTES: usize = 512 * 1024;
 /// The size of redb's magic number.
 const MAGIC_BYTES: usize = 9;
 /// The size of redb's header.

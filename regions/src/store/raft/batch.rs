@@ -14,11 +14,11 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::lease::{Binding, ChangeOp, Op, OpKind, Outcome, Refusal};
 use crate::records::{RecordAnswer, RecordRequest};
 
-/// The contents of one log entry.
+/// The contents of one log entry. A leader clones it for each other replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Batch {
     /// Operations of the acceptor.
-    Leases(Vec<Op>),
+    Leases(Arc<[Op]>),
     /// Requests that change records.
     Records(Arc<[RecordRequest]>),
     /// One operation of a change of the regions.
@@ -53,7 +53,7 @@ impl fmt::Display for Batch {
 impl Serialize for Batch {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (requests, change): (&[RecordRequest], _) = match self {
-            Self::Leases(ops) if !ops.is_empty() => return ops.serialize(serializer),
+            Self::Leases(ops) if !ops.is_empty() => return ops[..].serialize(serializer),
             Self::Leases(_) => (&[], None),
             Self::Records(requests) => (requests, None),
             Self::Change(binding, op) => (&[], Some((binding, op))),
@@ -88,14 +88,14 @@ impl<'de> Visitor<'de> for BatchVisitor {
         let missing = |at| A::Error::invalid_length(at, &self);
         let ops: Vec<Op> = lists.next_element()?.ok_or_else(|| missing(0))?;
         if !ops.is_empty() {
-            return Ok(Batch::Leases(ops));
+            return Ok(Batch::Leases(ops.into()));
         }
         let requests: Vec<RecordRequest> = lists.next_element()?.ok_or_else(|| missing(1))?;
         if !requests.is_empty() {
             return Ok(Batch::Records(requests.into()));
         }
         let change: Option<_> = lists.next_element()?.ok_or_else(|| missing(2))?;
-        Ok(change.map_or(Batch::Leases(ops), |(binding, op)| {
+        Ok(change.map_or(Batch::Leases(ops.into()), |(binding, op)| {
             Batch::Change(binding, op)
         }))
     }

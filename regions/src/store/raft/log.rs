@@ -12,6 +12,7 @@ use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use futures_util::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
@@ -26,6 +27,9 @@ use super::{LogEntry, LogId, Types, Vote};
 const APPEND_BYTES_MAX: u64 = RPC_BYTES_MAX as u64 / 2;
 /// The most bytes of entries that stay in memory.
 const CACHED_BYTES_MAX: u64 = 8 << 20;
+/// How long an entry stays in memory: two of the learners' rounds. A renewal takes several times
+/// as many bytes there as on disk, so the first limit alone would let a region at rest grow.
+const CACHED_FOR: Duration = Duration::from_secs(4);
 
 /// The log of one replica. Clones share the same log.
 #[derive(Clone)]
@@ -48,8 +52,9 @@ struct LoggedEntry {
     id: LogId,
     /// The place of the entry if all encodings were joined. Gives the size of any part of the log.
     bytes: Range<u64>,
-    /// `None` if the entry is only on disk, and then so are all before it.
-    entry: Option<Box<LogEntry>>,
+    /// The entry and the time of its arrival. `None` if it is only on disk, and then so are all
+    /// before it.
+    entry: Option<Box<(LogEntry, Instant)>>,
 }
 
 impl LogCache {
@@ -79,7 +84,7 @@ impl LogCache {
         self.entries.back().map_or(0, |last| last.bytes.end)
     }
 
-    fn push(&mut self, id: LogId, size: usize, entry: Option<Box<LogEntry>>) {
+    fn push(&mut self, id: LogId, size: usize, entry: Option<Box<(LogEntry, Instant)>>) {
         self.truncate_from(id.index);
         let bytes = self.end()..self.end() + size as u64;
         self.entries.push_back(LoggedEntry { id, bytes, entry });
@@ -90,12 +95,11 @@ impl LogCache {
     }
 
     /// Drops old entries from memory. Their writes must be queued, so that a read finds them.
-    fn evict(&mut self) {
-        for logged in self
-            .entries
-            .range_mut(..self.beyond(CACHED_BYTES_MAX))
-            .rev()
-        {
+    fn evict(&mut self, now: Instant) {
+        let is_old = |it: &LoggedEntry| it.entry.as_ref().is_none_or(|it| it.1 + CACHED_FOR < now);
+        let old = self.entries.partition_point(is_old);
+        let evicted = old.max(self.beyond(CACHED_BYTES_MAX));
+        for logged in self.entries.range_mut(..evicted).rev() {
             if logged.entry.take().is_none() {
                 break;
             }
@@ -170,7 +174,7 @@ impl Log {
             size += logged.bytes.end - logged.bytes.start;
             match &logged.entry {
                 _ if at > 0 && size > bytes => break,
-                Some(entry) => cached.push(LogEntry::clone(entry)),
+                Some(entry) => cached.push(entry.0.clone()),
                 None => on_disk.get_or_insert((logged.id.index, 0)).1 = logged.id.index,
             }
         }
@@ -271,7 +275,7 @@ impl RaftLogStorage<Types> for Log {
         I: IntoIterator<Item = LogEntry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
-        let mut writes = Vec::new();
+        let (mut writes, now) = (Vec::new(), Instant::now());
         {
             let mut cache = self.cache();
             if let Some(committed) = &cache.committed {
@@ -283,14 +287,14 @@ impl RaftLogStorage<Types> for Log {
                 if !matches!(&entry.payload, EntryPayload::Normal(batch) if batch.only_renews()) {
                     self.urgent.send_replace(index);
                 }
-                cache.push(entry.log_id, write.bytes(), Some(Box::new(entry)));
+                cache.push(entry.log_id, write.bytes(), Some(Box::new((entry, now))));
                 writes.push(write);
             }
         }
         self.writer
             .submit(writes, move |result| callback.io_completed(result))
             .await?;
-        self.cache().evict();
+        self.cache().evict(now);
         Ok(())
     }
 
@@ -326,5 +330,35 @@ fn half_open(indexes: &impl RangeBounds<u64>) -> Range<u64> {
         Bound::Included(last) => start..last.saturating_add(1),
         Bound::Excluded(end) => start..*end,
         Bound::Unbounded => start..u64::MAX,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::RaftId;
+
+    #[test]
+    fn only_the_entries_of_the_last_seconds_stay_in_memory() {
+        let mut cache = LogCache {
+            vote: None,
+            committed: None,
+            purged: None,
+            entries: VecDeque::new(),
+        };
+        let start = Instant::now();
+        for index in 0..100 {
+            let log_id = openraft::testing::log_id::<Types>(1, RaftId(1), index);
+            let (payload, now) = (EntryPayload::Blank, start + Duration::from_secs(index));
+            cache.push(
+                log_id,
+                10,
+                Some(Box::new((LogEntry { log_id, payload }, now))),
+            );
+            cache.evict(now);
+        }
+        let cached = cache.entries.iter().filter(|it| it.entry.is_some());
+        assert!(cached.map(|it| it.id.index).eq(95..100));
+        assert_eq!(cache.entries.len(), 100);
     }
 }
