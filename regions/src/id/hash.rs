@@ -7,6 +7,13 @@ pub(crate) fn hash(parts: &[&str]) -> u64 {
     TextHash::EMPTY.finish_with(parts)
 }
 
+/// Computes the hash of these bytes.
+pub(crate) fn hash_bytes(bytes: &[u8]) -> u64 {
+    let mut hash = TextHash::EMPTY;
+    hash.add(bytes);
+    mix(hash.0)
+}
+
 /// Applies the finaliser of MurmurHash3: each bit of the input changes half of the result's bits.
 pub(crate) fn mix(hash: u64) -> u64 {
     let hash = (hash ^ (hash >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);

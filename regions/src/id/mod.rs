@@ -13,7 +13,7 @@ mod hash;
 mod name;
 mod shard;
 
-pub(crate) use hash::{TextHash, hash, mix};
+pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
 #[cfg(feature = "admin")]
 pub(crate) use shard::short;

@@ -12,8 +12,10 @@ use std::time::Duration;
 use crate::id::{ProcessId, ResourceId, Scope};
 
 use super::acceptor::{Acceptor, Grant};
+use super::members_digest::LastTable;
 use super::message::{
     Answer, HolderRow, LiveGrant, MemberRow, PROBED_MAX, ProbeResult, Reply, Request, RequestKind,
+    Seq,
 };
 use super::mutations::Mutation;
 use super::op::{ExpiryEvidence, Op, OpIndex, OpKind, Outcome, Refusal};
@@ -27,6 +29,7 @@ pub struct ApplyTimes {
     promises: BTreeMap<ResourceId, (ProcessId, Time)>,
     /// When the recovery in progress began.
     recovery: Option<(OpIndex, Time)>,
+    last_table: Option<LastTable>,
 }
 
 /// The proposer's decision about a request.
@@ -50,6 +53,7 @@ impl ApplyTimes {
         outcomes: &[Outcome],
     ) {
         for (op, outcome) in ops.iter().zip(outcomes) {
+            self.last_table.take_if(|table| !table.outlasts(op));
             match (&op.kind, outcome) {
                 (OpKind::Promise { resource, .. } | OpKind::Claim { resource, .. }, outcome) => {
                     if let Outcome::Promised { cleared } | Outcome::Accepted { cleared, .. } =
@@ -143,11 +147,20 @@ impl ApplyTimes {
             }
             RequestKind::Members => {
                 // The store adds the voters of its Raft group.
-                return Ok(Response::Reply(Reply::Members {
-                    members: self.members(acceptor, now),
-                    voters: Vec::new(),
-                    saved_bytes: acceptor.saved_bytes() as u64,
-                }));
+                let (voters, saved_bytes) = (Vec::new(), acceptor.saved_bytes() as u64);
+                return Ok(Response::Reply(
+                    match self.members(acceptor, now, request.seq) {
+                        Some(members) => Reply::Members {
+                            members,
+                            voters,
+                            saved_bytes,
+                        },
+                        None => Reply::SameMembers {
+                            voters,
+                            saved_bytes,
+                        },
+                    },
+                ));
             }
             RequestKind::Holders => {
                 return Ok(Response::Reply(Reply::Holders(self.holders(acceptor, now))));
@@ -349,13 +362,21 @@ impl ApplyTimes {
         }
     }
 
-    fn members(&mut self, acceptor: &Acceptor, now: Time) -> Vec<MemberRow> {
-        let mut members = Vec::new();
+    /// Returns the member table, unless it has the digest `known`.
+    fn members(&mut self, acceptor: &Acceptor, now: Time, known: Seq) -> Option<Vec<MemberRow>> {
+        if (self.last_table.as_ref()).is_some_and(|it| it.digest() == known && it.is_current(now)) {
+            return None;
+        }
+        let (mut members, mut shortest) = (Vec::new(), None::<Duration>);
         for (membership, state) in acceptor
             .resources()
             .filter(|(id, _)| matches!(id.scope, Scope::Membership(_)))
         {
             let Some(grant) = &state.grant else { continue };
+            let remaining = self.remaining(acceptor, now, membership, grant);
+            if !remaining.is_zero() {
+                shortest = Some(shortest.map_or(remaining, |it| it.min(remaining)));
+            }
             members.push(MemberRow {
                 process: grant.process,
                 membership: membership.clone(),
@@ -363,10 +384,11 @@ impl ApplyTimes {
                 record: acceptor
                     .holder(grant.process)
                     .and_then(|holder| holder.record.clone()),
-                live: !self.remaining(acceptor, now, membership, grant).is_zero(),
+                live: !remaining.is_zero(),
             });
         }
-        members
+        let table = LastTable::new(&members, now.after(shortest.unwrap_or_default()));
+        (self.last_table.insert(table).digest() != known).then_some(members)
     }
 
     fn holders(&mut self, acceptor: &Acceptor, now: Time) -> Vec<HolderRow> {

@@ -95,7 +95,9 @@ pub enum RequestKind {
     ReleaseDead(ProcessId),
     /// Stores the node's description of itself in the member table.
     Announce(MemberRecord),
-    /// Asks for the member table and the voters. Changes nothing.
+    /// Asks for the member table and the voters. Changes nothing. With the
+    /// [digest](super::members_digest()) of the present table as the sequence number, the answer is
+    /// [`Reply::SameMembers`].
     Members,
     /// Asks for all grants of the region. Changes nothing.
     Holders,
@@ -192,6 +194,13 @@ pub enum Reply {
     State(Option<SavedState>),
     /// Answer to [`RequestKind::ListStates`], in order; empty after the last singleton.
     States(Vec<(ResourceId, SavedState)>),
+    /// Answer to [`RequestKind::Members`] for a node that has the present table.
+    SameMembers {
+        /// The voters of the region's group.
+        voters: Vec<VoterRow>,
+        /// The size of all saved states, in bytes.
+        saved_bytes: u64,
+    },
 }
 
 /// A grant that has not expired by the clock of the answering replica.

@@ -45,6 +45,7 @@ mod clock;
 mod digest;
 mod fence;
 mod holder;
+mod members_digest;
 mod message;
 mod mutations;
 mod op;
@@ -72,6 +73,7 @@ pub use clock::{ClockDisagreement, ClockReadings, ClockRole, LeaseClock};
 pub use digest::GrantsDigest;
 pub use fence::{Fence, Fenced};
 pub use holder::{BeginError, Holder, HolderCommand};
+pub use members_digest::members_digest;
 pub use message::{
     Answer, HolderRow, LiveGrant, MemberRow, PROBED_MAX, ProbeResult, Reply, Request, RequestKind,
     Seq, VoterRow,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::id::{MemberName, ProcessId, RegionName, Scope};
-use crate::lease::{MemberRecord, MemberRow, Time};
+use crate::lease::{MemberRecord, MemberRow, Seq, Time, members_digest};
 
 use super::rank::EligibleNode;
 
@@ -23,9 +23,26 @@ pub(crate) struct MemberTables {
     first_asked: BTreeMap<RegionName, Time>,
 }
 
+/// Stands for all that the tables say at one moment. It is cheap to make and to compare.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct TablesSummary(Vec<RegionSummary>);
+
+#[derive(Debug, PartialEq, Eq)]
+struct RegionSummary {
+    digest: Option<Seq>,
+    /// The number of listed processes that were reported dead.
+    dead: usize,
+    is_silent: bool,
+    is_lost: bool,
+}
+
 #[derive(Debug)]
 struct Table {
     heard_at: Time,
+    /// The digest of the members as the region lists them.
+    digest: Seq,
+    /// Whether the region lists a live member.
+    is_live: bool,
     /// When a member was last live; `None` if none was yet.
     live_at: Option<Time>,
     members: Vec<MemberRow>,
@@ -61,6 +78,7 @@ impl MemberTables {
         let known = self.tables.get(&region);
         if known.is_none_or(|table| table.heard_at <= asked_at) {
             let is_live = members.iter().any(|member| member.live);
+            let digest = members_digest(&members);
             let live_before = known.and_then(|table| table.live_at);
             // A region may list a process for a moment after another one has reported its death.
             let mut dead = known.map_or_else(Vec::new, |table| table.dead.clone());
@@ -70,12 +88,41 @@ impl MemberTables {
                 region,
                 Table {
                     heard_at: asked_at,
+                    digest,
+                    is_live,
                     live_at: is_live.then_some(asked_at).or(live_before),
                     members,
                     dead,
                 },
             );
         }
+    }
+
+    /// Returns the digest of the table that `region` has sent last.
+    pub(crate) fn digest(&self, region: &RegionName) -> Option<Seq> {
+        self.tables.get(region).map(|table| table.digest)
+    }
+
+    /// Records that the table of `region` still had this `digest` for a request sent at `asked_at`.
+    pub(crate) fn confirm(&mut self, asked_at: Time, region: &RegionName, digest: Seq) {
+        if let Some(table) = self.tables.get_mut(region)
+            && table.digest == digest
+            && table.heard_at <= asked_at
+        {
+            table.heard_at = asked_at;
+            table.live_at = table.is_live.then_some(asked_at).or(table.live_at);
+        }
+    }
+
+    /// Returns a value that changes with the live members, and with the silent and lost regions.
+    pub(crate) fn summary(&self, now: Time) -> TablesSummary {
+        let summarise = |region| RegionSummary {
+            digest: self.digest(region),
+            dead: self.tables.get(region).map_or(0, |table| table.dead.len()),
+            is_silent: self.is_silent(now, region),
+            is_lost: self.is_lost(now, region),
+        };
+        TablesSummary(self.first_asked.keys().map(summarise).collect())
     }
 
     /// Removes a process that was reported dead. So other nodes do not wait for it to go first.
@@ -267,6 +314,25 @@ mod tests {
         members.remove(ProcessId(2));
         members.refresh(Time(2), east.clone(), listed());
         assert_eq!(members.live(Time(3), &east).count(), 1);
+    }
+
+    #[test]
+    fn a_table_stays_valid_while_its_region_confirms_it() {
+        let term = Duration::from_secs(4);
+        let east = RegionName::new("east").unwrap();
+        let mut members = MemberTables::new(Time(0), term);
+        members.record_request(Time(0), &east);
+        members.refresh(Time(0), east.clone(), vec![member(&east, "n", true)]);
+        let (valid, later) = (members.summary(Time(0)), Time(0).after(term));
+        members.confirm(later, &east, members_digest(&[]));
+        assert_eq!(members.live(later, &east).count(), 0, "another table");
+        assert_ne!(members.summary(later), valid);
+
+        members.confirm(later, &east, members.digest(&east).unwrap());
+        assert_eq!(members.live(later, &east).count(), 1);
+        assert_eq!(members.summary(later), valid);
+        members.remove(ProcessId(1));
+        assert_ne!(members.summary(later), valid);
     }
 
     #[test]

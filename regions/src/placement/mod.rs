@@ -13,6 +13,6 @@ mod rank;
 mod watched_resource;
 
 pub(crate) use campaign::{Campaign, CampaignCommand, RankDelay};
-pub(crate) use members::{MemberTables, address};
+pub(crate) use members::{MemberTables, TablesSummary, address};
 pub(crate) use rank::turn;
 pub use rank::{EligibleNode, rank, rank_delay};

@@ -250,7 +250,7 @@ impl SingletonManager {
                 }
             }
             Requester::Members(asked) => {
-                if around.handle_members(cx, asked, region, answer.reply) {
+                if around.handle_members(cx, asked, region, answer) {
                     self.members_refreshed(region);
                 }
             }

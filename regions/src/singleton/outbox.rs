@@ -285,15 +285,17 @@ impl Lane {
 }
 
 /// Returns whether the answer to `older` makes `request` needless. Savers and the holder give each
-/// repetition a new number. A renewal is never a repetition: it extends the leases further.
+/// repetition a new number. A renewal is never a repetition: it extends the leases further. Nor is
+/// a request for the members, whose table is valid from the time of the request.
 fn repeats(request: &Request, older: &Request) -> bool {
-    use RequestKind::{Accept, Announce, Load, Relabel, Save};
+    use RequestKind::{Accept, Announce, Load, Members, Relabel, Save};
     request.binding == older.binding
         && match (&request.kind, &older.kind) {
             (Save { label, .. }, Save { label: older, .. }) => label == older,
             (Accept { .. } | Announce(_) | Load(_) | Relabel { .. }, _) => {
                 request.kind == older.kind
             }
+            (Members, _) => false,
             _ => request.seq == older.seq,
         }
 }

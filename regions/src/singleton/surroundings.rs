@@ -1,6 +1,7 @@
 //! The facts that all departments read: this node, its singletons, and the members of all regions.
 //!
 //! Asks each region for its members once in a renew interval. Only the manager changes the facts.
+//! Most answers only confirm a table, and those lead to no work for each member.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -9,8 +10,8 @@ use std::time::Duration;
 use crate::config::{HostPort, Overrun};
 use crate::hosting::Shapes;
 use crate::id::{self, Epoch, MemberName, ProcessId, RegionName, ResourceId};
-use crate::lease::{Reply, RequestKind, Time, Timing, majority};
-use crate::placement::{self, EligibleNode, MemberTables, RankDelay, address};
+use crate::lease::{Answer, Reply, Request, RequestKind, Time, Timing, majority};
+use crate::placement::{self, EligibleNode, MemberTables, RankDelay, TablesSummary, address};
 use crate::report::{HandedOff, RegionTable, RegionTables};
 
 use super::context::ManagerContext;
@@ -78,6 +79,10 @@ pub(super) struct Surroundings {
     /// The nodes among which ranks are computed. Ranking all shards takes long, so it is done only
     /// when this list or the next one changes.
     ranked: Vec<EligibleNode>,
+    /// The member tables from which those nodes were taken.
+    ranked_from: TablesSummary,
+    /// The member tables of the last view.
+    published: TablesSummary,
     /// The regions whose members are not known well enough yet.
     unknown: Vec<RegionName>,
 }
@@ -96,6 +101,8 @@ impl Surroundings {
             regions: RegionTables::new(own.timing.term),
             refresh_at: now,
             ranked: Vec::new(),
+            ranked_from: TablesSummary::default(),
+            published: TablesSummary::default(),
             unknown: Vec::new(),
             own,
         }
@@ -113,6 +120,7 @@ impl Surroundings {
         }
         self.own.regions.clone_from(&hosts);
         self.hosts = Some(hosts);
+        self.ranked_from = TablesSummary::default();
         true
     }
 
@@ -203,58 +211,80 @@ impl Surroundings {
             return;
         }
         self.refresh_at = now.after(self.timing().renew_interval());
-        cx.command(ManagerCommand::PublishView);
+        self.publish_view(cx);
         cx.command(ManagerCommand::Inspect);
         let regions: Vec<_> = cx.region_set().regions.keys().cloned().collect();
         for region in regions {
             self.members.record_request(now, &region);
-            cx.ask(region, Requester::Members(now), RequestKind::Members);
+            if let Some(request) = cx.holder_mut().request(&region, RequestKind::Members) {
+                let seq = self.members.digest(&region).unwrap_or(request.seq);
+                cx.send(region, Requester::Members(now), Request { seq, ..request });
+            }
         }
     }
 
-    /// Handles a region's reply to a request that was sent at `asked`. Returns whether the reply
-    /// has its members.
+    /// Handles a region's answer to a request that was sent at `asked`. Returns whether the answer
+    /// is about its members.
     pub(super) fn handle_members(
         &mut self,
         cx: &mut ManagerContext,
         asked: Time,
         region: &RegionName,
-        reply: Reply,
+        answer: Answer,
     ) -> bool {
-        let Reply::Members {
-            members,
-            voters,
-            saved_bytes,
-        } = reply
-        else {
-            return false;
+        let (voters, saved_bytes) = match answer.reply {
+            Reply::Members {
+                members,
+                voters,
+                saved_bytes,
+            } => {
+                self.members.refresh(asked, region.clone(), members);
+                (voters, saved_bytes)
+            }
+            Reply::SameMembers {
+                voters,
+                saved_bytes,
+            } => {
+                self.members.confirm(asked, region, answer.seq);
+                (voters, saved_bytes)
+            }
+            _ => return false,
         };
         let table = RegionTable {
             voters,
             saved_bytes,
         };
         self.regions.refresh(cx.now(), region.clone(), table);
-        self.members.refresh(asked, region.clone(), members);
         let own = &self.own.name;
         for warning in self.regions.warnings(cx.now(), &own.region, &own.node) {
             tracing::warn!("{warning}");
         }
-        cx.command(ManagerCommand::PublishView);
+        if self.members.summary(cx.now()) != self.published {
+            self.publish_view(cx);
+        }
         true
     }
 
     pub(super) fn remove_dead(&mut self, cx: &mut ManagerContext, dead: ProcessId) {
         self.members.remove(dead);
+        self.publish_view(cx);
+    }
+
+    fn publish_view(&mut self, cx: &mut ManagerContext) {
+        self.published = self.members.summary(cx.now());
         cx.command(ManagerCommand::PublishView);
     }
 
     /// Takes the nodes to rank from the member tables. Returns whether they have changed.
     pub(super) fn update_ranks(&mut self, now: Time) -> bool {
-        let ranked = self.members.eligible(now, &self.own.regions);
         let mut unknown = self.own.regions.clone();
         unknown.retain(|region| !self.members.is_reliable(now, region));
-        let has_changed = ranked != self.ranked || unknown != self.unknown;
-        (self.ranked, self.unknown) = (ranked, unknown);
+        let mut has_changed = std::mem::replace(&mut self.unknown, unknown) != self.unknown;
+        let summary = self.members.summary(now);
+        if std::mem::replace(&mut self.ranked_from, summary) != self.ranked_from {
+            let ranked = self.members.eligible(now, &self.own.regions);
+            has_changed |= std::mem::replace(&mut self.ranked, ranked) != self.ranked;
+        }
         has_changed
     }
 

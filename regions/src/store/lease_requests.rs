@@ -4,7 +4,7 @@ use std::slice;
 use std::time::Duration;
 
 use crate::format::FormatVersion;
-use crate::lease::{Acceptor, Answer, Decision, Reply, Request, RequestKind};
+use crate::lease::{Acceptor, Answer, Decision, Reply, Request, RequestKind, Seq};
 use crate::records::{MARKER_SHAPE, RecordAnswer, RecordRequest};
 
 use super::error::ProposeError;
@@ -90,7 +90,7 @@ impl RegionStore {
                 let outcome = outcome.filter(|_| !(is_doubted && request.kind.is_vote()));
                 outcome.map(Reply::Outcome).ok_or(ProposeError::Unknown)
             })?;
-            if let Reply::Members { voters, .. } = &mut reply {
+            if let Reply::Members { voters, .. } | Reply::SameMembers { voters, .. } = &mut reply {
                 *voters = self.voters();
             }
             self.read(|acceptor, _, _| {
@@ -150,11 +150,17 @@ impl RegionStore {
     pub(super) async fn handle_relayed(&self, bytes: &[u8]) -> Vec<u8> {
         let server = &self.inner.rpc_server;
         match server.open_relayed(bytes) {
-            (version, Ok(Relayed::Lease(request))) => {
+            (version, Ok(Relayed::Lease(mut request))) => {
+                let seq = request.seq;
+                // The other replica decodes the answer, and may not know `Reply::SameMembers`.
+                if request.kind == RequestKind::Members {
+                    request.seq = Seq::default();
+                }
                 let answers = self
                     .handle_requests(version, &[request], RELAY_TIMEOUT)
                     .await;
-                server.encode(version, Ok(answers.ok().and_then(|mut it| it.pop()?.ok())))
+                let answer = answers.ok().and_then(|mut it| it.pop()?.ok());
+                server.encode(version, Ok(answer.map(|it| Answer { seq, ..it })))
             }
             (version, Ok(Relayed::Records(request))) => {
                 let answer = self.handle_records(request, RELAY_RECORDS_TIMEOUT).await;

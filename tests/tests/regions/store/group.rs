@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate_regions::formation::FormedGroup;
 use quorate_regions::id::{NodeName, RegionName};
-use quorate_regions::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind};
+use quorate_regions::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind, members_digest};
 use quorate_regions::store::{
     Admission, GroupError, ProposeError, RaftId, RaftTiming, RegionStore, Role,
 };
@@ -253,6 +253,21 @@ async fn a_follower_passes_a_request_on_to_the_leader() {
     let accepted = Reply::Outcome(Outcome::Accepted { cleared, saved });
     assert_eq!(answer.reply, accepted);
     assert_eq!(leader.relay(&request, TIMEOUT).await, None, "one hop only");
+
+    let kind = RequestKind::Members;
+    let mut request = Request { kind, ..request };
+    let first = leader.handle_request(&request, TIMEOUT).await.unwrap();
+    let Reply::Members { members, .. } = first.reply else {
+        panic!("{first:?}");
+    };
+    request.seq = members_digest(&members);
+    let direct = leader.handle_request(&request, TIMEOUT).await.unwrap();
+    assert!(matches!(direct.reply, Reply::SameMembers { voters, .. } if voters.len() == 3));
+    let relayed = follower.relay(&request, TIMEOUT).await.expect("it leads");
+    assert!(
+        matches!(relayed.reply, Reply::Members { .. }) && relayed.seq == request.seq,
+        "a follower of an earlier release could not read {relayed:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

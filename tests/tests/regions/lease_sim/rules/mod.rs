@@ -4,6 +4,7 @@
 mod candidates;
 mod grants;
 mod holders;
+mod members;
 mod names;
 mod region;
 mod regions;
