@@ -1,5 +1,7 @@
 //! Many nodes in three regions, each a process: the time until all see each other, and their cost
 //! at rest. Each region has three voters, and all nodes can run the keyed actors of one name.
+//!
+//! For comparison it measures a bare server, which only echoes as many requests as a leader gets.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -9,8 +11,11 @@ use std::process::Stdio;
 use std::time::Instant;
 
 use quorate_regions::prelude::*;
-use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
+use tokio::runtime::Builder;
+use tokio::task::JoinSet;
 
 use crate::records::Outcome;
 use crate::three_regions::layout::Ports;
@@ -24,6 +29,9 @@ const REGIONS: [&str; 3] = ["east", "south", "west"];
 const SETTLING: Duration = Duration::from_secs(20);
 /// Long enough for each idle session to have its ping.
 const MEASURED: Duration = Duration::from_secs(65);
+const ECHOED: Duration = Duration::from_secs(15);
+/// About the size of a renewal on the wire.
+const REQUEST_BYTES: usize = 256;
 const ASK_EVERY: Duration = Duration::from_millis(250);
 /// Far longer than a cluster needs to form.
 const PATIENCE: Duration = Duration::from_mins(5);
@@ -82,10 +90,50 @@ pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
         let [(cpu, cpu_max), (memory, memory_max), (resident, _)] =
             [0, 1, 2].map(|at| mean_and_max(costs.iter().map(|it| it[at])));
         println!(
-            "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.0} MB (at most {memory_max:.0}), {resident:.0} MB with all of the shared code"
+            "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.1} MB (at most {memory_max:.1}), {resident:.0} MB with all of the shared code"
         );
     }
+    for child in &mut children {
+        child.kill().await?;
+    }
+    let cpu = 100.0 * echo_time(nodes).await?.div_duration_f64(ECHOED);
+    println!("a server that echoes one request a second of each node: {cpu:.2} % of a core");
     Ok(())
+}
+
+/// Returns how long a thread runs that answers each client once a second, for [`ECHOED`].
+async fn echo_time(clients: usize) -> Outcome<Duration> {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0")?;
+    let (mut accepted, mut asking) = (Vec::new(), JoinSet::new());
+    for client in 0..clients {
+        let mut stream = TcpStream::connect(listener.local_addr()?).await?;
+        accepted.push(listener.accept()?.0);
+        asking.spawn(async move {
+            let second = Duration::from_secs(1);
+            tokio::time::sleep(second * client as u32 / clients as u32).await;
+            let mut bytes = [0; REQUEST_BYTES];
+            while stream.write_all(&bytes).await.is_ok()
+                && stream.read_exact(&mut bytes).await.is_ok()
+            {
+                tokio::time::sleep(second).await;
+            }
+        });
+    }
+    let serve = move || {
+        let runtime = Builder::new_current_thread().enable_all().build()?;
+        runtime.block_on(async {
+            for stream in accepted {
+                stream.set_nonblocking(true)?;
+                let (mut reading, mut writing) = TcpStream::from_std(stream)?.into_split();
+                tokio::spawn(async move { tokio::io::copy(&mut reading, &mut writing).await });
+            }
+            let busy = || run_time(Path::new("/proc/thread-self")).unwrap_or_default();
+            let before = busy();
+            tokio::time::sleep(ECHOED).await;
+            std::io::Result::Ok(busy().saturating_sub(before))
+        })
+    };
+    Ok(tokio::task::spawn_blocking(serve).await??)
 }
 
 fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
@@ -124,14 +172,16 @@ fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
 fn busy_time(child: &Child) -> Outcome<Duration> {
     let id = child.id().ok_or("a node has ended")?;
     let threads = fs::read_dir(format!("/proc/{id}/task"))?.flatten();
-    let nanos = threads.filter_map(|it| {
-        let counts = fs::read_to_string(it.path().join("schedstat")).ok()?;
-        counts.split(' ').next()?.parse::<u64>().ok()
-    });
-    let nanos = nanos.reduce(|sum, it| sum + it);
-    Ok(Duration::from_nanos(
-        nanos.ok_or("the kernel has no schedstat")?,
-    ))
+    let times = threads.filter_map(|it| run_time(&it.path()));
+    let sum = times.reduce(|sum, it| sum + it);
+    Ok(sum.ok_or("the kernel has no schedstat")?)
+}
+
+/// Returns the time for which the thread with this folder in `/proc` has run.
+fn run_time(thread: &Path) -> Option<Duration> {
+    let counts = fs::read_to_string(thread.join("schedstat")).ok()?;
+    let nanos = counts.split(' ').next()?.parse().ok()?;
+    Some(Duration::from_nanos(nanos))
 }
 
 /// Returns the resident memory of a node. `Rss:` counts the code that all nodes share for each of
