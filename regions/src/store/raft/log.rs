@@ -28,7 +28,7 @@ const APPEND_BYTES_MAX: u64 = RPC_BYTES_MAX as u64 / 2;
 /// The most bytes of entries that stay in memory.
 const CACHED_BYTES_MAX: u64 = 8 << 20;
 /// How long an entry stays in memory: two of the learners' rounds. A renewal takes several times
-/// as many bytes there as on disk, so the first limit alone would let a region at rest grow.
+/// as many bytes in memory as on disk, so with the limit of bytes alone a node at rest would grow.
 const CACHED_FOR: Duration = Duration::from_secs(4);
 
 /// The log of one replica. Clones share the same log.
