@@ -2,9 +2,12 @@
 //!
 //! These tests are one program, because each further one takes long to link.
 
+#[allow(warnings, clippy::all, clippy::pedantic)]
+mod api;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;
+mod operating;
 /// The program that stored the data of format 3. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/format_3.rs"]
