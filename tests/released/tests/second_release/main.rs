@@ -12,6 +12,7 @@ mod operating;
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/format_3.rs"]
 mod stored;
+mod upgrade;
 
 use std::fs::File;
 
