@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The test of upgrades builds the first release from the history.
+          # The test of upgrades builds the releases from the history.
           fetch-depth: 0
       - name: Install the Rust version that Cargo.toml names
         run: |
@@ -28,4 +28,4 @@ jobs:
           rustup default "$version"
       # Root can install missing tools and create network namespaces.
       - name: Run every check
-        run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
+        run: sudo env "PATH=$PATH" "HOME=$HOME" "CI=$CI" .ci/run

@@ -18,6 +18,17 @@ pub mod workers;
 /// machine, so it ends only a test that hangs.
 pub const PATIENCE: std::time::Duration = std::time::Duration::from_mins(2);
 
+/// Reports a test that this machine cannot run.
+///
+/// # Panics
+///
+/// If the variable `CI` is set, because a run there must not pass without the test.
+pub fn skip(why: &str) {
+    let is_required = std::env::var_os("CI").is_some();
+    assert!(!is_required, "{why}, and CI must run this test");
+    eprintln!("{why}: this test was skipped");
+}
+
 /// The README.
 #[cfg(all(doctest, feature = "regions"))]
 #[doc = include_str!("../../README.md")]

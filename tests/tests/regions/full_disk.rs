@@ -47,7 +47,7 @@ async fn run_on_small_volume(test: impl Fn()) {
         .arg("true")
         .envs(variables);
     if !probe.status().is_ok_and(|status| status.success()) {
-        return eprintln!("volumes cannot be mounted here: this test was NOT run");
+        return tests::skip("volumes cannot be mounted here");
     }
     let (status, errors) = TestProcess::start_by(&ON_SMALL_VOLUME, test, &variables)
         .ended()

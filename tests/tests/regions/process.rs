@@ -38,7 +38,7 @@ async fn run_in_container(test: impl Fn()) {
     let mut probe = Command::new(CONTAINER[0]);
     let probe = probe.args(&CONTAINER[1..]).arg("true").status();
     if !probe.is_ok_and(|status| status.success()) {
-        return eprintln!("process namespaces cannot be made here: this test was NOT run");
+        return tests::skip("process namespaces cannot be made here");
     }
     let dir = tempfile::tempdir().expect("a directory");
     let (status, errors) = start(&CONTAINER, test, dir.path()).ended().await;
