@@ -16,10 +16,10 @@ use super::driver;
 use super::frame::{FrameError, Kind};
 use super::handshake::Features;
 use super::handshake::{self, Hello, HelloError};
-use super::open_session::SessionLink;
 use super::peer::Peer;
 use super::peer_check::{PeerCheck, PeerInfo};
 use super::session::Heartbeat;
+use super::session_link::SessionLink;
 use super::socket::{Connection, OptionalTls, untrusted_reason};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]

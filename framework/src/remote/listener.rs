@@ -27,10 +27,10 @@ use tokio::time::Instant;
 use super::driver;
 use super::frame::Kind;
 use super::handshake::{self, Hello, HelloError, LABEL_BYTES_MAX};
-use super::open_session::SessionLink;
 use super::peer_check::{PeerCheck, PeerInfo};
 use super::refusal_log::RefusalLog;
 use super::session::Heartbeat;
+use super::session_link::SessionLink;
 use super::socket::{Connection, OptionalTls};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]

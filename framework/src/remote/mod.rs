@@ -52,7 +52,7 @@
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
 //! driver, reader, writer           the tasks of an open session
-//! open_session                     the parts of a session that refs share with these tasks
+//! open_session, session_link       the parts of a session that refs share with these tasks
 //! session, action, handshake       the protocol                                          (pure)
 //! busy_poll                        whether a reader polls before its thread sleeps       (pure)
 //! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
@@ -86,6 +86,7 @@ pub(crate) mod refs;
 mod refusal_log;
 mod series;
 pub mod session;
+mod session_link;
 mod socket;
 mod tcp;
 #[cfg(feature = "tls")]

@@ -3,12 +3,9 @@
 //! It has two locks: one for the pure [`Session`], one for the batch of outgoing frames. They are
 //! never held together, nor across an await. An open session ends once, by [`OpenSession::close`],
 //! from either side. When `close` returns, every caller, lookup and watcher has its answer.
-//!
-//! [`SessionLink`] is the counted handle that refs and peers keep. When the last one of a session
-//! is dropped, no ref can reach the peer any more, and the session closes.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use rkyv::util::AlignedVec;
@@ -19,9 +16,10 @@ use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, Req
 use super::handshake::Features;
 use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
+use super::session_link::SessionLink;
 use super::writer::Writer;
 use crate::actor::request::node_link::{
-    Answer, Encode, Endpoint, MessageHead, NodeLink, ReplySender, RequestId, SendError,
+    Answer, Encode, Endpoint, ReplySender, RequestId, SendError,
 };
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
@@ -31,7 +29,6 @@ use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
-use crate::trace;
 
 /// The longest time for writing the last frames of a session.
 pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -53,7 +50,7 @@ impl Handles for DriverHandles {
 /// A local watcher of an actor of the peer. Keeps the session open.
 pub(crate) struct LinkedWatcher {
     pub(crate) watcher: Watcher,
-    _link: Option<Arc<SessionLink>>,
+    pub(super) _link: Option<Arc<SessionLink>>,
 }
 
 /// A monitor that the peer holds on a local actor.
@@ -86,7 +83,7 @@ pub(crate) struct OpenSession {
 }
 
 /// The fields that precede an archive.
-enum Head {
+pub(super) enum Head {
     Request(RequestHead),
     Reply(Reply),
 }
@@ -252,7 +249,7 @@ impl OpenSession {
     }
 
     /// Returns the number of a new call, and how many calls wait with it.
-    fn enter_call(&self, caller: ReplySender) -> Result<(u64, usize), SendError> {
+    pub(super) fn enter_call(&self, caller: ReplySender) -> Result<(u64, usize), SendError> {
         let mut session = self.session();
         match session.call(caller) {
             Ok(request) => Ok((request, session.waiting_calls())),
@@ -265,7 +262,7 @@ impl OpenSession {
     ///
     /// A short archive is written straight into the batch, and so under its lock. A long one is
     /// written to a buffer of its own first, so that other senders do not wait for it.
-    fn send_archive(&self, head: &Head, encode: Encode<'_>) -> Result<(), SendError> {
+    pub(super) fn send_archive(&self, head: &Head, encode: Encode<'_>) -> Result<(), SendError> {
         // Before the handshake a long archive is written under the lock too, once in each form.
         let form = self.ref_form.get();
         let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| IN_BATCH_BYTES_MAX);
@@ -372,109 +369,6 @@ impl Answer for OpenSession {
         if self.is_open() {
             self.send_frame(&Frame::Refusal(convert::refused(id.0, 0, 0, &failure)));
         }
-    }
-}
-
-/// A counted handle on a session that this end opened. Dropping the last one closes the session.
-pub(crate) struct SessionLink {
-    session: Arc<OpenSession>,
-    /// Each monitor keeps the session open, so it needs a counted handle too.
-    this: Weak<SessionLink>,
-}
-
-impl SessionLink {
-    pub(crate) fn new(session: Arc<OpenSession>) -> Arc<Self> {
-        Arc::new_cyclic(|this| Self {
-            session,
-            this: this.clone(),
-        })
-    }
-
-    pub(crate) fn session(&self) -> &Arc<OpenSession> {
-        &self.session
-    }
-}
-
-impl Drop for SessionLink {
-    fn drop(&mut self) {
-        self.session.close(CloseReason::Closed);
-    }
-}
-
-impl NodeLink for SessionLink {
-    fn send(
-        &self,
-        head: MessageHead,
-        encode: Encode<'_>,
-        reply: Option<ReplySender>,
-    ) -> Result<Option<RequestId>, SendError> {
-        let session = &self.session;
-        let (request, calls) = match reply {
-            Some(sender) => session.enter_call(sender)?,
-            None if session.is_open() => (0, 0),
-            None => return Err(SendError::Down),
-        };
-        let state = head
-            .trace
-            .and_then(|parent| Some((parent, trace::current_state()?)));
-        let head = Head::Request(RequestHead {
-            target: head.target,
-            id: head.id,
-            shape: head.shape,
-            request,
-            singleton: head.token.singleton,
-            epoch: head.token.epoch,
-            timeout: head.deadline,
-            trace: head.trace,
-        });
-        let sent = match state {
-            None => session.send_archive(&head, encode),
-            Some((parent, state)) => session.send_archive(&head, &mut |buf| {
-                trace::state::write(parent, &state, buf)?;
-                encode(buf)
-            }),
-        };
-        if let Err(error) = sent {
-            session.session().forget(request);
-            return Err(error);
-        }
-        if session.writer.is_first_half(calls) {
-            session.writer.write_batch(session);
-        }
-        Ok((request > 0).then_some(RequestId(request)))
-    }
-
-    fn forget(&self, id: RequestId) {
-        self.session.session().forget(id.0);
-    }
-
-    fn monitor(&self, target: u64, watcher: Watcher) {
-        let linked = LinkedWatcher {
-            watcher,
-            _link: self.this.upgrade(),
-        };
-        let number = linked.watcher.id().as_u64();
-        let entered = self.session.session().monitor(number, target, linked);
-        match entered {
-            Ok(frame) => self.session.send_frame(&frame),
-            Err((NotEntered::Full, linked)) => linked.watcher.fire(ExitReason::MonitorsFull),
-            Err((NotEntered::Closed, linked)) => linked.watcher.fire(ExitReason::NodeDown),
-        }
-    }
-
-    fn demonitor(&self, _target: u64, id: MonitorId) {
-        let removed = self.session.session().demonitor(id.as_u64());
-        if let Some((_, frame)) = removed {
-            self.session.send_frame(&frame);
-        }
-    }
-
-    fn node(&self) -> &NodeId {
-        &self.session.peer
-    }
-
-    fn is_up(&self) -> bool {
-        self.session.is_open()
     }
 }
 

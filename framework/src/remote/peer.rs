@@ -9,11 +9,11 @@ use tokio::sync::oneshot;
 
 use super::code;
 use super::frame::NAME_BYTES_MAX;
-use super::open_session::SessionLink;
 use super::outgoing::OUTGOING_BYTES_MAX;
 #[cfg(doc)]
 use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
+use super::session_link::SessionLink;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::names::Name;

@@ -1,0 +1,120 @@
+//! [`SessionLink`]: the counted handle on a session that refs and peers keep, and send through.
+//!
+//! When the last one of a session is dropped, no ref can reach the peer any more, and the session
+//! closes.
+
+use std::sync::{Arc, Weak};
+
+use super::frame::RequestHead;
+use super::open_session::{Head, LinkedWatcher, OpenSession};
+use super::session::{CloseReason, NotEntered};
+use crate::actor::request::node_link::{
+    Encode, MessageHead, NodeLink, ReplySender, RequestId, SendError,
+};
+use crate::header::exit::ExitReason;
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::id::NodeId;
+use crate::trace;
+
+/// A counted handle on a session that this end opened. Dropping the last one closes the session.
+pub(crate) struct SessionLink {
+    session: Arc<OpenSession>,
+    /// Each monitor keeps the session open, so it needs a counted handle too.
+    this: Weak<SessionLink>,
+}
+
+impl SessionLink {
+    pub(crate) fn new(session: Arc<OpenSession>) -> Arc<Self> {
+        Arc::new_cyclic(|this| Self {
+            session,
+            this: this.clone(),
+        })
+    }
+
+    pub(crate) fn session(&self) -> &Arc<OpenSession> {
+        &self.session
+    }
+}
+
+impl Drop for SessionLink {
+    fn drop(&mut self) {
+        self.session.close(CloseReason::Closed);
+    }
+}
+
+impl NodeLink for SessionLink {
+    fn send(
+        &self,
+        head: MessageHead,
+        encode: Encode<'_>,
+        reply: Option<ReplySender>,
+    ) -> Result<Option<RequestId>, SendError> {
+        let session = &self.session;
+        let (request, calls) = match reply {
+            Some(sender) => session.enter_call(sender)?,
+            None if session.is_open() => (0, 0),
+            None => return Err(SendError::Down),
+        };
+        let state = head
+            .trace
+            .and_then(|parent| Some((parent, trace::current_state()?)));
+        let head = Head::Request(RequestHead {
+            target: head.target,
+            id: head.id,
+            shape: head.shape,
+            request,
+            singleton: head.token.singleton,
+            epoch: head.token.epoch,
+            timeout: head.deadline,
+            trace: head.trace,
+        });
+        let sent = match state {
+            None => session.send_archive(&head, encode),
+            Some((parent, state)) => session.send_archive(&head, &mut |buf| {
+                trace::state::write(parent, &state, buf)?;
+                encode(buf)
+            }),
+        };
+        if let Err(error) = sent {
+            session.session().forget(request);
+            return Err(error);
+        }
+        if session.writer.is_first_half(calls) {
+            session.writer.write_batch(session);
+        }
+        Ok((request > 0).then_some(RequestId(request)))
+    }
+
+    fn forget(&self, id: RequestId) {
+        self.session.session().forget(id.0);
+    }
+
+    fn monitor(&self, target: u64, watcher: Watcher) {
+        let linked = LinkedWatcher {
+            watcher,
+            _link: self.this.upgrade(),
+        };
+        let number = linked.watcher.id().as_u64();
+        let entered = self.session.session().monitor(number, target, linked);
+        match entered {
+            Ok(frame) => self.session.send_frame(&frame),
+            Err((NotEntered::Full, linked)) => linked.watcher.fire(ExitReason::MonitorsFull),
+            Err((NotEntered::Closed, linked)) => linked.watcher.fire(ExitReason::NodeDown),
+        }
+    }
+
+    fn demonitor(&self, _target: u64, id: MonitorId) {
+        let removed = self.session.session().demonitor(id.as_u64());
+        if let Some((_, frame)) = removed {
+            self.session.send_frame(&frame);
+        }
+    }
+
+    fn node(&self) -> &NodeId {
+        self.session.peer()
+    }
+
+    fn is_up(&self) -> bool {
+        self.session.is_open()
+    }
+}
