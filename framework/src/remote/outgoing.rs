@@ -18,8 +18,9 @@ use super::series::{self, PREFIX_BYTES, SERIES_BYTES};
 
 /// Requests and replies are refused while this many bytes wait for one peer: 16 MiB.
 pub const OUTGOING_BYTES_MAX: usize = 16 << 20;
-/// Room for answers beyond [`OUTGOING_BYTES_MAX`]: 1 MiB.
-pub const ANSWER_BYTES_MAX: usize = 1 << 20;
+/// Room for answers on top of a full buffer: 8 MiB, enough to refuse all calls of a session and to
+/// end all its monitors.
+pub const ANSWER_BYTES_MAX: usize = 8 << 20;
 /// The usual size of a write: 64 KiB. A buffer that grew to more than four times as much is freed
 /// after a write that has used less than a quarter of it.
 pub const BATCH_BYTES: usize = 64 << 10;
@@ -44,6 +45,9 @@ pub struct Outgoing {
     batch: AlignedVec<16>,
     /// Bytes that the writer has taken and not brought back.
     in_flight: usize,
+    /// The bytes by which the last request or reply has passed [`OUTGOING_BYTES_MAX`]. They must
+    /// not take the room of the answers.
+    excess: usize,
     is_protected: bool,
     writes_series: bool,
     /// The head of the last cast of the batch. The next cast with this head joins a series.
@@ -82,7 +86,7 @@ impl Outgoing {
         head: &RequestHead,
         encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
     ) -> Result<(), AppendError<E>> {
-        self.append(Kind::Request, &head.to_bytes(), OUTGOING_BYTES_MAX, encode)
+        self.append_message(Kind::Request, &head.to_bytes(), encode)
     }
 
     /// Appends a request. A cast that follows one with the same head joins a series.
@@ -131,7 +135,7 @@ impl Outgoing {
         head: &Reply,
         encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
     ) -> Result<(), AppendError<E>> {
-        self.append(Kind::Reply, &head.to_bytes(), OUTGOING_BYTES_MAX, encode)
+        self.append_message(Kind::Reply, &head.to_bytes(), encode)
     }
 
     /// Appends a frame of another kind, which may use the room for answers.
@@ -141,9 +145,8 @@ impl Outgoing {
     /// Nothing was appended.
     pub fn frame(&mut self, frame: &Frame) -> Result<(), AppendError<std::convert::Infallible>> {
         let (kind, body) = frame.to_body();
-        self.append(kind, &body, OUTGOING_BYTES_MAX + ANSWER_BYTES_MAX, |_| {
-            Ok(())
-        })
+        let waiting_bytes_max = OUTGOING_BYTES_MAX + self.excess + ANSWER_BYTES_MAX;
+        self.append(kind, &body, waiting_bytes_max, |_| Ok(()))
     }
 
     /// Gives the batch to the writer, and goes on with `spare` after clearing it.
@@ -182,6 +185,18 @@ impl Outgoing {
     /// Returns true when there is enough for a write of the usual size.
     pub fn has_batch(&self) -> bool {
         self.batch.len() >= BATCH_BYTES
+    }
+
+    #[inline]
+    fn append_message<E>(
+        &mut self,
+        kind: Kind,
+        head: &[u8],
+        encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
+    ) -> Result<(), AppendError<E>> {
+        self.append(kind, head, OUTGOING_BYTES_MAX, encode)?;
+        self.excess = self.waiting_bytes().saturating_sub(OUTGOING_BYTES_MAX);
+        Ok(())
     }
 
     #[inline]
