@@ -309,7 +309,13 @@ pub(crate) fn call_failed(actor: &'static str, method: &'static str, error: &'st
 /// Counts a cast that was not handled.
 #[cold]
 pub(crate) fn lost(actor: &'static str, reason: &'static str) {
-    counter!(LOST, "actor" => actor, "reason" => reason).increment(1);
+    lost_many(actor, reason, 1);
+}
+
+/// Counts casts that were not handled.
+#[cold]
+pub(crate) fn lost_many(actor: &'static str, reason: &'static str, casts: u64) {
+    counter!(LOST, "actor" => actor, "reason" => reason).increment(casts);
 }
 
 /// Counts an actor that has failed.

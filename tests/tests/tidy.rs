@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 27] = [
+const PURE: [&str; 28] = [
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
@@ -31,6 +31,7 @@ const PURE: [&str; 27] = [
     "framework/src/remote/action",
     "framework/src/remote/code",
     "framework/src/remote/convert",
+    "framework/src/remote/flow",
     "framework/src/remote/frame",
     "framework/src/remote/handshake",
     "framework/src/remote/header",

@@ -162,8 +162,8 @@ impl TwoSystems {
 
 async fn cast(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
     for id in 0..messages {
-        while let Err(CastError::Overloaded(_)) = accounts.post(Transfer::new(id)).cast() {
-            peer.ready().await;
+        while let Err(error) = accounts.post(Transfer::new(id)).cast() {
+            wait_after(error, peer).await;
         }
     }
 }
@@ -171,9 +171,18 @@ async fn cast(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
 async fn cast_long(accounts: &ActorRef<Accounts>, peer: &Peer, messages: u64) {
     let document = quorate::message::Bytes::from(vec![1; LONG_BYTES]);
     for _ in 0..messages {
-        while let Err(CastError::Overloaded(_)) = accounts.file(document.clone()).cast() {
-            peer.ready().await;
+        while let Err(error) = accounts.file(document.clone()).cast() {
+            wait_after(error, peer).await;
         }
+    }
+}
+
+/// Waits until a cast that has found no room can be repeated.
+async fn wait_after(error: CastError<AccountsMessage>, peer: &Peer) {
+    match error {
+        CastError::Overloaded(_) => peer.ready().await,
+        CastError::Full(_) => tokio::task::yield_now().await,
+        error => panic!("the accounts take casts: {error}"),
     }
 }
 

@@ -377,6 +377,7 @@ fn cast_remote<M: Method>(
         .send(head, &mut |buf| (wire.encode)(&method, buf), None)
     {
         Ok(_) => Ok(()),
+        Err(SendError::Full) => Err(not_sent::<M::Actor>(NoRoom::Full, enveloped(method))),
         Err(SendError::Overloaded) => Err(CastError::Overloaded(message_of(method))),
         Err(SendError::Down) => Err(CastError::NodeDown(message_of(method))),
         Err(SendError::Gone) => Err(CastError::Gone(message_of(method))),

@@ -312,10 +312,12 @@ impl<A: Actor> Redirector<A> {
         self.0.held_casts.get_or_init(make);
     }
 
-    /// Waits until the casts that are held now are sent or given up.
+    /// Waits until the casts that are held now are sent or given up. That takes at most 30 s, also
+    /// when the actor is stuck.
     #[doc(hidden)]
     pub async fn flush_casts(&self) {
         if let Some(casts) = self.0.held_casts.get() {
+            casts.hurry();
             casts.flushed().await;
         }
     }

@@ -123,10 +123,6 @@ impl Body {
         &self.0
     }
 
-    pub(crate) fn into_bytes(self) -> Bytes {
-        self.0
-    }
-
     /// Returns the body of a nested archive. `part` must be a slice of this body. Shares the memory
     /// if the part is aligned, else copies it.
     #[inline]

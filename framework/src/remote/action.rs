@@ -55,6 +55,15 @@ impl CloseReason {
         })
     }
 
+    /// Returns whether either end has closed a session that worked.
+    pub(crate) fn is_orderly(&self) -> bool {
+        let is_orderly = |code| matches!(code, code::goodbye::SHUTDOWN | code::goodbye::CLOSED);
+        match self {
+            Self::Goodbye(outcome) => is_orderly(outcome.code),
+            own => matches!(own, Self::Closed | Self::Shutdown),
+        }
+    }
+
     /// Returns the goodbye of a shutdown, after which no call with a higher number is read (W45).
     pub(crate) fn goodbye_after(last_call: u64) -> Outcome {
         Outcome {

@@ -46,10 +46,10 @@ pub(crate) fn open<P: Send + 'static>(
         let attached = connected.and_then(|(mut connection, features)| {
             session.set_features(features);
             connection.attach()?;
-            Ok(connection)
+            Ok((connection, features))
         });
         match attached {
-            Ok(connection) => {
+            Ok((connection, features)) => {
                 session.session().handle_bytes(Instant::now());
                 let untrusted = connection.untrusted();
                 let close_untrusted = async {
@@ -59,7 +59,7 @@ pub(crate) fn open<P: Send + 'static>(
                     std::future::pending::<()>().await;
                 };
                 tokio::select! {
-                    () = drive(Arc::clone(&session), connection, system) => {}
+                    () = drive(Arc::clone(&session), connection, features, system) => {}
                     () = close_untrusted => {}
                 }
             }
@@ -71,7 +71,12 @@ pub(crate) fn open<P: Send + 'static>(
 }
 
 /// Reads and writes until the session ends, then flushes what is left.
-async fn drive(session: Arc<OpenSession>, connection: Connection, system: System) {
+async fn drive(
+    session: Arc<OpenSession>,
+    connection: Connection,
+    features: Features,
+    system: System,
+) {
     let mut incoming = Incoming::new();
     if connection.is_protected() {
         session.outgoing().protect();
@@ -83,9 +88,10 @@ async fn drive(session: Arc<OpenSession>, connection: Connection, system: System
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();
     root.monitor(Watcher::new(monitor, move |_| watcher.end_with_system()));
-    let mut reader = Reader::new(session, system.clone(), incoming);
+    let mut reader = Reader::new(session, system.clone(), incoming, features.has_flow_control);
     let _demonitors = DemonitorOnDrop(system.clone(), monitor);
     let mut reading = system.receiving(reader.read(reading)).await;
+    reader.end();
     // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
     // the connection, and the peer would not see the goodbye.
     let drain = async {

@@ -143,7 +143,8 @@ pub struct Refused {
     pub id: u64,
     /// A number of [`super::code::exit`] with the codes [`super::code::refusal::DRAINED`] and
     /// [`super::code::refusal::EXITED`]; the reply's length in bytes with
-    /// [`super::code::refusal::REPLY_TOO_LONG`]; otherwise 0.
+    /// [`super::code::refusal::REPLY_TOO_LONG`]; for a cast, the number of further casts that are
+    /// refused with it; otherwise 0.
     pub value: u64,
     /// The reason: a number of [`super::code::refusal`].
     pub outcome: Outcome,

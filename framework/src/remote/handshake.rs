@@ -34,6 +34,8 @@ const FEATURES_AT: usize = 20;
 const REF_NAMES: u8 = 1;
 /// The feature of an end that reads series of casts.
 const SERIES: u8 = 2;
+/// The feature of an end that sends credit for casts, and keeps to that of its peer.
+const FLOW_CONTROL: u8 = 4;
 
 /// One end's description of itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -97,9 +99,9 @@ impl Hello {
     }
 }
 
-/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (rules W40 and W46).
+/// Puts the features of this end into the body of a `Hello` or a `HelloAck` (W40, W46 and W48).
 pub(super) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
-    body[FEATURES_AT] |= REF_NAMES | SERIES;
+    body[FEATURES_AT] |= REF_NAMES | SERIES | FLOW_CONTROL;
     body
 }
 
@@ -108,6 +110,7 @@ pub(super) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
 pub(crate) struct Features {
     pub(super) ref_form: Form,
     pub(super) reads_series: bool,
+    pub(super) has_flow_control: bool,
 }
 
 impl Features {
@@ -121,6 +124,7 @@ impl Features {
                 Form::Address
             },
             reads_series: has(SERIES),
+            has_flow_control: has(FLOW_CONTROL),
         }
     }
 }

@@ -24,12 +24,25 @@
 //!
 //! # Guarantees
 //!
-//! - The requests, replies and `Down`s of a session arrive in the order in which they were sent.
-//!   Two sessions between the same nodes are not ordered with each other.
+//! - The messages of one sender to one actor arrive in the order in which they were sent, and so do
+//!   the replies and `Down`s of a session. Two open sessions are not ordered with each other.
 //! - Each message arrives at most once. A call ends in a reply or an error by its deadline.
 //! - Buffers and tables are bounded; [`wire_format`] lists the bounds. A sender beyond a bound gets
 //!   an error.
 //! - Bytes of a peer are checked before they are used, and never cause a panic.
+//!
+//! # Full mailboxes
+//!
+//! A full mailbox holds up only the messages for its own actor. They wait on the actor's node, in
+//! their order: a call until its deadline, and a cast without one. When more than 256 KiB wait for
+//! one actor, its node tells the sender. Further casts then fail with
+//! [`Full`](crate::CastError::Full), and [`cast_when_room`](crate::Request::cast_when_room) waits,
+//! until the actor has made room.
+//!
+//! The casts that are on their way meanwhile are kept too, up to 32 MiB. So a burst of casts can
+//! leave a slow actor with much more work than its mailbox holds, and later calls wait behind it.
+//! When 128 MiB of one session's casts wait, all its casts fail with
+//! [`Overloaded`](crate::CastError::Overloaded), and its calls still pass.
 //!
 //! # Processor time
 //!
@@ -53,6 +66,8 @@
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
 //! driver, reader, writer           the tasks of an open session
 //! open_session, session_link       the parts of a session that refs share with these tasks
+//! delivery, ended_sessions         requests on their way to mailboxes, also after a session's end
+//! flow/                            credit for casts, and messages that wait for room     (pure)
 //! session, action, handshake       the protocol                                          (pure)
 //! busy_poll                        whether a reader polls before its thread sleeps       (pure)
 //! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
@@ -67,7 +82,10 @@ mod busy_poll;
 pub mod code;
 mod connect;
 mod convert;
+mod delivery;
 mod driver;
+mod ended_sessions;
+mod flow;
 pub mod frame;
 pub mod handshake;
 mod header;
@@ -104,6 +122,7 @@ pub use self::node_table::{NodeFinder, SESSIONS_MAX};
 pub use self::open_session::FLUSH_TIMEOUT;
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
 pub use self::peer_check::{PeerCheck, PeerInfo};
+#[allow(deprecated)]
 pub use self::reader::FULL_MAILBOX_TIMEOUT;
 pub use self::refs::ActorAddress;
 pub use self::session::{CloseReason, Heartbeat};

@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use super::busy_poll::BUSY_POLL;
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
+use super::ended_sessions::EndedSessions;
 use super::handshake::Features;
 use super::number_map::NumberMap;
 use super::refs::Resolvers;
@@ -77,6 +78,7 @@ pub(crate) struct NodeTable {
     /// The argument of [`System::set_busy_poll`].
     busy_poll: OnceLock<Duration>,
     pub(super) resolvers: Resolvers,
+    pub(super) ended_sessions: EndedSessions,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,
 }

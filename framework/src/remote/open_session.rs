@@ -6,15 +6,17 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use rkyv::util::AlignedVec;
 use tokio::sync::{Notify, oneshot, watch};
 
 use super::convert;
+use super::flow::{Credit, NoCredit};
 use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, RequestHead};
 use super::handshake::Features;
-use super::outgoing::{AppendError, BATCH_BYTES, Outgoing};
+use super::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::session_link::SessionLink;
 use super::writer::Writer;
@@ -70,7 +72,7 @@ pub(crate) struct OpenSession {
     fallback: Mutex<Outgoing>,
     pub(super) writer: Writer,
     pub(super) metrics: SessionMetrics,
-    /// Wakes senders that wait for room: bytes were written.
+    /// Wakes senders that wait for room: bytes were written, or the session has got credit.
     pub(crate) written: Notify,
     /// Wakes the reader: the session or its system has ended, or a write has ended an idle time.
     pub(super) changed: Notify,
@@ -133,10 +135,14 @@ impl OpenSession {
         if features.reads_series {
             outgoing.allow_series();
         }
+        if !features.has_flow_control {
+            // Before the handshake no actor is limited, so no sender waits.
+            outgoing.credits.lift_all();
+        }
     }
 
     pub(crate) fn is_open(&self) -> bool {
-        // Relaxed: a message that is sent while the session ends is lost either way.
+        // Relaxed: the flag changes under the lock of `outgoing`, where a cast reads it.
         self.is_open.load(Ordering::Relaxed)
     }
 
@@ -156,6 +162,40 @@ impl OpenSession {
     pub(super) async fn until_flushed(&self) {
         self.until_closed().await;
         tokio::time::sleep(FLUSH_TIMEOUT).await;
+    }
+
+    /// Returns whether the session has ended, because either end has closed it in order.
+    pub(super) fn has_ended_in_order(&self) -> bool {
+        (self.ended.borrow().as_ref()).is_some_and(CloseReason::is_orderly)
+    }
+
+    /// Waits until the session has room for a cast: see [`Peer::ready`](super::Peer::ready).
+    pub(super) async fn ready(&self) {
+        let mut waiting_bytes_max = OUTGOING_BYTES_MAX - 1;
+        loop {
+            let mut written = std::pin::pin!(self.written.notified());
+            written.as_mut().enable();
+            let has_room = {
+                let outgoing = self.outgoing();
+                outgoing.waiting_bytes() <= waiting_bytes_max
+                    && outgoing.credits.has_session_credit()
+            };
+            if has_room || !self.is_open() {
+                return;
+            }
+            // Room for one more message would let the sender wait again after it.
+            waiting_bytes_max = OUTGOING_BYTES_MAX / 2;
+            written.await;
+        }
+    }
+
+    /// Takes a credit of the peer, and wakes the senders that have waited for it.
+    pub(super) fn handle_credit(&self, credit: Credit) {
+        let waiters = self.outgoing().credits.handle_credit(credit);
+        waiters.into_iter().for_each(Waker::wake);
+        if let Credit::Session { .. } = credit {
+            self.written.notify_waiters();
+        }
     }
 
     /// Tells the reader to end the session with a goodbye.
@@ -203,12 +243,16 @@ impl OpenSession {
             (unread.unwrap_or_default(), session.close())
         };
         tracing::debug!(target: "quorate::remote", peer = %self.peer, %reason, "a session ended");
-        if let Some(outcome) = goodbye {
-            // A peer without room for the goodbye does not read and would not see it.
-            let goodbye = Frame::Goodbye { outcome };
-            let _ = self.append(|outgoing| outgoing.frame(&goodbye));
-        }
-        self.is_open.store(false, Ordering::Relaxed);
+        let goodbye = goodbye.map(|outcome| Frame::Goodbye { outcome });
+        let mut waiters = Vec::new();
+        // Under one lock, so that no cast is accepted behind the goodbye. A peer without room for
+        // the goodbye does not read and would not see it.
+        let _ = self.append(|outgoing| {
+            self.is_open.store(false, Ordering::Relaxed);
+            waiters.extend(outgoing.credits.lift_all());
+            goodbye.as_ref().map_or(Ok(()), |it| outgoing.frame(it))
+        });
+        waiters.into_iter().for_each(Waker::wake);
         self.ended.send_replace(Some(reason));
         self.written.notify_waiters();
         self.changed.notify_one();
@@ -238,16 +282,6 @@ impl OpenSession {
         }
     }
 
-    /// Refuses a call or a cast that was not delivered.
-    pub(crate) fn refuse(&self, head: &RequestHead, failure: &Failure) {
-        self.send_frame(&Frame::Refusal(convert::refused(
-            head.request,
-            head.target,
-            head.id,
-            failure,
-        )));
-    }
-
     /// Returns the number of a new call, and how many calls wait with it.
     pub(super) fn enter_call(&self, caller: ReplySender) -> Result<(u64, usize), SendError> {
         let mut session = self.session();
@@ -266,31 +300,57 @@ impl OpenSession {
         // Before the handshake a long archive is written under the lock too, once in each form.
         let form = self.ref_form.get();
         let length_max = form.map_or(ARCHIVE_BYTES_MAX, |_| IN_BATCH_BYTES_MAX);
-        let mut in_batch =
-            |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, length_max));
-        let appended = self.append(|outgoing| match (head, form) {
-            (Head::Request(head), Some(_)) => outgoing.short_request(head, &mut in_batch),
-            _ => head.append(outgoing, &mut in_batch),
-        });
-        let form = match (appended, form) {
-            (Err(AppendError::Encode(error)), Some(form)) if error.too_long().is_some() => form,
-            (appended, _) => return appended.map_err(SendError::from),
+        let in_batch = |bytes: &mut AlignedVec<16>| encode(&mut FrameBuf::new(bytes, length_max));
+        let form = match (self.append_archive(head, form.is_some(), in_batch), form) {
+            (Err(SendError::Encode(error)), Some(form)) if error.too_long().is_some() => form,
+            (appended, _) => return appended,
         };
         let mut archive = AlignedVec::new();
         form.scope(|| encode(&mut FrameBuf::new(&mut archive, ARCHIVE_BYTES_MAX)))
             .map_err(SendError::Encode)?;
-        let copy = |bytes: &mut AlignedVec<16>| {
+        self.append_archive(head, false, |bytes| {
             bytes.extend_from_slice(&archive);
             Ok(())
-        };
-        self.append(|outgoing| head.append(outgoing, copy))
-            .map_err(SendError::from)
+        })
     }
 
-    fn append<E>(
+    /// Appends a request or a reply, and charges a cast to the credit. A short cast may join a
+    /// series.
+    #[inline]
+    fn append_archive(
         &self,
-        mut append: impl FnMut(&mut Outgoing) -> Result<(), AppendError<E>>,
-    ) -> Result<(), AppendError<E>> {
+        head: &Head,
+        is_short: bool,
+        mut write: impl FnMut(&mut AlignedVec<16>) -> Result<(), EncodeError>,
+    ) -> Result<(), SendError> {
+        self.append(|outgoing| {
+            let head = match head {
+                Head::Reply(head) => return Ok(outgoing.reply(head, &mut write)?),
+                Head::Request(head) if head.request > 0 => {
+                    return Ok(outgoing.request(head, &mut write)?);
+                }
+                Head::Request(cast) => cast,
+            };
+            if !self.is_open() {
+                return Err(SendError::Down);
+            }
+            outgoing.credits.check(head.target)?;
+            let mut length = 0;
+            let measured = |bytes: &mut AlignedVec<16>| {
+                let start = bytes.len();
+                write(bytes).map(|()| length = bytes.len() - start)
+            };
+            if is_short {
+                outgoing.short_request(head, measured)?;
+            } else {
+                outgoing.request(head, measured)?;
+            }
+            outgoing.credits.spend(head.target, length);
+            Ok(())
+        })
+    }
+
+    fn append<E>(&self, mut append: impl FnMut(&mut Outgoing) -> Result<(), E>) -> Result<(), E> {
         let mut outgoing = self.outgoing();
         let was_empty = outgoing.is_empty();
         if let Some(form) = self.ref_form.get() {
@@ -319,15 +379,11 @@ impl OpenSession {
     }
 }
 
-impl Head {
-    fn append(
-        &self,
-        outgoing: &mut Outgoing,
-        encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), EncodeError>,
-    ) -> Result<(), AppendError<EncodeError>> {
-        match self {
-            Self::Request(head) => outgoing.request(head, encode),
-            Self::Reply(head) => outgoing.reply(head, encode),
+impl From<NoCredit> for SendError {
+    fn from(no_credit: NoCredit) -> Self {
+        match no_credit {
+            NoCredit::Actor => Self::Full,
+            NoCredit::Session => Self::Overloaded,
         }
     }
 }
@@ -359,7 +415,7 @@ impl Answer for OpenSession {
         let error = match self.send_archive(&head, encode) {
             // A caller whose session has ended knows that already.
             Ok(()) | Err(SendError::Down | SendError::Gone) => return,
-            Err(SendError::Overloaded) => CallError::Overloaded,
+            Err(SendError::Full | SendError::Overloaded) => CallError::Overloaded,
             Err(SendError::Encode(error)) => CallError::reply_not_encoded(&error),
         };
         self.fail(id, Failure::Lost(error));

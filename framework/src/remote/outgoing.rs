@@ -13,6 +13,7 @@
 
 use rkyv::util::AlignedVec;
 
+use super::flow::Credits;
 use super::frame::{FRAME_ALIGN, Frame, FrameHeader, HEADER_BYTES, Kind, Reply, RequestHead};
 use super::series::{self, PREFIX_BYTES, SERIES_BYTES};
 
@@ -54,6 +55,8 @@ pub struct Outgoing {
     last_cast: Option<RequestHead>,
     /// The offset of the last frame of the batch, if that is a series without its header.
     open_series: Option<usize>,
+    /// The credit for casts. It lies here so that a cast takes no second lock.
+    pub(super) credits: Credits,
 }
 
 impl Outgoing {

@@ -9,7 +9,6 @@ use tokio::sync::oneshot;
 
 use super::code;
 use super::frame::NAME_BYTES_MAX;
-use super::outgoing::OUTGOING_BYTES_MAX;
 #[cfg(doc)]
 use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
@@ -174,26 +173,14 @@ impl Peer {
         }
     }
 
-    /// Waits while the outgoing buffer is full, until half of it is written or the session has
-    /// ended. For senders whose message came back as `Overloaded`.
+    /// Waits until the session has room again, or has ended. This is for senders whose message came
+    /// back as `Overloaded`: the outgoing buffer was full, or the other node had not yet taken the
+    /// earlier casts. A full buffer has room again when half of it is written.
     ///
     /// # Cancel safety
     /// The future may be dropped at any point.
     pub async fn ready(&self) {
-        let session = self.link.session();
-        let mut waiting_bytes_max = OUTGOING_BYTES_MAX - 1;
-        loop {
-            let written = session.written.notified();
-            let mut written = std::pin::pin!(written);
-            written.as_mut().enable();
-            let waiting_bytes = session.outgoing().waiting_bytes();
-            if !session.is_open() || waiting_bytes <= waiting_bytes_max {
-                return;
-            }
-            // Room for one more message would let the sender wait again after it.
-            waiting_bytes_max = OUTGOING_BYTES_MAX / 2;
-            written.await;
-        }
+        self.link.session().ready().await;
     }
 
     /// Ends the session. Messages that were sent before are still written, for at most a second.

@@ -1,13 +1,8 @@
 //! [`Reader`]: reads the frames of a session, and carries out the actions that follow from them.
 //!
-//! A full mailbox stops the reader for [`FULL_MAILBOX_TIMEOUT`], so that TCP slows the sender down.
-//! Then the message is refused. Further messages for that actor are refused at once until one finds
-//! room. So an actor that is stuck delays its session once, not for each message.
-//!
-//! The reader tells the peer once in a while that this node lives, however long it reads or waits
-//! for room without an answer to send.
+//! The reader never waits for an actor: [`Delivery`] parks the messages that find no room. It tells
+//! the peer once in a while that this node lives, however long it reads without an answer to send.
 
-use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -15,70 +10,67 @@ use bytes::Bytes;
 use tokio::io::{AsyncReadExt, ReadHalf};
 
 use super::busy_poll::BusyPoll;
-use super::frame::{Frame, Outcome, Refused, Reply, RequestHead};
+use super::delivery::Delivery;
+use super::flow::{CREDIT_ID, Credit};
+use super::frame::{Frame, Outcome, Reply, RequestHead};
 use super::incoming::Incoming;
-use super::open_session::{DriverHandles, OpenSession, PeerWatch};
+use super::open_session::{OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Pulse};
 use super::socket::Connection;
 use super::{code, convert};
-use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, ReplySender, RequestId};
-use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{CallError, Failure, Refusal, probe};
+use crate::actor::request::node_link::ReplySender;
+use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
-use crate::metrics;
-use crate::runtime::log_limiter::LogLimiter;
 
-/// How long a message waits for room in a full mailbox. Its session reads nothing meanwhile.
+/// The time for which a session of an earlier release stopped reading at a full mailbox.
+#[deprecated(note = "a message now waits for room without a timeout of its own")]
 pub const FULL_MAILBOX_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// The reader yields after a read of so many bytes. So the actors handle their messages while
 /// these are in the processor's cache.
 const YIELD_AFTER: usize = 16 << 10;
-/// How often the reader yields to let a full mailbox drain, before it sleeps.
-const YIELDS: usize = 8;
-/// The length of each sleep, after which the reader tries again.
-const RETRY_EVERY: Duration = Duration::from_millis(1);
+/// How often the reader yields after a read that has filled a mailbox, and for how long at most.
+const CATCH_UP_YIELDS: usize = 8;
+const CATCH_UP_TIME: Duration = Duration::from_millis(1);
 /// How much too early the heartbeat's timer may be. A new timer for each read would cost more.
 const PULSE_EARLY_MAX: Duration = Duration::from_millis(400);
-/// The least number of tries, however long they take. On a busy machine the timeout can pass before
-/// the actor has run at all, and its messages must not be lost for that.
-const TRIES_MIN: usize = 24;
 
 /// The reading half of a session.
 pub(super) struct Reader {
     session: Arc<OpenSession>,
-    answer: Arc<dyn Answer>,
     system: System,
     incoming: Incoming,
-    /// The actor of the last request, if that has found room: most often the next one is for the
-    /// same actor, and needs no search.
-    last_target: Option<(u64, Arc<dyn Endpoint>)>,
+    delivery: Delivery,
     /// The highest number of a call that was read.
     last_call: u64,
     /// Whether the present read had a call or a reply.
     had_call: bool,
-    /// Actors whose last message found no room in time.
-    full_targets: HashSet<u64>,
-    dead_letters: LogLimiter,
 }
 
 impl Reader {
-    pub(super) fn new(session: Arc<OpenSession>, system: System, incoming: Incoming) -> Self {
+    pub(super) fn new(
+        session: Arc<OpenSession>,
+        system: System,
+        incoming: Incoming,
+        has_flow_control: bool,
+    ) -> Self {
         Self {
-            answer: Arc::clone(&session) as Arc<dyn Answer>,
+            delivery: Delivery::new(Arc::clone(&session), system.clone(), has_flow_control),
             session,
             system,
             incoming,
-            last_target: None,
             last_call: 0,
             had_call: false,
-            full_targets: HashSet::new(),
-            dead_letters: LogLimiter::new(),
         }
+    }
+
+    /// Passes on the messages that still wait for room, after the session has ended.
+    pub(super) fn end(self) {
+        self.delivery.end(self.session.has_ended_in_order());
     }
 
     /// Reads until the session or its system ends.
@@ -90,6 +82,7 @@ impl Reader {
         while session.is_open() {
             // Between two frames, so that each call that was read has its refusal.
             if session.has_system_ended() {
+                self.delivery.refuse_backlogs(&Refusal::Gone);
                 let goodbye = CloseReason::goodbye_after(self.last_call);
                 session.close_with(Some(goodbye), CloseReason::Shutdown);
                 break;
@@ -108,7 +101,9 @@ impl Reader {
                     self.incoming.advance(count);
                     self.session.metrics.received.increment(count as u64);
                     self.session.session().handle_bytes(Instant::now());
-                    let frames = self.handle_frames().await;
+                    let frames = self.handle_frames();
+                    self.delivery.use_rooms();
+                    self.delivery.send_answers();
                     let now = Instant::now();
                     let (sign_of_life, has_calls) = {
                         let mut session = self.session.session();
@@ -120,9 +115,11 @@ impl Reader {
                     if let Some(frame) = &sign_of_life {
                         self.session.send_frame(frame);
                     }
-                    // The writer too may be queued on this thread. Without a yield it would wait
-                    // until the whole backlog is read.
-                    if (count >= YIELD_AFTER && frames > 0) || sign_of_life.is_some() {
+                    if self.delivery.take_has_parked() {
+                        self.catch_up(now).await;
+                    } else if (count >= YIELD_AFTER && frames > 0) || sign_of_life.is_some() {
+                        // The writer too may be queued on this thread. Without a yield it would
+                        // wait until all that has arrived is read.
                         tokio::task::yield_now().await;
                     }
                     // An answered ping brings the next one forward. A timer that is much too early
@@ -138,7 +135,12 @@ impl Reader {
                 }
                 () = &mut pulse => {
                     self.check_heartbeat();
+                    self.delivery.send_answers();
                     pulse.as_mut().reset(self.next_deadline());
+                }
+                Some(room) = self.delivery.next_room(), if self.delivery.has_backlog() => {
+                    self.delivery.use_room(room);
+                    self.delivery.send_answers();
                 }
                 // Tokio runs the other tasks, and then polls the sockets without a sleep.
                 () = tokio::task::yield_now(), if polls_until.is_some() => {
@@ -149,63 +151,57 @@ impl Reader {
         reading
     }
 
-    /// Handles the whole frames that have arrived, and returns their number.
-    async fn handle_frames(&mut self) -> usize {
-        let mut frames = 0;
-        while let Some(frame) = self.deliver_directly(&mut frames) {
-            self.last_target = None;
-            let action = self.session.session().handle_frame(frame);
-            // Few frames come this way, and the future would be a part of each session's task.
-            Box::pin(self.act(action)).await;
+    /// Gives actors with full mailboxes a moment before the next read. One read may have more casts
+    /// than a mailbox, so the backlog of a fast actor would else grow with each read.
+    async fn catch_up(&mut self, since: Instant) {
+        for _ in 0..CATCH_UP_YIELDS {
+            tokio::task::yield_now().await;
+            self.delivery.use_rooms();
+            if !self.delivery.has_backlog() || since.elapsed() >= CATCH_UP_TIME {
+                break;
+            }
         }
-        frames
+        self.delivery.send_answers();
     }
 
-    /// Delivers requests that find room, and replies that find their caller. Returns the first
-    /// other frame, if one has arrived. That frame takes the slower way, through an [`Action`].
-    fn deliver_directly(&mut self, frames: &mut usize) -> Option<Frame> {
+    /// Handles the whole frames that have arrived, and returns their number. Requests, and replies
+    /// that find their caller, skip the slower way through an [`Action`].
+    fn handle_frames(&mut self) -> usize {
+        let mut frames = 0;
         loop {
             match self.incoming.poll() {
-                Ok(Some(Frame::Request { head, archive })) => {
-                    *frames += 1;
-                    let body = Body::new(archive);
-                    if !self.deliver_now(&head, &body) {
-                        let archive = body.into_bytes();
-                        return Some(Frame::Request { head, archive });
+                Ok(Some(Frame::Request { head, archive })) => self.handle_request(&head, archive),
+                Ok(Some(Frame::Reply { head, archive })) => {
+                    let caller = self.session.session().forget(head.request);
+                    match caller {
+                        Some(caller) => self.answer_caller(caller, &head, archive),
+                        None => self.handle_frame(Frame::Reply { head, archive }),
                     }
                 }
-                Ok(Some(Frame::Reply { head, archive })) => {
-                    *frames += 1;
-                    let Some(caller) = self.session.session().forget(head.request) else {
-                        return Some(Frame::Reply { head, archive });
-                    };
-                    self.answer_caller(caller, &head, archive);
-                }
-                Ok(other) => return other.inspect(|_| *frames += 1),
+                Ok(Some(frame)) => self.handle_frame(frame),
+                Ok(None) => return frames,
                 Err(error) => {
                     self.session.close(CloseReason::Garbage(error));
-                    return None;
+                    return frames;
                 }
             }
+            frames += 1;
         }
     }
 
-    /// Returns whether the actor of a request has taken it.
     #[inline]
-    fn deliver_now(&mut self, head: &RequestHead, body: &Body) -> bool {
+    fn handle_request(&mut self, head: &RequestHead, archive: Bytes) {
+        if head.id == CREDIT_ID && head.request == 0 {
+            return match Credit::parse(head, &archive) {
+                Some(credit) => self.session.handle_credit(credit),
+                None => (self.session).close(CloseReason::Violation("a credit that is not valid")),
+            };
+        }
         self.last_call = self.last_call.max(head.request);
         self.had_call |= head.request > 0;
-        if (self.last_target.as_ref()).is_none_or(|(target, _)| *target != head.target) {
-            // Left to `deliver`, which removes the actor from this set when there is room again.
-            if self.full_targets.contains(&head.target) {
-                return false;
-            }
-            let to = self.system.nodes().exported(head.target);
-            self.last_target = to.map(|to| (head.target, to));
+        if self.session.is_open() {
+            self.delivery.handle_request(head, &Body::new(archive));
         }
-        self.last_target.as_ref().is_some_and(|(_, to)| {
-            self.session.is_open() && self.try_deliver(&**to, head, head.timeout, body).is_ok()
-        })
     }
 
     fn answer_caller(&mut self, caller: ReplySender, head: &Reply, archive: Bytes) {
@@ -235,14 +231,14 @@ impl Reader {
         }
     }
 
-    async fn act(&mut self, action: Action<DriverHandles>) {
+    #[inline(never)]
+    fn handle_frame(&mut self, frame: Frame) {
+        self.delivery.forget_target();
+        let action = self.session.session().handle_frame(frame);
         match action {
             Action::None => {}
             Action::Send(frame) => self.session.send_frame(&frame),
-            Action::Deliver { head, archive } => match self.system.nodes().exported(head.target) {
-                Some(to) => self.deliver(to, head, archive).await,
-                None => self.session.refuse(&head, &Failure::Refused(Refusal::Gone)),
-            },
+            Action::Deliver { head, archive } => self.handle_request(&head, archive),
             Action::Resolve {
                 lookup,
                 name,
@@ -258,7 +254,7 @@ impl Reader {
             Action::Refused { caller, refused } => {
                 let _ = caller.send(Err(convert::failure(&refused)));
             }
-            Action::DeadLetter(refused) => self.log_dead_letter(&refused),
+            Action::DeadLetter(refused) => self.delivery.log_dead_letter(&refused),
             Action::Found { seeker, answer } => {
                 let _ = seeker.send(answer.map_err(Some));
             }
@@ -266,108 +262,6 @@ impl Reader {
             Action::RoundTrip(took) => self.session.metrics.round_trip.record(took),
             Action::Close(reason) => self.session.close(reason),
         }
-    }
-
-    async fn deliver(&mut self, to: Arc<dyn Endpoint>, head: RequestHead, archive: Bytes) {
-        let body = Body::new(archive);
-        let Err(refusal) = self.try_deliver(&*to, &head, head.timeout, &body) else {
-            if !self.full_targets.is_empty() {
-                self.full_targets.remove(&head.target);
-            }
-            return;
-        };
-        if refusal == Refusal::Full {
-            metrics::found_full(to.wire_name());
-        }
-        let refusal = match refusal {
-            Refusal::Full if !self.full_targets.contains(&head.target) => {
-                match self.deliver_when_room(&*to, &head, &body).await {
-                    Ok(()) => return,
-                    Err(refusal) => refusal,
-                }
-            }
-            Refusal::UnknownMessage if head.id == probe::ID => {
-                let (actor, id) = (to.to_header(), RequestId(head.request));
-                match probe::answer(actor, id, head.shape, head.timeout, &body, &self.answer) {
-                    Ok(()) => return,
-                    Err(refusal) => refusal,
-                }
-            }
-            refusal => refusal,
-        };
-        if let Refusal::Full = refusal {
-            self.full_targets.insert(head.target);
-        }
-        self.session.refuse(&head, &Failure::Refused(refusal));
-    }
-
-    /// Waits for room in the mailbox, for [`FULL_MAILBOX_TIMEOUT`] and within the caller's
-    /// deadline.
-    async fn deliver_when_room(
-        &self,
-        to: &dyn Endpoint,
-        head: &RequestHead,
-        body: &Body,
-    ) -> Result<(), Refusal> {
-        let arrived = tokio::time::Instant::now();
-        for tries in 0.. {
-            let waited = arrived.elapsed();
-            let gives_up = waited >= FULL_MAILBOX_TIMEOUT && tries >= TRIES_MIN;
-            let is_late = head.timeout.is_some_and(|timeout| waited >= timeout);
-            if gives_up || is_late || !self.session.is_open() {
-                break;
-            }
-            if tries < YIELDS {
-                tokio::task::yield_now().await;
-            } else {
-                tokio::time::sleep(RETRY_EVERY).await;
-            }
-            let sign_of_life = self.session.session().handle_pause(Instant::now());
-            if let Some(frame) = sign_of_life {
-                self.session.send_frame(&frame);
-            }
-            let left = head
-                .timeout
-                .map(|timeout| timeout.saturating_sub(arrived.elapsed()));
-            match self.try_deliver(to, head, left, body) {
-                Err(Refusal::Full) => {}
-                delivered_or_refused => return delivered_or_refused,
-            }
-        }
-        Err(Refusal::Full)
-    }
-
-    fn try_deliver(
-        &self,
-        to: &dyn Endpoint,
-        head: &RequestHead,
-        left: Option<Duration>,
-        body: &Body,
-    ) -> Result<(), Refusal> {
-        let RequestHead {
-            target,
-            id,
-            shape,
-            request,
-            singleton,
-            epoch,
-            trace,
-            ..
-        } = *head;
-        let port =
-            (request > 0).then(|| RemotePort::new(Arc::clone(&self.answer), RequestId(request)));
-        to.deliver(
-            &MessageHead {
-                target,
-                id,
-                shape,
-                token: FencingToken { singleton, epoch },
-                deadline: left,
-                trace,
-            },
-            body,
-            port,
-        )
     }
 
     fn resolve(&mut self, lookup: u64, name: &str, actor: &str) {
@@ -407,22 +301,6 @@ impl Reader {
                     session.send_down(monitor, &reason);
                 }
             }));
-        }
-    }
-
-    /// Reports a cast that the peer did not handle: its sender went on when it was sent.
-    fn log_dead_letter(&self, refused: &Refused) {
-        metrics::lost(metrics::REMOTE, convert::failure(refused).label());
-        if let Some(last_10s) = self.dead_letters.count() {
-            tracing::warn!(
-                target: "quorate::dead_letter",
-                last_10s,
-                peer = %self.session.peer(),
-                actor = refused.target,
-                message_id = format_args!("{:016x}", refused.id),
-                why = convert::describe(refused),
-                "a cast to another node was not handled"
-            );
         }
     }
 }

@@ -207,8 +207,8 @@ impl<H: Handles> Session<H> {
         self.liveness.handle_bytes(now);
     }
 
-    /// Notes that the driver reads nothing because it waits for a full mailbox: the silence is not
-    /// the peer's. Returns a sign of life if one is due.
+    /// Notes that the driver reads nothing for a while, so that the silence is not the peer's.
+    /// Returns a sign of life if one is due.
     pub fn handle_pause(&mut self, now: Instant) -> Option<Frame> {
         self.handle_bytes(now);
         self.sign_of_life(now)

@@ -3,13 +3,14 @@
 //! When the last one of a session is dropped, no ref can reach the peer any more, and the session
 //! closes.
 
+use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 
 use super::frame::RequestHead;
 use super::open_session::{Head, LinkedWatcher, OpenSession};
 use super::session::{CloseReason, NotEntered};
 use crate::actor::request::node_link::{
-    Encode, MessageHead, NodeLink, ReplySender, RequestId, SendError,
+    Encode, MessageHead, NodeLink, ReplySender, RequestId, Room, SendError, WaitForRoom,
 };
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -52,8 +53,7 @@ impl NodeLink for SessionLink {
         let session = &self.session;
         let (request, calls) = match reply {
             Some(sender) => session.enter_call(sender)?,
-            None if session.is_open() => (0, 0),
-            None => return Err(SendError::Down),
+            None => (0, 0),
         };
         let state = head
             .trace
@@ -76,13 +76,34 @@ impl NodeLink for SessionLink {
             }),
         };
         if let Err(error) = sent {
-            session.session().forget(request);
+            if request > 0 {
+                session.session().forget(request);
+            }
             return Err(error);
         }
         if session.writer.is_first_half(calls) {
             session.writer.write_batch(session);
         }
         Ok((request > 0).then_some(RequestId(request)))
+    }
+
+    fn wait_for_room(&self, target: u64) -> WaitForRoom {
+        let session = Arc::clone(&self.session);
+        Box::pin(async move {
+            session.ready().await;
+            let ticket = session.outgoing().credits.ticket();
+            let waiter = Waiter {
+                session,
+                target,
+                ticket,
+            };
+            poll_fn(|cx| {
+                let credits = &mut waiter.session.outgoing().credits;
+                credits.poll_turn(target, ticket, cx.waker())
+            })
+            .await;
+            Box::new(waiter) as Room
+        })
     }
 
     fn forget(&self, id: RequestId) {
@@ -116,5 +137,21 @@ impl NodeLink for SessionLink {
 
     fn is_up(&self) -> bool {
         self.session.is_open()
+    }
+}
+
+/// A sender in the queue for the credit of an actor. Dropping it lets the next sender move up.
+struct Waiter {
+    session: Arc<OpenSession>,
+    target: u64,
+    ticket: u64,
+}
+
+impl Drop for Waiter {
+    fn drop(&mut self) {
+        let next = (self.session.outgoing().credits).leave(self.target, self.ticket);
+        if let Some(next) = next {
+            next.wake();
+        }
     }
 }

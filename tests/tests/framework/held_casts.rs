@@ -29,6 +29,10 @@ impl List {
         self.0.clone()
     }
 
+    pub async fn pause(&mut self, seconds: u32) {
+        sleep(seconds * SECOND).await;
+    }
+
     #[stopped]
     async fn stopped(&mut self) {
         sleep(2 * SECOND).await;
@@ -102,4 +106,25 @@ async fn held_casts_are_bounded_and_undelivered_after_a_failed_start_or_their_de
     assert_eq!(UNDELIVERED.take(), [1, 2]);
     system.shutdown().await.unwrap();
     assert!(matches!(last.push(3).cast(), Err(CastError::Gone(_))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn held_casts_outlast_a_full_mailbox_unless_they_are_flushed() {
+    for is_flushed in [false, true] {
+        let system = System::new("test");
+        let [(redirector, list)] = refs(&system);
+        list.pause(100).cast().unwrap();
+        (0..500).for_each(|number| list.push(number).cast().unwrap());
+        start_soon(&system, &redirector).await;
+        sleep(5 * SECOND).await;
+        assert!(matches!(list.push(500).cast(), Err(CastError::Full(_))));
+        if is_flushed {
+            redirector.flush_casts().await;
+        }
+        let mut all = list.all().timeout(200 * SECOND).await.unwrap();
+        let lost = UNDELIVERED.take();
+        assert_eq!(!lost.is_empty(), is_flushed);
+        all.extend(lost);
+        assert!(all.into_iter().eq(0..500));
+    }
 }

@@ -310,7 +310,7 @@ async fn a_dropped_call_leaves_the_session_as_it_was() {
 }
 
 #[tokio::test]
-async fn a_full_mailbox_fails_its_calls_and_delays_no_other_actor() {
+async fn a_full_mailbox_makes_its_calls_wait_and_delays_no_other_actor() {
     let permits = Arc::new(Semaphore::new(0));
     let nodes = nodes().await;
     nodes
@@ -324,15 +324,11 @@ async fn a_full_mailbox_fails_its_calls_and_delays_no_other_actor() {
     for n in 0..20 {
         gate.pass(n).cast().expect("the session has room");
     }
-    assert_eq!(gate.pass(99).await, Err(CallError::Full));
+    let short = gate.pass(99).timeout(Duration::from_millis(20)).await;
+    assert_eq!(short, Err(CallError::Timeout));
     assert_eq!(ledger.add("one".into()).await, Ok(1));
     permits.add_permits(1000);
-    let passed = async {
-        while gate.pass(7).await != Ok(7) {
-            tokio::task::yield_now().await;
-        }
-    };
-    wait_for(passed).await;
+    assert_eq!(gate.pass(7).timeout(PATIENCE).await, Ok(7));
 }
 
 #[tokio::test]
@@ -398,8 +394,7 @@ async fn a_peer_that_is_slowed_down_by_a_full_mailbox_is_not_declared_dead() {
         .await;
     let peer = peer.expect("they are compatible");
     let gate = peer.lookup(GATE).await.expect("it is there");
-    // Each message waits 10 ms for room: together more than twice as long as a silence may be. A
-    // busy machine may delay a permit tenfold before a message is refused.
+    // Each message waits 10 ms for room: together more than twice as long as a silence may be.
     for n in 0..250 {
         gate.pass(n).cast().expect("the session has room");
     }

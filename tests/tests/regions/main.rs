@@ -15,6 +15,7 @@ pub mod formation;
 pub mod full_disk;
 pub mod groups;
 pub mod guard;
+mod hot_key;
 pub mod identity;
 pub mod in_cluster;
 pub mod invoices;

@@ -2,40 +2,56 @@
 
 use std::sync::Arc;
 
-use super::ActorCell;
+use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
 use crate::actor::once::{self, OnceDelivery};
-use crate::actor::request::node_link::{Endpoint, MessageHead};
+use crate::actor::request::node_link::{Endpoint, MessageHead, Room, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Refusal};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::Body;
-use crate::runtime::mailbox::MessageNode;
 use crate::runtime::memory::pool_box::PoolBox;
 
 impl<A: Actor> ActorCell<A> {
     /// Finds the requested method, and checks that there is room for a message, before its body is
     /// decoded.
-    fn admit(&self, head: &MessageHead) -> Result<&'static IncomingMethod<A>, Refusal> {
+    fn admit(
+        &self,
+        head: &MessageHead,
+        has_room: bool,
+    ) -> Result<&'static IncomingMethod<A>, Refusal> {
         let wire = A::WIRE.ok_or(Refusal::UnknownMessage)?;
         let method = wire.method(head.id).ok_or(Refusal::UnknownMessage)?;
         if method.shape != head.shape {
             return Err(Refusal::SchemaMismatch);
         }
-        self.room().map_err(Refusal::from)?;
-        Ok(method)
+        match self.room() {
+            Err(NoRoom::Full) if has_room => Ok(method),
+            room => room.map(|()| method).map_err(Refusal::from),
+        }
     }
 
     /// Delivers the attempt of a call with a key, as [`Endpoint::deliver`] does with any other.
-    #[cold]
     pub(crate) fn deliver_attempt(
         &self,
         head: &MessageHead,
         body: &Body,
         port: RemotePort,
         incarnation: u64,
+    ) -> Result<(), Refusal> {
+        self.enqueue_attempt(head, body, port, incarnation, false)
+    }
+
+    #[cold]
+    fn enqueue_attempt(
+        &self,
+        head: &MessageHead,
+        body: &Body,
+        port: RemotePort,
+        incarnation: u64,
+        has_room: bool,
     ) -> Result<(), Refusal> {
         let (call, head, arguments) = OnceDelivery::receive(head, body, port)?;
         let ext = || {
@@ -47,7 +63,7 @@ impl<A: Actor> ActorCell<A> {
                 once: Some(Arc::clone(&call)),
             }))
         };
-        let delivered = self.enqueue(&head, &arguments, call.port(), ext);
+        let delivered = self.enqueue(&head, &arguments, call.port(), has_room, ext);
         delivered.inspect_err(|_| call.defuse())
     }
 
@@ -63,9 +79,10 @@ impl<A: Actor> ActorCell<A> {
         head: &MessageHead,
         body: &Body,
         mut port: RemotePort,
+        has_room: bool,
         ext: impl FnOnce() -> Option<PoolBox<MessageExt<A>>>,
     ) -> Result<(), Refusal> {
-        let method = self.admit(head).inspect_err(|_| port.defuse())?;
+        let method = self.admit(head, has_room).inspect_err(|_| port.defuse())?;
         let Ok(mut envelope) = (method.decode)(body, RemotePort::none()) else {
             port.defuse();
             return Err(Refusal::Malformed);
@@ -73,18 +90,10 @@ impl<A: Actor> ActorCell<A> {
         let deadline = head.deadline.map(|left| tokio::time::Instant::now() + left);
         A::port(&mut envelope).attach(port, deadline);
         let ext = ext();
-        let Err((no_room, item)) = self.send(MessageNode::new(Item::Message { envelope, ext }))
-        else {
-            return Ok(());
-        };
-        let refusal = Refusal::from(no_room);
-        if let Item::Message { mut envelope, .. } = item.into_inner()
-            && A::port(&mut envelope).is_call()
-        {
-            A::port(&mut envelope).refuse(refusal);
-            return Ok(());
-        }
-        Err(refusal)
+        // The message takes the room that its sender has waited for, once that is dropped. Or
+        // another sender has just taken the last place, and the message gets the next one.
+        self.was_sent(self.mailbox.send_beyond(Item::Message { envelope, ext }));
+        Ok(())
     }
 }
 
@@ -106,13 +115,18 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
+        room: Option<&Room>,
     ) -> Result<(), Refusal> {
         let port = port.unwrap_or(RemotePort::none());
         if head.id == once::ID {
-            return self.deliver_attempt(head, body, port, 0);
+            return self.enqueue_attempt(head, body, port, 0, room.is_some());
         }
         let ext = || MessageExt::of(head.token, self.stamp_of(head, body), 0, None);
-        self.enqueue(head, body, port, ext)
+        self.enqueue(head, body, port, room.is_some(), ext)
+    }
+
+    fn wait_for_room(self: Arc<Self>) -> WaitForRoom {
+        Box::pin(async move { Box::new(self.reserve().await) as Room })
     }
 
     fn monitor(&self, watcher: Watcher) {

@@ -290,6 +290,7 @@ async fn send<A: Actor>(
             let link = &*remote.link;
             match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
                 Ok(id) => id.map(|id| SentAttempt(link, id)),
+                Err(SendError::Full) => return Err(Failure::Refused(Refusal::Full)),
                 Err(SendError::Overloaded) => return Err(Failure::Lost(CallError::Overloaded)),
                 Err(SendError::Encode(error)) => return Err(not_encoded(error)),
                 Err(SendError::Down) if !follows => return Err(Failure::Lost(CallError::NodeDown)),

@@ -1,14 +1,17 @@
-//! A cast that waits for room in the mailbox, as a future. Most casts find room at their first
-//! poll, and need no memory to wait.
+//! A cast that waits for room in the mailbox, or in the session to another node, as a future. Most
+//! casts find room at their first poll, and need no memory to wait.
 
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
+use super::held_casts::{HeldCasts, RETRY_PAUSE};
+use super::node_link::Room;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
@@ -61,8 +64,8 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         } = request;
         Poll::Ready(match to.cast(method) {
             Ok(()) => Some(Ok(())),
-            Err(CastError::Full(message)) => {
-                let waiting = send_behind_held::<M>(to, message, timeout);
+            Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => {
+                let waiting = send_when_room::<M>(to, error, timeout);
                 self.0 = State::Waiting(PooledFuture::new(waiting));
                 None
             }
@@ -102,40 +105,63 @@ impl<M: Method> fmt::Debug for CastWhenRoom<'_, M> {
     }
 }
 
-/// Sends a message that found no room, behind the casts that a redirected ref holds.
-async fn send_behind_held<M: Method>(
+/// Sends the message of a cast that has found no room. A redirected ref may lead to another
+/// location after each wait.
+async fn send_when_room<M: Method>(
     to: &RawRef<M::Actor>,
-    mut message: <M::Actor as Actor>::Message,
+    mut error: CastError<<M::Actor as Actor>::Message>,
     timeout: Duration,
 ) -> CastResult<M> {
     let deadline = Instant::now() + timeout.min(LONGEST);
-    while let To::Redirected(target) = &to.to
-        && let Some(casts) = target.held_casts.get()
-    {
-        if timeout_at(deadline, casts.flushed()).await.is_err() {
-            return Err(CastError::Full(message));
+    loop {
+        let located = to.located();
+        if let (To::Local(cell), CastError::Full(_), None) = (&located.to, &error, held_by(to)) {
+            return send_local(&located, cell, error.into_message(), deadline).await;
         }
-        match to.cast(method_of::<M>(message)) {
-            Err(CastError::Full(back)) => message = back,
+        let Ok(room) = timeout_at(deadline, wait_for_room(to, &located)).await else {
+            return Err(error);
+        };
+        error = match to.cast(method_of::<M>(error.into_message())) {
+            Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => error,
             sent => return sent,
+        };
+        drop(room);
+        if Instant::now() >= deadline {
+            return Err(error);
         }
-        if casts.is_empty() {
-            break;
+        if matches!(error, CastError::Overloaded(_)) {
+            // The bound that all refs share for their held casts has no queue to wait in.
+            sleep(RETRY_PAUSE).await;
         }
     }
-    send_when_room(to, message, deadline).await
 }
 
-/// Sends a message that found a full mailbox, when there is room.
-async fn send_when_room<A: Actor>(
-    to: &RawRef<A>,
+/// Returns the casts that a redirected ref holds, if there are any.
+fn held_by<A: Actor>(to: &RawRef<A>) -> Option<&HeldCasts<A>> {
+    match &to.to {
+        To::Redirected(target) => target.held_casts.get().filter(|it| !it.is_empty()),
+        To::Local(_) | To::Remote(_) => None,
+    }
+    .map(|casts| &**casts)
+}
+
+/// Waits for the casts that the ref holds, or else for room at a location on another node.
+async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<Room> {
+    match (held_by(to), &located.to) {
+        (Some(casts), _) => casts.flushed().await,
+        (None, To::Remote(remote)) => return Some(remote.link.wait_for_room(remote.target).await),
+        (None, To::Local(_) | To::Redirected(_)) => {}
+    }
+    None
+}
+
+/// Sends a message that found a full mailbox in this process, when there is room.
+async fn send_local<A: Actor>(
+    located: &RawRef<A>,
+    cell: &Arc<ActorCell<A>>,
     mut message: A::Message,
     deadline: Instant,
 ) -> Result<(), CastError<A::Message>> {
-    let located = to.located();
-    let To::Local(cell) = &located.to else {
-        return to.send_message(message);
-    };
     if poll_fn(|cx| Poll::Ready(run_until_room(cell, cx))).await {
         match located.send_message(message) {
             Err(CastError::Full(back)) => message = back,

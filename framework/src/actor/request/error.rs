@@ -41,8 +41,9 @@ pub enum CallError {
     /// If the supervisor stopped the actor, messages in the mailbox get [`ExitReason::Shutdown`],
     /// even if the actor was killed.
     Exited(ExitReason),
-    /// The mailbox of an actor on another node is full. Not handled. A call to an actor on this
-    /// node waits for room, and fails with [`Timeout`](Self::Timeout).
+    /// The mailbox of an actor on another node is full, and 32 MiB of calls wait for room in it, or
+    /// that node has a release without flow control. Not handled. Any other call waits for room,
+    /// and fails with [`Timeout`](Self::Timeout).
     Full,
     /// The session between the nodes is full: 16 MiB wait to be written, or 65,536 calls wait for
     /// their replies. On the way there the message was not sent; on the way back it was handled and
@@ -274,8 +275,8 @@ pub enum CastError<T> {
     Full(T),
     /// The actor has ended and is not restarted, or a singleton has no location now.
     Gone(T),
-    /// The outgoing buffer to the actor's node is full: 16 MiB wait to be written. Or too many
-    /// casts wait for the starts of keyed actors.
+    /// The session to the actor's node is full: 16 MiB wait to be written, or that node has not
+    /// yet taken the earlier casts. Or too many casts wait for the starts of keyed actors.
     Overloaded(T),
     /// The connection to the actor's node was lost.
     NodeDown(T),

@@ -3,6 +3,8 @@
 //! A cast gets no answer, so it cannot go on to the next location as a call does. It is sent only
 //! to an actor that is known to run: one in this process, one that was just found, or one that was
 //! monitored since. Any other cast is held. Later casts and calls wait behind it.
+//!
+//! A held cast is given up when its actor is not found in time, but not for a full mailbox.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,10 +33,12 @@ const SHARED_CASTS_MAX: usize = 65_536;
 /// The most monitors of these refs: a quarter of those that a session allows. A ref without a
 /// monitor looks for its actor before each batch of casts.
 const SHARED_MONITORS_MAX: usize = 16_384;
-/// The longest time for which a cast is held. It outlasts a fail-over.
+/// The longest time for which a cast waits for a location. It outlasts a fail-over.
 const HOLD_TIMEOUT: Duration = Duration::from_secs(30);
+/// A location that has no room for a cast of this age counts as congested.
+const CONGESTED_AFTER: Duration = Duration::from_secs(1);
 /// The pause after a location has not accepted a cast.
-const RETRY_PAUSE: Duration = Duration::from_millis(5);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(5);
 
 type CastResult<A> = Result<(), CastError<<A as Actor>::Message>>;
 
@@ -76,6 +80,11 @@ struct Queue<A: Actor> {
     held: u64,
     /// The number of these that were sent or given up.
     released: u64,
+    /// The number of held casts up to which a full mailbox does not put the deadlines off.
+    hurried: u64,
+    /// The last time at which the location was congested, until the queue is empty. Further casts
+    /// are refused meanwhile, because a steady sender would keep the queue at its bound for ever.
+    congested_at: Option<Instant>,
     monitored: Option<Monitored<A>>,
 }
 
@@ -84,7 +93,7 @@ struct HeldCast<A: Actor> {
     send: SendCast<A>,
     token: FencingToken,
     span: Span,
-    deadline: Instant,
+    held_at: Instant,
     _room: OwnedSemaphorePermit,
 }
 
@@ -112,6 +121,8 @@ impl<A: Actor> HeldCasts<A> {
                 waiting: VecDeque::new(),
                 held: 0,
                 released: 0,
+                hurried: 0,
+                congested_at: None,
                 monitored: None,
             }),
             progress: Notify::new(),
@@ -140,7 +151,7 @@ impl<A: Actor> HeldCasts<A> {
         };
         let mut queue = self.queue();
         let ahead = queue.held - queue.released;
-        if ahead >= CASTS_MAX as u64 {
+        if ahead >= CASTS_MAX as u64 || queue.congested_at.is_some() {
             return Err(CastError::Full(message));
         }
         let cast = HeldCast {
@@ -148,7 +159,7 @@ impl<A: Actor> HeldCasts<A> {
             send,
             token,
             span: Span::current(),
-            deadline: Instant::now() + HOLD_TIMEOUT,
+            held_at: Instant::now(),
             _room: room,
         };
         queue.held += 1;
@@ -185,6 +196,12 @@ impl<A: Actor> HeldCasts<A> {
         }
     }
 
+    /// Gives the casts that are held now [`HOLD_TIMEOUT`] in all, also at a full mailbox.
+    pub(crate) fn hurry(&self) {
+        let mut queue = self.queue();
+        queue.hurried = queue.held;
+    }
+
     fn may_send_to(&self, at: &RawRef<A>) -> bool {
         let queue = self.queue();
         let is_watched = matches!(at.to, To::Local(_)) || queue.monitor_of(at).is_some();
@@ -218,11 +235,15 @@ impl<A: Actor> HeldCasts<A> {
         found: &mut Found<A>,
     ) -> Result<(), (A::Message, Refusal)> {
         let mut message = cast.message;
-        while Instant::now() < cast.deadline {
+        loop {
+            let deadline = self.queue().deadline(cast.held_at);
+            if Instant::now() >= deadline {
+                return Err((message, Refusal::Expired));
+            }
             let at = match found {
                 Found::At(at) => &*at,
                 Found::Nothing | Found::Failure(0) => {
-                    let looked = timeout_at(cast.deadline, self.find(target)).await;
+                    let looked = timeout_at(deadline, self.find(target)).await;
                     *found = looked.unwrap_or(Found::Nothing);
                     continue;
                 }
@@ -240,7 +261,12 @@ impl<A: Actor> HeldCasts<A> {
             };
             message = match sent {
                 Ok(()) => return Ok(()),
-                Err(CastError::Full(back) | CastError::Overloaded(back)) => back,
+                Err(CastError::Full(back) | CastError::Overloaded(back)) => {
+                    if cast.held_at.elapsed() >= CONGESTED_AFTER {
+                        self.queue().congested_at = Some(Instant::now());
+                    }
+                    back
+                }
                 Err(CastError::Gone(back) | CastError::NodeDown(back)) => {
                     *found = Found::Nothing;
                     back
@@ -249,7 +275,6 @@ impl<A: Actor> HeldCasts<A> {
             };
             sleep(RETRY_PAUSE).await;
         }
-        Err((message, Refusal::Expired))
     }
 
     /// Looks for the actor, and monitors it if it is on another node.
@@ -277,8 +302,15 @@ impl<A: Actor> Queue<A> {
         self.released += 1;
         if self.waiting.is_empty() {
             self.waiting.shrink_to_fit();
+            self.congested_at = None;
         }
         self.waiting.pop_front()
+    }
+
+    /// Returns the deadline of the cast that the task has.
+    fn deadline(&self, held_at: Instant) -> Instant {
+        let congested_at = self.congested_at.filter(|_| self.released >= self.hurried);
+        congested_at.unwrap_or(held_at) + HOLD_TIMEOUT
     }
 
     fn monitor_of(&self, at: &RawRef<A>) -> Option<&Monitored<A>> {

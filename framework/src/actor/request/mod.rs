@@ -95,21 +95,23 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// # Errors
     /// The message was not sent, and is in the error: [`CastError::Full`] when the mailbox is full.
-    /// A message that was sent may still be lost, when the actor ends or the connection to its node
+    /// Another node [keeps further casts](crate::remote#full-mailboxes) before it says so. A
+    /// message that was sent may still be lost, when the actor ends or the connection to its node
     /// is lost.
     pub fn cast(self) -> Result<(), CastError<<M::Actor as Actor>::Message>> {
         self.to.cast(self.method)
     }
 
-    /// Sends the message like [`cast`](Self::cast), and waits while the mailbox of an actor on this
-    /// node is full.
+    /// Sends the message like [`cast`](Self::cast), and waits while the actor's mailbox is full, or
+    /// the session to its node.
     ///
     /// Waiting senders get room in the order of their arrival, and give up after the
     /// [timeout](Self::timeout). Before it waits, the sender may run the actor and others that wait
     /// on its thread, see [`InlineCalls`](crate::InlineCalls).
     ///
     /// # Errors
-    /// Those of `cast`. [`CastError::Full`] means that there was no room within the timeout.
+    /// Those of `cast`. [`CastError::Full`] and [`CastError::Overloaded`] mean that there was no
+    /// room within the timeout.
     ///
     /// # Cancel safety
     /// When this is dropped while it waits, nothing was sent, and the next sender in the queue

@@ -5,6 +5,7 @@
 //! knows more of the other.
 
 use std::any::Any;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -46,7 +47,11 @@ pub(crate) struct RequestId(pub(crate) u64);
 /// A request was not sent. With each variant it is certain that the receiver never sees it.
 #[derive(Debug)]
 pub(crate) enum SendError {
-    /// The outgoing buffer is full, or too many calls wait for replies.
+    /// The peer has said that the actor's mailbox is full. Only a cast gets this: a call waits on
+    /// the actor's node.
+    Full,
+    /// The outgoing buffer is full, the session has no credit for a cast, or too many calls wait
+    /// for replies.
     Overloaded,
     /// The session has ended.
     Down,
@@ -66,6 +71,13 @@ pub(crate) type ReplySender = oneshot::Sender<Result<ReceivedReply, Failure>>;
 /// in another [form](crate::message::form::Form).
 pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>;
 
+/// Room for one message, which a sender has waited for. The sender drops it after its message, and
+/// the next sender moves up.
+pub(crate) type Room = Box<dyn Send>;
+
+/// A wait for [`Room`], in the order of arrival. It may be dropped at any point.
+pub(crate) type WaitForRoom = Pin<Box<dyn Future<Output = Room> + Send>>;
+
 /// A session to one incarnation of another node, as refs use it.
 pub(crate) trait NodeLink: Send + Sync + 'static {
     /// Appends a request to the outgoing batch, in the order of these calls, without waiting.
@@ -77,6 +89,9 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
         encode: Encode<'_>,
         reply: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError>;
+
+    /// Waits until a cast to this actor is likely to be accepted, or the session has ended.
+    fn wait_for_room(&self, target: u64) -> WaitForRoom;
 
     /// Gives up a call. Its answer is dropped when it comes.
     fn forget(&self, id: RequestId);
@@ -121,7 +136,8 @@ pub(crate) trait Endpoint: Any + Send + Sync {
     fn wire_name(&self) -> &'static str;
 
     /// Delivers a request. Compares id and shape, looks for room in the mailbox, and only then
-    /// validates the body, once. `port` is `None` for a cast.
+    /// validates the body, once. `port` is `None` for a cast. With `room`, the mailbox is never
+    /// too full.
     ///
     /// # Errors
     /// The message was not delivered. The port was dropped without an answer: the session sends the
@@ -131,7 +147,11 @@ pub(crate) trait Endpoint: Any + Send + Sync {
         head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
+        room: Option<&Room>,
     ) -> Result<(), Refusal>;
+
+    /// Waits for room in the mailbox, in one queue with the senders of this node.
+    fn wait_for_room(self: Arc<Self>) -> WaitForRoom;
 
     /// Fires the watcher once when the present incarnation ends, or at once with `Gone` when there
     /// is no incarnation.
@@ -168,6 +188,10 @@ impl NodeLink for DeadEnd {
             ExitReason::Gone => SendError::Gone,
             _ => SendError::Down,
         })
+    }
+
+    fn wait_for_room(&self, _: u64) -> WaitForRoom {
+        Box::pin(async { Box::new(()) as Room })
     }
 
     fn forget(&self, _: RequestId) {}

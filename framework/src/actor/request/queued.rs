@@ -390,6 +390,7 @@ impl<'a, M: Method> Queued<'a, M> {
                 link: Arc::clone(&remote.link),
                 id,
             }),
+            Err(SendError::Full) => Step::Done(Err(CallError::Full)),
             Err(SendError::Overloaded) => Step::Done(Err(CallError::Overloaded)),
             Err(SendError::Encode(error)) => Step::Done(Err(CallError::not_encoded(&error))),
             Err(SendError::Gone) => self.refused(Some(method), Failure::Refused(Refusal::Gone)),

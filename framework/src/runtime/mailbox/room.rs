@@ -124,12 +124,16 @@ impl<T> Mailbox<T> {
     ///
     /// The message then gets the next room that becomes free, and counts only from then on. So the
     /// count never exceeds the bound, and cannot overflow its bits.
+    #[inline]
     pub(crate) fn send_beyond(&self, message: T) -> Schedule {
         self.try_send(MessageNode::new(message))
-            .unwrap_or_else(|message| {
-                self.acquire_or_wait(Waker::noop(), VecDeque::push_front);
-                self.send_granted(message)
-            })
+            .unwrap_or_else(|message| self.send_on_next_room(message))
+    }
+
+    #[cold]
+    fn send_on_next_room(&self, message: MessageNode<T>) -> Schedule {
+        self.acquire_or_wait(Waker::noop(), VecDeque::push_front);
+        self.send_granted(message)
     }
 
     /// Takes room, and returns `None`. When there is no room, or when others wait, joins the queue.

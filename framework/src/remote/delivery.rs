@@ -1,0 +1,327 @@
+//! [`Delivery`]: takes the requests of one session to their mailboxes, or refuses them.
+//!
+//! It never waits. A message that finds a full mailbox is parked in the [backlog](Backlogs) of its
+//! actor. For each backlog a task waits for room, in one queue with the senders of this node, and
+//! hands the room back to the reader. So only the reader delivers, and the order needs no lock.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::task::JoinSet;
+
+use super::convert;
+use super::flow::{Backlogs, Parked, RefusedCasts};
+use super::frame::{Frame, Refused, RequestHead};
+use super::open_session::OpenSession;
+use super::outgoing::OUTGOING_BYTES_MAX;
+use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId, Room};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{Failure, Refusal, probe};
+use crate::actor::system::System;
+use crate::lease::fencing::FencingToken;
+use crate::message::Body;
+use crate::metrics;
+use crate::runtime::log_limiter::LogLimiter;
+
+/// The most messages that leave one backlog before the reader does anything else.
+const MESSAGES_AT_ONCE_MAX: usize = 1_024;
+/// Refusals of casts wait while the send buffer has so many bytes, to leave room for replies.
+const REFUSALS_WAIT_FROM: usize = OUTGOING_BYTES_MAX / 2;
+
+/// Room in the mailbox of an actor that has a backlog.
+pub(super) struct FoundRoom {
+    to: Arc<dyn Endpoint>,
+    room: Room,
+}
+
+/// The requests that one session has read.
+pub(super) struct Delivery {
+    session: Arc<OpenSession>,
+    answer: Arc<dyn Answer>,
+    system: System,
+    /// The actor of the last request, unless it has a backlog: most often the next one is for the
+    /// same actor, and needs no search.
+    last_target: Option<(u64, Arc<dyn Endpoint>)>,
+    backlogs: Backlogs,
+    /// One task for each backlog.
+    waits: JoinSet<FoundRoom>,
+    has_parked: bool,
+    refused: RefusedCasts,
+    dead_letters: LogLimiter,
+}
+
+impl Delivery {
+    pub(super) fn new(session: Arc<OpenSession>, system: System, has_flow_control: bool) -> Self {
+        let (mut backlogs, mut waits) = (Backlogs::new(has_flow_control), JoinSet::new());
+        for (target, delivered) in system.nodes().ended_sessions.backlogs_of(session.peer()) {
+            if let Some(to) = system.nodes().exported(target) {
+                backlogs.begin(target);
+                waits.spawn(async move {
+                    delivered.wait().await;
+                    find_room(to).await
+                });
+            }
+        }
+        Self {
+            answer: Arc::clone(&session) as Arc<dyn Answer>,
+            session,
+            system,
+            last_target: None,
+            backlogs,
+            waits,
+            has_parked: false,
+            refused: RefusedCasts::default(),
+            dead_letters: LogLimiter::new(),
+        }
+    }
+
+    /// Delivers, parks or refuses a request.
+    #[inline]
+    pub(super) fn handle_request(&mut self, head: &RequestHead, body: &Body) {
+        if head.request == 0 {
+            self.backlogs.count_cast(body.as_bytes().len());
+        }
+        if (self.last_target.as_ref()).is_none_or(|(target, _)| *target != head.target) {
+            if self.backlogs.has(head.target) {
+                return self.handle_refusal(head, body, Refusal::Full);
+            }
+            let to = self.system.nodes().exported(head.target);
+            self.last_target = to.map(|to| (head.target, to));
+        }
+        let delivered = match &self.last_target {
+            Some((_, to)) => self.deliver(&**to, head, body, None),
+            None => Err(Refusal::Gone),
+        };
+        if let Err(refusal) = delivered {
+            self.handle_refusal(head, body, refusal);
+        }
+    }
+
+    /// Lets go of the actor of the last request, which may have ended.
+    pub(super) fn forget_target(&mut self) {
+        self.last_target = None;
+    }
+
+    pub(super) fn has_backlog(&self) -> bool {
+        !self.waits.is_empty()
+    }
+
+    /// Returns whether a message was parked since this was last asked.
+    pub(super) fn take_has_parked(&mut self) -> bool {
+        std::mem::take(&mut self.has_parked)
+    }
+
+    /// Waits for room for any backlog. `None` when there is no backlog.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any point.
+    pub(super) async fn next_room(&mut self) -> Option<FoundRoom> {
+        // A task fails only when its runtime ends.
+        self.waits.join_next().await?.ok()
+    }
+
+    /// Serves the backlogs whose mailboxes have room now.
+    pub(super) fn use_rooms(&mut self) {
+        for _ in 0..self.waits.len() {
+            let Some(Ok(found)) = self.waits.try_join_next() else {
+                return;
+            };
+            self.use_room(found);
+        }
+    }
+
+    /// Delivers the backlog of an actor, until its mailbox is full again.
+    pub(super) fn use_room(&mut self, FoundRoom { to, room }: FoundRoom) {
+        let (target, now, mut room) = (to.number(), now(), Some(room));
+        for _ in 0..MESSAGES_AT_ONCE_MAX {
+            let Some((head, archive)) = self.backlogs.first(now, target) else {
+                return self.backlogs.end(target);
+            };
+            let body = Body::from_buf(archive);
+            let delivered = match head.timeout {
+                Some(Duration::ZERO) => Err(Refusal::Expired),
+                _ => self.deliver(&*to, &head, &body, room.take().as_ref()),
+            };
+            match delivered {
+                Ok(()) => {}
+                Err(Refusal::Full) => break,
+                Err(refusal) => self.refuse(&head, refusal),
+            }
+            self.backlogs.pop(now, target);
+        }
+        self.wait_for_room(to);
+    }
+
+    /// Sends the credits and refusals that are due.
+    pub(super) fn send_answers(&mut self) {
+        if self.has_backlog() {
+            for head in self.backlogs.expire(now()) {
+                self.refuse(&head, Refusal::Expired);
+            }
+        }
+        let credits = self.backlogs.take_credits();
+        if !self.session.is_open() {
+            return (self.refused.take()).for_each(|refused| self.log_untold(&refused));
+        }
+        for credit in credits {
+            self.session.send_frame(&credit.to_frame());
+        }
+        if !self.refused.is_empty() && self.session.outgoing().waiting_bytes() < REFUSALS_WAIT_FROM
+        {
+            for refused in self.refused.take() {
+                self.session.send_frame(&Frame::Refusal(refused));
+            }
+        }
+    }
+
+    /// Refuses all messages that wait.
+    pub(super) fn refuse_backlogs(&mut self, refusal: &Refusal) {
+        self.waits = JoinSet::new();
+        let now = now();
+        for target in self.backlogs.targets() {
+            while let Some((head, _)) = self.backlogs.first(now, target) {
+                self.refuse(&head, refusal.clone());
+                self.backlogs.pop(now, target);
+            }
+            self.backlogs.end(target);
+        }
+        // These messages have earned no further ones.
+        self.backlogs.take_credits();
+        self.send_answers();
+    }
+
+    /// Delivers the backlogs of a session that has ended in order, in a task of their own. Those of
+    /// a lost session are dropped, because their senders may have gone on over another session.
+    pub(super) fn end(mut self, is_orderly: bool) {
+        let (system, targets) = (self.system.clone(), self.backlogs.targets());
+        let (ended, peer) = (&system.nodes().ended_sessions, self.session.peer());
+        let kept = (is_orderly && !targets.is_empty())
+            .then(|| ended.keep(peer, &targets, self.backlogs.bytes()));
+        let Some(mut kept) = kept.flatten() else {
+            return self.refuse_backlogs(&Refusal::Full);
+        };
+        tokio::spawn(system.receiving(async move {
+            while let Some(found) = self.next_room().await {
+                let target = found.to.number();
+                self.use_room(found);
+                self.send_answers();
+                if !self.backlogs.has(target) {
+                    kept.delivered(target);
+                }
+            }
+        }));
+    }
+
+    /// Reports casts that the peer did not handle: their senders went on when they were sent.
+    pub(super) fn log_dead_letter(&self, refused: &Refused) {
+        self.log_lost(refused, "a cast to another node was not handled");
+    }
+
+    #[cold]
+    fn handle_refusal(&mut self, head: &RequestHead, body: &Body, refusal: Refusal) {
+        let answered = match refusal {
+            // A probe enters no mailbox, so it does not wait behind a backlog.
+            _ if head.id == probe::ID => self.answer_probe(head, body),
+            Refusal::Full => self.park(head, body),
+            refusal => Err(refusal),
+        };
+        if let Err(refusal) = answered {
+            self.refuse(head, refusal);
+        }
+    }
+
+    fn answer_probe(&self, head: &RequestHead, body: &Body) -> Result<(), Refusal> {
+        let to = self.system.nodes().exported(head.target);
+        let (actor, id) = (
+            to.ok_or(Refusal::Gone)?.to_header(),
+            RequestId(head.request),
+        );
+        probe::answer(actor, id, head.shape, head.timeout, body, &self.answer)
+    }
+
+    fn park(&mut self, head: &RequestHead, body: &Body) -> Result<(), Refusal> {
+        let to = self.last_target.take();
+        match (self.backlogs.park(now(), head, body.as_bytes()), to) {
+            (Parked::No, _) => return Err(Refusal::Full),
+            (Parked::First, Some((_, to))) => self.wait_for_room(to),
+            _ => {}
+        }
+        self.has_parked = true;
+        Ok(())
+    }
+
+    fn wait_for_room(&mut self, to: Arc<dyn Endpoint>) {
+        metrics::found_full(to.wire_name());
+        self.waits.spawn(find_room(to));
+    }
+
+    #[inline]
+    fn deliver(
+        &self,
+        to: &dyn Endpoint,
+        head: &RequestHead,
+        body: &Body,
+        room: Option<&Room>,
+    ) -> Result<(), Refusal> {
+        let port = (head.request > 0)
+            .then(|| RemotePort::new(Arc::clone(&self.answer), RequestId(head.request)));
+        let head = MessageHead {
+            target: head.target,
+            id: head.id,
+            shape: head.shape,
+            token: FencingToken {
+                singleton: head.singleton,
+                epoch: head.epoch,
+            },
+            deadline: head.timeout,
+            trace: head.trace,
+        };
+        to.deliver(&head, body, port, room)
+    }
+
+    /// Refuses a call at once, and a cast together with others.
+    fn refuse(&mut self, head: &RequestHead, refusal: Refusal) {
+        let failure = Failure::Refused(refusal);
+        let refused = convert::refused(head.request, head.target, head.id, &failure);
+        if head.request == 0 {
+            if !self.refused.add(&refused) {
+                self.log_untold(&refused);
+            }
+        } else if self.session.is_open() {
+            self.session.send_frame(&Frame::Refusal(refused));
+        }
+    }
+
+    /// Reports casts of the peer whose refusal cannot be sent.
+    fn log_untold(&self, refused: &Refused) {
+        let message = "a cast from another node was not handled, and that node cannot be told";
+        self.log_lost(refused, message);
+    }
+
+    fn log_lost(&self, refused: &Refused, message: &str) {
+        let casts = RefusedCasts::count_of(refused);
+        metrics::lost_many(metrics::REMOTE, convert::failure(refused).label(), casts);
+        if let Some(last_10s) = self.dead_letters.count() {
+            tracing::warn!(
+                target: "quorate::dead_letter",
+                last_10s,
+                casts,
+                peer = %self.session.peer(),
+                actor = refused.target,
+                message_id = format_args!("{:016x}", refused.id),
+                why = convert::describe(refused),
+                "{message}"
+            );
+        }
+    }
+}
+
+async fn find_room(to: Arc<dyn Endpoint>) -> FoundRoom {
+    let room = Arc::clone(&to).wait_for_room().await;
+    FoundRoom { to, room }
+}
+
+/// Returns the time of the clock by which the deadlines in mailboxes pass.
+fn now() -> Instant {
+    tokio::time::Instant::now().into_std()
+}

@@ -1,0 +1,90 @@
+//! [`EndedSessions`]: the backlogs that a system still delivers after their sessions have ended.
+//!
+//! It bounds their memory. It also lets a later session of the same node wait behind them, so that
+//! the messages of one sender keep their order.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+
+use crate::id::NodeId;
+
+/// The most bytes that all ended sessions of a system keep.
+const BYTES_MAX: usize = 256 << 20;
+/// The bytes that a session counts for beside its messages.
+const SESSION_BYTES: usize = 16 << 10;
+
+/// The end of a backlog's delivery.
+#[derive(Clone)]
+pub(super) struct Delivered(watch::Receiver<()>);
+
+impl Delivered {
+    pub(super) async fn wait(mut self) {
+        // Nothing is ever sent: the sender is dropped.
+        let _ = self.0.changed().await;
+    }
+}
+
+/// The ended sessions of one system that have backlogs.
+pub(super) struct EndedSessions {
+    bytes: Arc<Semaphore>,
+    /// The last backlog of each node for each target.
+    backlogs: Mutex<HashMap<NodeId, BTreeMap<u64, Delivered>>>,
+}
+
+/// The backlogs of one ended session.
+pub(super) struct Kept {
+    backlogs: BTreeMap<u64, watch::Sender<()>>,
+    _bytes: OwnedSemaphorePermit,
+}
+
+impl Kept {
+    /// Notes that the backlog of this actor is empty.
+    pub(super) fn delivered(&mut self, target: u64) {
+        self.backlogs.remove(&target);
+    }
+}
+
+impl Default for EndedSessions {
+    fn default() -> Self {
+        Self {
+            bytes: Arc::new(Semaphore::new(BYTES_MAX)),
+            backlogs: Mutex::default(),
+        }
+    }
+}
+
+impl EndedSessions {
+    /// Enters the backlogs of a session with this node. `None` when there is no room for them.
+    pub(super) fn keep(&self, node: &NodeId, targets: &[u64], bytes: usize) -> Option<Kept> {
+        let bytes = u32::try_from(SESSION_BYTES + bytes).ok()?;
+        let bytes = Arc::clone(&self.bytes).try_acquire_many_owned(bytes).ok()?;
+        let mut waiting = self.waiting();
+        let of_node = waiting.entry(node.clone()).or_default();
+        let enter = |target: &u64| {
+            let (sender, receiver) = watch::channel(());
+            of_node.insert(*target, Delivered(receiver));
+            (*target, sender)
+        };
+        Some(Kept {
+            backlogs: targets.iter().map(enter).collect(),
+            _bytes: bytes,
+        })
+    }
+
+    /// Returns the actors for which earlier messages of this node still wait.
+    pub(super) fn backlogs_of(&self, node: &NodeId) -> BTreeMap<u64, Delivered> {
+        self.waiting().get(node).cloned().unwrap_or_default()
+    }
+
+    /// Locks the table, and removes the backlogs that were delivered.
+    fn waiting(&self) -> MutexGuard<'_, HashMap<NodeId, BTreeMap<u64, Delivered>>> {
+        let mut waiting = self.backlogs.lock().unwrap_or_else(PoisonError::into_inner);
+        waiting.retain(|_, of_node| {
+            of_node.retain(|_, delivered| delivered.0.has_changed().is_ok());
+            !of_node.is_empty()
+        });
+        waiting
+    }
+}
