@@ -119,6 +119,9 @@ impl System {
     /// Stops all actors in the reverse order of their start, each within its own shutdown timeout.
     /// Waits until they have ended.
     ///
+    /// Then waits until other nodes have read the last casts and replies of this system, for at
+    /// most 6 s. A node that has not confirmed that is named in a warning.
+    ///
     /// # Errors
     /// [`Error::Stuck`] names the actors whose handlers do not yield. All others have ended.
     ///
@@ -145,7 +148,13 @@ impl System {
     /// In a handler of one of the system's actors, this begins the shutdown and returns at once.
     /// The report then lists only that actor, as stuck.
     pub async fn shutdown_report(&self) -> ShutdownReport {
-        Root::of(self).shut_down().await
+        let root = Root::of(self);
+        let report = root.shut_down().await;
+        // The sessions end after the last actor, so an actor cannot wait for them.
+        if root.current_actor().is_none() {
+            self.flush_sessions().await;
+        }
+        report
     }
 
     /// Returns whether a [`shutdown`](Self::shutdown) has begun.

@@ -36,8 +36,3 @@ pub use crate::message::{
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };
-
-/// Waits until the sessions of a system that has shut down have written their last frames.
-pub async fn flush_sessions(system: &crate::actor::system::System) {
-    system.nodes().flushed().await;
-}

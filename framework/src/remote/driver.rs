@@ -9,7 +9,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Instant;
 
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, ReadHalf};
+use tokio::task::JoinHandle;
 
 use super::handshake::Features;
 use super::incoming::Incoming;
@@ -41,7 +42,10 @@ pub(crate) fn open<P: Send + 'static>(
         let _closes = CloseOnDrop(Arc::clone(&session));
         let connected = tokio::select! {
             connected = connection => connected,
-            () = session.until_flushed() => Err(io::ErrorKind::TimedOut.into()),
+            () = session.until_flushed() => {
+                log_unconfirmed(&session);
+                Err(io::ErrorKind::TimedOut.into())
+            }
         };
         let attached = connected.and_then(|(mut connection, features)| {
             session.set_features(features);
@@ -88,24 +92,62 @@ async fn drive(
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();
     root.monitor(Watcher::new(monitor, move |_| watcher.end_with_system()));
-    let mut reader = Reader::new(session, system.clone(), incoming, features.has_flow_control);
+    let mut reader = Reader::new(
+        Arc::clone(&session),
+        system.clone(),
+        incoming,
+        features.has_flow_control,
+    );
     let _demonitors = DemonitorOnDrop(system.clone(), monitor);
-    let mut reading = system.receiving(reader.read(reading)).await;
+    let reading = system.receiving(reader.read(reading)).await;
     reader.end();
-    // Reads and drops what the peer still sends. A socket that is closed with unread bytes resets
-    // the connection, and the peer would not see the goodbye.
-    let drain = async {
-        // An array would be a part of each session's task, however long the session lasts.
-        let mut scratch = vec![0; 4096];
-        while reading
-            .read(&mut scratch)
-            .await
-            .is_ok_and(|count| count > 0)
-        {}
+    let is_confirmed = tokio::select! {
+        is_confirmed = flush(reading, writer) => is_confirmed,
+        () = session.until_flushed() => false,
     };
-    let _ = tokio::time::timeout(FLUSH_TIMEOUT, drain).await;
-    // The writer has a timeout of its own. Had it panicked, the panic hook would have reported it.
-    let _ = writer.await;
+    if !is_confirmed {
+        log_unconfirmed(&session);
+    }
+}
+
+/// Waits for the writer, and returns whether the peer has closed its half of the connection too,
+/// which it does when it has read the goodbye.
+///
+/// Reads and drops what the peer still sends. A socket that is closed with unread bytes resets the
+/// connection, and the peer would not see the last frames.
+async fn flush(mut reading: ReadHalf<Connection>, mut writer: JoinHandle<()>) -> bool {
+    // An array would be a part of each session's task, however long the session lasts.
+    let mut scratch = vec![0; 4096];
+    let mut is_written = false;
+    let is_confirmed = loop {
+        tokio::select! {
+            biased;
+            read = reading.read(&mut scratch) => match read {
+                Ok(1..) => {}
+                end => break end.is_ok(),
+            },
+            // Had the writer panicked, the panic hook would have reported it.
+            _ = &mut writer, if !is_written => is_written = true,
+            () = tokio::time::sleep(FLUSH_TIMEOUT), if is_written => break false,
+        }
+    };
+    if !is_written {
+        let _ = writer.await;
+    }
+    is_confirmed
+}
+
+/// Reports the last messages of a session that this end has closed. After any other end, callers
+/// and monitors learn that the node is down.
+fn log_unconfirmed(session: &OpenSession) {
+    if session.has_closed_itself() {
+        let unwritten_bytes = session.outgoing().waiting_bytes();
+        tracing::warn!(
+            target: "quorate::remote", peer = %session.peer(), unwritten_bytes,
+            "the other node did not confirm the end of a session in time, so the last casts and \
+             replies to it may be lost; check that node and the network"
+        );
+    }
 }
 
 struct CloseOnDrop(Arc<OpenSession>);

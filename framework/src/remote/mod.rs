@@ -119,7 +119,7 @@ pub use self::connect::{ConnectError, ConnectOptions};
 pub use self::handshake::HelloError;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};
 pub use self::node_table::{NodeFinder, SESSIONS_MAX};
-pub use self::open_session::FLUSH_TIMEOUT;
+pub use self::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
 pub use self::peer_check::{PeerCheck, PeerInfo};
 #[allow(deprecated)]

@@ -19,6 +19,7 @@ use super::driver;
 use super::ended_sessions::EndedSessions;
 use super::handshake::Features;
 use super::number_map::NumberMap;
+use super::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
 use super::refs::Resolvers;
 use super::session::Heartbeat;
 use super::session_link::SessionLink;
@@ -128,11 +129,6 @@ impl NodeTable {
     /// Returns how long a session may poll for its next frame.
     pub(super) fn busy_poll(&self) -> Duration {
         self.busy_poll.get().copied().unwrap_or(BUSY_POLL)
-    }
-
-    /// Waits until all sessions have ended and have written their last frames.
-    pub(crate) async fn flushed(&self) {
-        self.drivers.closed().await;
     }
 
     /// Notes a session, which refs to its node may use while it is open.
@@ -257,6 +253,20 @@ impl System {
         self.node_table()
             .downcast_ref()
             .expect("`SystemBuilder::start` has made the table")
+    }
+
+    /// Waits until the sessions of a system that has ended have delivered their last frames.
+    pub(crate) async fn flush_sessions(&self) {
+        let drivers = self.nodes().drivers.clone();
+        if drivers.is_closed() {
+            return;
+        }
+        // Each session has a timeout of its own, but one may still be connecting. The wait is a
+        // task, because the caller may have no timers.
+        let flushed = self.runtime().spawn(async move {
+            tokio::time::timeout(CLOSE_TIMEOUT + FLUSH_TIMEOUT, drivers.closed()).await
+        });
+        let _ = flushed.await;
     }
 
     /// Says how to reach the nodes of a cluster by their names. Then a ref to an actor on a third

@@ -32,8 +32,11 @@ use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
 
-/// The longest time for writing the last frames of a session.
+/// The longest time for which an end waits for a silent peer after its last frame. After a failure,
+/// it is also the longest time for writing the last frames.
 pub const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+/// The longest time for delivering the last frames of a session that this end closes in order.
+pub const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The longest archive that is written straight into the batch. That takes some microseconds.
 const IN_BATCH_BYTES_MAX: usize = 4 * BATCH_BYTES;
@@ -158,10 +161,22 @@ impl OpenSession {
         }
     }
 
+    /// Returns whether this end has closed the session in order, and so owes the peer the messages
+    /// that it has accepted.
+    pub(super) fn has_closed_itself(&self) -> bool {
+        let reason = self.ended.borrow();
+        matches!(*reason, Some(CloseReason::Closed | CloseReason::Shutdown))
+    }
+
     /// Waits until the session has ended and the time for its last frames has passed.
     pub(super) async fn until_flushed(&self) {
         self.until_closed().await;
-        tokio::time::sleep(FLUSH_TIMEOUT).await;
+        let timeout = if self.has_closed_itself() {
+            CLOSE_TIMEOUT
+        } else {
+            FLUSH_TIMEOUT
+        };
+        tokio::time::sleep(timeout).await;
     }
 
     /// Returns whether the session has ended, because either end has closed it in order.

@@ -183,7 +183,12 @@ impl Peer {
         self.link.session().ready().await;
     }
 
-    /// Ends the session. Messages that were sent before are still written, for at most a second.
+    /// Ends the session. Casts and replies that were sent before are still delivered, and a warning
+    /// is logged if the other node does not confirm that within
+    /// [`CLOSE_TIMEOUT`](super::CLOSE_TIMEOUT). Dropping the last `Peer` and ref does the same.
+    ///
+    /// This does not wait. A program awaits [`System::shutdown`](crate::System::shutdown) before it
+    /// ends, which does.
     pub fn close(&self) {
         self.link.session().close(CloseReason::Closed);
     }

@@ -24,8 +24,7 @@ use tokio::sync::Notify;
 use tokio::task::coop;
 
 use super::large_writes::{LargeWrites, SMALL_WRITE_BYTES};
-use super::open_session::{FLUSH_TIMEOUT, OpenSession};
-use super::session::CloseReason;
+use super::open_session::OpenSession;
 use super::socket::Connection;
 
 /// Fewer calls than this do not pay for a write of their own.
@@ -122,7 +121,7 @@ impl Writer {
         }
     }
 
-    /// Writes until the session has ended, and then what is left, for at most [`FLUSH_TIMEOUT`].
+    /// Writes until the session has ended, and then what is left, for as long as that may take.
     pub(super) async fn run(&self, session: &OpenSession, connection: WriteHalf<Connection>) {
         *self.half() = Some(Half {
             connection,
@@ -136,7 +135,10 @@ impl Writer {
                 queue_again().await;
             }
         }
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, self.write_rest(session)).await;
+        tokio::select! {
+            () = self.write_rest(session) => {}
+            () = session.until_flushed() => {}
+        }
         self.close();
     }
 
@@ -152,8 +154,8 @@ impl Writer {
             tracing::debug!(
                 target: "quorate::remote", peer = %session.peer(), %error, "a write failed"
             );
+            // The reader ends the session, after the frames that have arrived.
             self.close();
-            session.close(CloseReason::Disconnected);
             return None;
         }
         self.may_write.store(written.is_ready(), Ordering::Relaxed);

@@ -45,8 +45,6 @@ const LEASE: &str = "lease";
 pub(super) const APP: &str = "app";
 /// Time limit for a region to release what a dead process held. It exceeds every default lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time limit for the last frames of a node that leaves.
-const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The placement weight of a node that can run singletons.
 const WEIGHT: u32 = 100;
 
@@ -370,11 +368,7 @@ impl NodeRuntime {
             replica.shutdown().await;
         }
         drop(self.lease.shutdown().await);
-        let stopped = self.app.shutdown().await;
-        // If the process ended now, other nodes would miss the last replies, and the goodbyes.
-        let flushed = quorate::__private::flush_sessions(&self.app);
-        let _ = tokio::time::timeout(FLUSH_TIMEOUT, flushed).await;
-        stopped
+        self.app.shutdown().await
     }
 }
 

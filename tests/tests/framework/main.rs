@@ -41,6 +41,7 @@ pub mod remote;
 mod remote_busy_poll;
 pub mod remote_deadlocks;
 mod remote_flow;
+mod remote_flush;
 pub mod remote_frames;
 pub mod remote_goodbye;
 pub mod remote_handshake;
