@@ -49,6 +49,12 @@
 //! While calls or replies follow each other within [`BUSY_POLL`], a session polls its socket, and
 //! its worker does not sleep. [`System::set_busy_poll`](crate::System::set_busy_poll) ends that.
 //!
+//! # Virtual time
+//!
+//! The heartbeat of a session goes by the real clock, so tokio's paused clock passes beside an open
+//! session and does not end it. But that clock does not wait for sockets: a call to another node
+//! may reach its deadline before its reply comes. Test such calls in real time.
+//!
 //! # Security
 //!
 //! With the feature `tls`, both ends prove their identity by certificates, and all traffic is

@@ -77,7 +77,8 @@ impl Reader {
     pub(super) async fn read(&mut self, mut reading: ReadHalf<Connection>) -> ReadHalf<Connection> {
         let session = Arc::clone(&self.session);
         let mut changed = std::pin::pin!(session.changed.notified());
-        let mut pulse = std::pin::pin!(tokio::time::sleep_until(self.next_deadline()));
+        let mut planned = self.next_deadline();
+        let mut pulse = std::pin::pin!(sleep_until(planned));
         let (mut busy_poll, mut polls_until) = (BusyPoll::default(), None);
         while session.is_open() {
             // Between two frames, so that each call that was read has its refusal.
@@ -124,19 +125,22 @@ impl Reader {
                     }
                     // An answered ping brings the next one forward. A timer that is much too early
                     // is replaced: after a reset, tokio would still wake the thread for it.
-                    let (deadline, planned) = (self.next_deadline(), pulse.deadline());
+                    let deadline = self.next_deadline();
                     if deadline < planned || deadline > planned + PULSE_EARLY_MAX {
-                        pulse.set(tokio::time::sleep_until(deadline));
+                        planned = deadline;
+                        pulse.set(sleep_until(planned));
                     }
                 }
                 () = &mut changed => {
                     changed.set(session.changed.notified());
-                    pulse.as_mut().reset(self.next_deadline());
+                    planned = self.next_deadline();
+                    pulse.set(sleep_until(planned));
                 }
                 () = &mut pulse => {
                     self.check_heartbeat();
                     self.delivery.send_answers();
-                    pulse.as_mut().reset(self.next_deadline());
+                    planned = self.next_deadline();
+                    pulse.set(sleep_until(planned));
                 }
                 Some(room) = self.delivery.next_room(), if self.delivery.has_backlog() => {
                     self.delivery.use_room(room);
@@ -217,8 +221,8 @@ impl Reader {
         });
     }
 
-    fn next_deadline(&self) -> tokio::time::Instant {
-        self.session.session().next_deadline().into()
+    fn next_deadline(&self) -> Instant {
+        self.session.session().next_deadline()
     }
 
     fn check_heartbeat(&mut self) {
@@ -303,4 +307,10 @@ impl Reader {
             }));
         }
     }
+}
+
+/// Returns a timer for an instant of the real clock, by which the heartbeat goes. A paused clock of
+/// tokio may be far ahead of that instant, and a timer at the instant itself would be due for ever.
+fn sleep_until(deadline: Instant) -> tokio::time::Sleep {
+    tokio::time::sleep(deadline.saturating_duration_since(Instant::now()))
 }

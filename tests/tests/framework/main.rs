@@ -51,6 +51,7 @@ pub mod remote_lease;
 pub mod remote_limits;
 pub mod remote_log;
 pub mod remote_nodes;
+mod remote_paused;
 pub mod remote_random;
 mod remote_refs;
 mod remote_refusals;
