@@ -387,6 +387,22 @@ async fn the_packed_bytes_never_change_and_those_of_later_releases_are_kept() {
     assert!(refused.to_string().contains("later release"));
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_operator_can_list_and_cancel_the_reminders_of_a_stored_state() {
+    let world = World::new();
+    let bell = world.bell(&[("err", 1), ("b", 60)]).await;
+    assert_eq!(bell.count().await, Ok(Ok(1)));
+    assert_eq!(world.pass(4).await, "err@1 err@3");
+    let stored = world.stored().await.unwrap();
+    let facts = stored.reminder_facts();
+    let failures: Vec<_> = facts.iter().map(|it| (&*it.name, it.failures)).collect();
+    assert_eq!(failures, [("err", 2), ("b", 0)]);
+
+    let rest = stored.without_reminder("err").unwrap();
+    assert_eq!(rest.reminder_facts(), facts[1..]);
+    assert_eq!(rest.without_reminder("b"), Some(StoredState::of(&1u8)));
+}
+
 proptest! {
     #[test]
     fn damaged_bytes_never_panic_and_pass_through_a_store_unchanged(

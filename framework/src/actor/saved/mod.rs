@@ -6,10 +6,12 @@
 //! reminders        messages that an actor saves for itself, and their delivery
 //! requests         the keys and replies of calls that may be repeated
 //! packed           the bytes of a state with reminders and requests
+//! facts            the reminders of a stored state, for operators
 //! view             a state as JSON text
 //! ```
 
 mod clock;
+mod facts;
 mod packed;
 pub(crate) mod reminders;
 mod requests;
@@ -21,6 +23,7 @@ mod view;
 use std::fmt;
 
 pub use self::clock::{ClockFuture, WallClock};
+pub use self::facts::ReminderFacts;
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 use self::storage::Change;

@@ -8,10 +8,14 @@
 //! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
 //!            method:bytes shape:u64 arguments:bytes                     one reminder
 //! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
+//! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
 //! A change that this release must not ignore needs another version: the actor then does not start.
+//!
+//! An entry of tag 3 belongs to the reminder with its number and time. An earlier release keeps the
+//! entry when it changes that reminder, so an entry that fits no reminder is dropped.
 
 use std::time::{Duration, SystemTime};
 
@@ -23,6 +27,7 @@ use crate::message::shape;
 const VERSION: u8 = 1;
 const REMINDER_TAG: u8 = 1;
 const REQUEST_TAG: u8 = 2;
+const UNFINISHED_TAG: u8 = 3;
 
 /// All that an actor has saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,6 +56,16 @@ pub(super) struct Reminder {
     pub(super) is_stuck: bool,
     pub(super) name: String,
     pub(super) message: SavedMessage,
+    pub(super) unfinished: Option<Unfinished>,
+}
+
+/// The attempts in a row that were saved before they began, and whose end was not saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Unfinished {
+    /// Includes an attempt that still runs.
+    pub(super) attempts: u32,
+    /// The time before which no further attempt begins.
+    pub(super) retry_at: u64,
 }
 
 /// The message of a reminder. It does not name the actor's type, which may be renamed.
@@ -88,8 +103,12 @@ impl Extras {
     fn encode(&self) -> Vec<u8> {
         let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
         let requests = self.requests.0.iter().map(|it| (REQUEST_TAG, it.encode()));
+        let unfinished = self.reminders.iter();
+        let unfinished =
+            unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
         let mut out = vec![VERSION];
         for (tag, content) in reminders
+            .chain(unfinished)
             .chain(requests)
             .chain(self.unknown.iter().cloned())
         {
@@ -105,14 +124,44 @@ impl Extras {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
                 (REQUEST_TAG, content) => extras.requests.0.push(SavedRequest::decode(content)?),
+                (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
         }
         Some(extras)
     }
+
+    /// Adds an entry to its reminder. Every release writes the reminders before such entries.
+    fn decode_unfinished(&mut self, bytes: &[u8]) -> Option<()> {
+        let mut input = Input(bytes);
+        let number = u64::from_le_bytes(input.array()?);
+        let due = u64::from_le_bytes(input.array()?);
+        let unfinished = Unfinished {
+            attempts: u32::from_le_bytes(input.array()?),
+            retry_at: u64::from_le_bytes(input.array()?),
+        };
+        let mut reminders = self.reminders.iter_mut();
+        if let Some(reminder) = reminders.find(|it| (it.number, it.due) == (number, due)) {
+            reminder.unfinished = Some(unfinished);
+        }
+        input.0.is_empty().then_some(())
+    }
 }
 
 impl Reminder {
+    /// Returns the time before which no attempt begins.
+    pub(super) fn next_attempt(&self) -> u64 {
+        self.unfinished.map_or(self.due, |it| it.retry_at)
+    }
+
+    fn encode_unfinished(&self) -> Option<Vec<u8>> {
+        let unfinished = self.unfinished?;
+        let mut out = [self.number, self.due].map(u64::to_le_bytes).concat();
+        out.extend(unfinished.attempts.to_le_bytes());
+        out.extend(unfinished.retry_at.to_le_bytes());
+        Some(out)
+    }
+
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         out.extend(self.number.to_le_bytes());
@@ -137,6 +186,7 @@ impl Reminder {
                 method: input.text()?,
                 arguments: owned(input.state()?),
             },
+            unfinished: None,
         };
         input.0.is_empty().then_some(reminder)
     }
@@ -191,9 +241,10 @@ impl StoredState {
 
     /// Returns the name, the method, the time and the number of failures of each reminder.
     pub fn reminders(&self) -> Vec<(String, String, SystemTime, u32)> {
-        let reminders = self.extras().unwrap_or_default().reminders.into_iter();
-        let parts = |it: Reminder| (it.name, it.message.method, time_of(it.due), it.failures);
-        reminders.map(parts).collect()
+        let facts = self.reminder_facts().into_iter();
+        facts
+            .map(|it| (it.name, it.method, it.due, it.failures))
+            .collect()
     }
 
     /// Describes each reminder whose message the actor could not read at the last attempt.
@@ -243,7 +294,7 @@ impl StoredState {
         self.shape == Self::PACKED_SHAPE
     }
 
-    fn extras(&self) -> Option<Extras> {
+    pub(super) fn extras(&self) -> Option<Extras> {
         Extras::decode(self.split()?.1)
     }
 

@@ -188,6 +188,7 @@ impl Change {
                     is_stuck: false,
                     name,
                     message,
+                    unfinished: None,
                 });
             }
             Self::Cancel(name) => reminders.retain(|it| it.name != name),
