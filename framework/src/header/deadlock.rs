@@ -17,6 +17,7 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use crate::header::exit::log_failure;
 use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
 
@@ -31,7 +32,8 @@ pub(crate) const VISITED_MAX: usize = 256;
 pub struct WaitStep {
     /// The called actor, by its id in its own process.
     pub actor: ActorId,
-    /// The actor's registered name, its id under its supervisor, or the name of its type.
+    /// The actor's registered name, its id under its supervisor, or the name of its type. A keyed
+    /// actor has its name and its key, as in `carts["ann"]`.
     pub name: Arc<str>,
     /// The called method.
     pub method: &'static str,
@@ -144,11 +146,26 @@ impl WaitEdge {
             from = edge.local_target().filter(|_| edge.is_open(from))?;
             steps.push(WaitStep {
                 actor: from.id,
-                name: from.shared_name(),
+                name: step_name(from),
                 method: edge.method,
             });
         }
         Some(steps.into())
+    }
+
+    /// Logs the cycle that has ended this call. The caller of a method may never see the error: a
+    /// reminder has none, and a handler may drop it.
+    #[cold]
+    pub(crate) fn log_cycle(&self, cycle: &[WaitStep]) {
+        let steps: Vec<_> = cycle.iter().map(WaitStep::to_string).collect();
+        let circle = steps.join(" -> ");
+        log_failure!(
+            &self.from,
+            WARN,
+            "a call has timed out in a circle of actors that wait for each other; make one of \
+             these calls a cast",
+            %circle
+        );
     }
 
     /// Searches breadth first for a path back to where this edge begins. Holds one lock at a time.
@@ -173,6 +190,15 @@ impl WaitEdge {
             }
         }
         None
+    }
+}
+
+/// Returns the [name](WaitStep::name) of an actor in a cycle.
+pub(crate) fn step_name(actor: &Header) -> Arc<str> {
+    let log = actor.lease().and_then(|lease| lease.log.as_deref());
+    match log.and_then(|log| Some((log.shared.name(), log.key.as_deref()?))) {
+        Some((name, key)) => format!("{name}[{key:?}]").into(),
+        None => actor.shared_name(),
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::Refusal;
 use crate::actor::request::node_link::{Answer, MessageHead, RemoteActor, RequestId};
-use crate::header::deadlock::{Callee, Edge, VISITED_MAX, WaitStep, open_edges};
+use crate::header::deadlock::{Callee, Edge, VISITED_MAX, WaitStep, open_edges, step_name};
 use crate::header::{Header, HeaderRef};
 use crate::id::{ActorId, random};
 use crate::lease::fencing::FencingToken;
@@ -148,7 +148,7 @@ impl WaitProbe {
                 is_found = self.follow(actor, &edge, deadline).await;
             }
             if is_found {
-                let name = actor.name().to_owned();
+                let name = step_name(actor).to_string();
                 self.steps.push((actor.id.as_u64(), name, method));
             }
         })

@@ -144,8 +144,12 @@ impl<'a, M: Method> Queued<'a, M> {
                         return Poll::Ready(result);
                     }
                     self.forget();
-                    let cycle = self.wait_edge.take().and_then(|edge| edge.cycle());
+                    let edge = self.wait_edge.take();
+                    let cycle = edge.as_ref().and_then(WaitEdge::cycle);
                     let cycle = cycle.or_else(|| self.timer.take()?.into_cycle());
+                    if let (Some(edge), Some(cycle)) = (edge, &cycle) {
+                        edge.log_cycle(cycle);
+                    }
                     return Poll::Ready(Err(
                         cycle.map_or(CallError::Timeout, |chain| CallError::Deadlock { chain })
                     ));

@@ -4,6 +4,7 @@
 //! store, clock     the stores, and their time
 //! saving, storage  one write; the contents that an incarnation knows to be saved
 //! reminders        messages that an actor saves for itself, and their delivery
+//! pauses           the time between two attempts of a reminder
 //! requests         the keys and replies of calls that may be repeated
 //! packed           the bytes of a state with reminders and requests
 //! facts            the reminders of a stored state, for operators
@@ -13,6 +14,7 @@
 mod clock;
 mod facts;
 mod packed;
+mod pauses;
 pub(crate) mod reminders;
 mod requests;
 mod saving;

@@ -8,10 +8,11 @@ use std::pin::pin;
 use std::time::{Duration, SystemTime};
 
 use rkyv::util::AlignedVec;
+use tokio::time::Instant;
 
 use super::packed::{Reminder, SavedMessage};
 use super::storage::Change;
-use super::{SaveError, Saving, StoredState};
+use super::{SaveError, Saving, StoredState, pauses};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
@@ -35,7 +36,7 @@ impl<A: Actor> Context<A> {
     ///
     /// - **At least once.** The reminder is removed when its handler has returned, or by
     ///   [`Saving::done`]. If the handler panics or returns `Err`, the reminder comes again: after
-    ///   2 s, then twice as late each time, at most an hour apart.
+    ///   2 s, then twice as late each time, at most an hour apart. These pauses have jitter.
     /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
     ///   one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or has changed its arguments, the
@@ -143,6 +144,7 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
         return;
     };
     (storage.serving, storage.handler_error) = (Some(reminder.number), None);
+    let began = Instant::now();
     // A panic waits until the later time is saved. Otherwise each restart would panic at once.
     let was_read = {
         let mut handler = pin!(handle(actor, cx, &reminder.message));
@@ -155,7 +157,9 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
     } else {
         let is_stuck = was_read == Ok(false);
         log_failed(cx.header(), &reminder, is_stuck, error.as_deref());
-        Change::Postpone { is_stuck }
+        let is_leased = cx.header().lease().is_some();
+        let pause = pauses::after_failure(reminder.failures, began.elapsed(), is_leased);
+        Change::Postpone { pause, is_stuck }
     };
     let is_saved = save_outcome(cx, reminder.number, outcome).await.is_some();
     if let Some(storage) = cx.storage() {

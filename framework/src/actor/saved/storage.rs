@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::clock::{ClockFuture, millis, millis_of, time_of};
 use super::packed::{Contents, Reminder, SavedMessage};
+use super::pauses::backoff;
 use super::requests::{OpenRequest, SavedRequest};
 use super::{SaveError, StateStore, StoredState, Storing};
 use crate::actor::once::AttemptAnswer;
@@ -12,11 +13,6 @@ use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
 pub const REMINDERS_MAX: usize = 1_024;
-
-/// The wait after the first failure of a reminder. It doubles with each further one. With less, one
-/// panicking reminder would come near the default restart limit of a supervisor.
-const BACKOFF_MIN: Duration = Duration::from_secs(2);
-const BACKOFF_MAX: Duration = Duration::from_hours(1);
 
 pub(crate) struct Storage {
     pub(super) store: Arc<dyn StateStore>,
@@ -43,6 +39,7 @@ pub(crate) enum Change {
     Done,
     /// Gives the reminder that is served a later time.
     Postpone {
+        pause: Duration,
         is_stuck: bool,
     },
     Request(SavedRequest),
@@ -193,17 +190,13 @@ impl Change {
             }
             Self::Cancel(name) => reminders.retain(|it| it.name != name),
             Self::Done => reminders.retain(|it| Some(it.number) != serving),
-            Self::Postpone { is_stuck } => {
+            Self::Postpone { pause, is_stuck } => {
                 if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
-                    failed.due = after(backoff(failed.failures));
+                    failed.due = after(pause);
                     failed.failures = failed.failures.saturating_add(1);
                     failed.is_stuck = is_stuck;
                 }
             }
         }
     }
-}
-
-fn backoff(earlier_failures: u32) -> Duration {
-    (BACKOFF_MIN * 2u32.saturating_pow(earlier_failures)).min(BACKOFF_MAX)
 }

@@ -1,0 +1,35 @@
+//! The pauses between the attempts of a reminder: they grow, and they have jitter.
+
+use std::time::Duration;
+
+use crate::id::random;
+
+/// The pause after the first failure. It doubles with each further one. With less, one panicking
+/// reminder would come near the default restart limit of a supervisor.
+const FAILURE_PAUSE_MIN: Duration = Duration::from_secs(2);
+/// The longest pause, with its jitter.
+const PAUSE_MAX: Duration = Duration::from_hours(1);
+/// The most jitter that the length of an attempt adds.
+const COLLISION_MAX: Duration = Duration::from_secs(30);
+
+/// Returns the pause after a failure, without jitter.
+pub(super) fn backoff(earlier_failures: u32) -> Duration {
+    (FAILURE_PAUSE_MIN * 2u32.saturating_pow(earlier_failures)).min(PAUSE_MAX)
+}
+
+/// Returns the pause after an attempt that has failed after running for `took`.
+///
+/// Two handlers that have blocked each other collide again unless their next attempts are about a
+/// handler's length apart, so the jitter is as long as the attempt. The many actors of a cluster
+/// also fail together at once, such as when a mail server is away, and get further jitter.
+pub(super) fn after_failure(earlier_failures: u32, took: Duration, is_leased: bool) -> Duration {
+    let pause = backoff(earlier_failures);
+    let for_crowds = if is_leased { pause / 4 } else { Duration::ZERO };
+    with_jitter(pause, took.min(COLLISION_MAX) + for_crowds)
+}
+
+/// Adds a random time of up to `jitter`. The longest pause keeps its jitter, and ends earlier.
+fn with_jitter(pause: Duration, jitter: Duration) -> Duration {
+    let share = random() as f64 / u64::MAX as f64;
+    pause.min(PAUSE_MAX.saturating_sub(jitter)) + jitter.mul_f64(share)
+}
