@@ -394,6 +394,10 @@ impl<A: Actor> Context<A> {
         self.owned.as_mut()?.storage.as_deref_mut()
     }
 
+    pub(crate) fn storage_ref(&self) -> Option<&Storage> {
+        self.owned.as_ref()?.storage.as_deref()
+    }
+
     /// Returns the storage, which the first start of this incarnation makes for `store`.
     pub(crate) fn storage_in(&mut self, store: &Arc<dyn StateStore>) -> &mut Storage {
         let make = || Box::new(Storage::new(Arc::clone(store)));

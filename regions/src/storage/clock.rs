@@ -90,8 +90,14 @@ impl RegionsClock {
             let settled = news.wait_for(|()| self.table().is_settled(origin.elapsed(), scope));
             drop(timeout_at(deadline, settled).await);
         }
-        let own = wall_clock::now().into();
-        let latest = self.table().latest(origin.elapsed(), scope, own);
+        self.guess()
+    }
+
+    /// As [`now`](Self::now), without waiting for answers, and without beginning to ask.
+    pub(crate) fn guess(&self) -> WallTime {
+        let now = self.shared.first_use.get().map(Instant::elapsed);
+        let (own, scope) = (wall_clock::now().into(), self.scope.as_ref());
+        let latest = self.table().latest(now.unwrap_or_default(), scope, own);
         self.with_skipped(latest)
     }
 
@@ -222,6 +228,12 @@ impl WallClock for RegionsClock {
     fn now(&self) -> ClockFuture<SystemTime> {
         let clock = self.clone();
         Box::pin(async move { clock.now().await.into() })
+    }
+
+    fn now_at_once(&self) -> SystemTime {
+        // The first use begins to ask the voters.
+        self.origin();
+        self.guess().into()
     }
 
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {

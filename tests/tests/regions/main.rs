@@ -31,6 +31,7 @@ pub mod readme;
 pub mod received_refs;
 pub mod record_sim;
 mod refs;
+mod reminder_periods;
 pub mod restored_disks;
 pub mod serve;
 pub mod shard_failures;

@@ -1,6 +1,7 @@
 //! [`WallClock`]: the time of day by which reminders are due. Each store brings its own.
 
 use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
@@ -16,6 +17,18 @@ pub trait WallClock: Send + Sync + 'static {
     /// Returns the present time. A clock that is not sure returns the later time, so that no
     /// reminder is early.
     fn now(&self) -> ClockFuture<SystemTime>;
+
+    /// Returns the present time without waiting, for [`Context::now`](crate::Context::now).
+    ///
+    /// The default takes the result of [`now`](Self::now) if that is ready at once, and otherwise
+    /// the time of this machine. A clock whose `now` may wait should return its best guess.
+    fn now_at_once(&self) -> SystemTime {
+        let mut task = Context::from_waker(Waker::noop());
+        match self.now().as_mut().poll(&mut task) {
+            Poll::Ready(now) => now,
+            Poll::Pending => SystemTime::now(),
+        }
+    }
 
     /// Completes when this time has surely come.
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()>;

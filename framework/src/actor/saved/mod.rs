@@ -3,18 +3,21 @@
 //! ```text
 //! store, clock     the stores, and their time
 //! saving, storage  one write; the contents that an incarnation knows to be saved
+//! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
-//! pauses           the time between two attempts of a reminder
+//! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
 //! packed           the bytes of a state with reminders and requests
 //! facts            the reminders of a stored state, for operators
 //! view             a state as JSON text
 //! ```
 
+mod change;
 mod clock;
 mod facts;
 mod packed;
 mod pauses;
+mod period;
 pub(crate) mod reminders;
 mod requests;
 mod saving;
@@ -24,11 +27,11 @@ mod view;
 
 use std::fmt;
 
+use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
 pub use self::facts::ReminderFacts;
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
-use self::storage::Change;
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::store::{FileStore, MemoryStore, StateStore, Storing};

@@ -14,6 +14,8 @@
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
 //! A change that this release must not ignore needs another version: the actor then does not start.
 //!
+//! The method of a reminder also has its [period](super::period).
+//!
 //! An entry of tag 3 belongs to the reminder with its number and time. An earlier release keeps the
 //! entry when it changes that reminder, so an entry that fits no reminder is dropped.
 
@@ -21,6 +23,7 @@ use std::time::{Duration, SystemTime};
 
 use super::StoredState;
 use super::clock::time_of;
+use super::period::Period;
 use super::requests::{REQUEST_LIFETIME, SavedRequest, SavedRequests};
 use crate::message::shape;
 
@@ -56,6 +59,7 @@ pub(super) struct Reminder {
     pub(super) is_stuck: bool,
     pub(super) name: String,
     pub(super) message: SavedMessage,
+    pub(super) period: Option<Period>,
     pub(super) unfinished: Option<Unfinished>,
 }
 
@@ -169,14 +173,16 @@ impl Reminder {
         out.extend(self.failures.to_le_bytes());
         out.push(self.is_stuck.into());
         put_bytes(&mut out, self.name.as_bytes());
-        put_bytes(&mut out, self.message.method.as_bytes());
+        let method = &self.message.method;
+        let with_period = self.period.map(|period| period.join(method));
+        put_bytes(&mut out, with_period.as_ref().unwrap_or(method).as_bytes());
         put_state(&mut out, &self.message.arguments);
         out
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
         let mut input = Input(bytes);
-        let reminder = Self {
+        let mut reminder = Self {
             number: u64::from_le_bytes(input.array()?),
             due: u64::from_le_bytes(input.array()?),
             failures: u32::from_le_bytes(input.array()?),
@@ -186,8 +192,12 @@ impl Reminder {
                 method: input.text()?,
                 arguments: owned(input.state()?),
             },
+            period: None,
             unfinished: None,
         };
+        if let Some((method, period)) = Period::split(&reminder.message.method) {
+            (reminder.message.method, reminder.period) = (method.to_owned(), Some(period));
+        }
         input.0.is_empty().then_some(reminder)
     }
 }

@@ -10,8 +10,8 @@ use std::time::{Duration, SystemTime};
 use rkyv::util::AlignedVec;
 use tokio::time::Instant;
 
+use super::change::Change;
 use super::packed::{Reminder, SavedMessage};
-use super::storage::Change;
 use super::{SaveError, Saving, StoredState, pauses};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
@@ -89,6 +89,58 @@ impl<A: Actor> Context<A> {
         at: SystemTime,
     ) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).remind_at(name, message, at)
+    }
+
+    /// Makes sure that this actor gets a message once in each period, until the reminder is
+    /// cancelled or replaced. Otherwise like [`remind`](Self::remind).
+    ///
+    /// - **`#[init]` may call this at each start.** If the reminder exists with this period, its
+    ///   next run stays where it is. If the message is the same too, nothing is written.
+    /// - The first run comes one period from now. If this replaces a waiting reminder whose time is
+    ///   earlier, the first run keeps that time.
+    /// - The times do not drift: a late or failed run does not move the later ones.
+    /// - Runs that were missed, as while the program was down, come as one. A failed run comes
+    ///   again like any reminder, and no other run of this reminder comes before it.
+    ///
+    /// # Errors
+    /// As for [`remind`](Self::remind). A period of zero is refused.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// # use quorate::prelude::*;
+    /// # #[actor] pub struct Account;
+    /// #[actor]
+    /// impl Account {
+    ///     #[init]
+    ///     async fn open(cx: &mut Context<Self>) -> Result<Self, SaveError> {
+    ///         cx.remind_every("report", Duration::from_hours(24), |me| me.report()).await?;
+    ///         Ok(Self)
+    ///     }
+    ///
+    ///     pub fn report(&mut self) {
+    ///         println!("another day has passed");
+    ///     }
+    /// }
+    /// ```
+    pub fn remind_every<M: Method<Actor = A>>(
+        &mut self,
+        name: &str,
+        period: Duration,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+    ) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).remind_every(name, period, message)
+    }
+
+    /// Returns the time by which this actor's reminders are due. Use it to compute a time for
+    /// [`remind_at`](Self::remind_at).
+    ///
+    /// This is the [clock of the store](crate::StateStore::clock), or that of this machine for an
+    /// actor without a store. In the handler of a reminder it is never before the reminder's time,
+    /// which [`SystemTime::now`] may be. It also follows the time that a test lets pass.
+    pub fn now(&self) -> SystemTime {
+        let storage = self.storage_ref();
+        storage.map_or_else(SystemTime::now, |it| it.store.clock().now_at_once())
     }
 
     /// Removes the reminder of this name, if there is one. After `Ok` it does not run, even if it

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use super::change::Change;
 use super::clock::millis;
-use super::storage::Change;
 use super::{SaveError, StoredState};
 use crate::actor::once::AttemptAnswer;
 

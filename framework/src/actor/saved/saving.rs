@@ -5,9 +5,9 @@ use std::pin::Pin;
 use std::task::{self, Poll};
 use std::time::{Duration, SystemTime};
 
-use super::clock::millis_of;
+use super::change::{Change, DueTime};
+use super::clock::{millis, millis_of};
 use super::packed::{Contents, SavedMessage};
-use super::storage::{Change, DueTime};
 use super::{SaveError, Storing};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
@@ -73,13 +73,28 @@ impl<'c, A: Actor> Saving<'c, A> {
         self.with_reminder(name, message, DueTime::At(millis_of(at)))
     }
 
+    /// Sets a periodic reminder in this write, as [`Context::remind_every`] does.
+    pub fn remind_every<M: Method<Actor = A>>(
+        self,
+        name: &str,
+        period: Duration,
+        message: impl FnOnce(&ActorRef<A>) -> Request<'_, M>,
+    ) -> Self {
+        if period.is_zero() {
+            let why = "the period of a reminder must be longer than zero";
+            return self.with(Err(SaveError::Failed(why.to_owned())));
+        }
+        self.with_reminder(name, message, DueTime::Every(millis(period)))
+    }
+
     /// Removes the reminder of this name in this write, if there is one.
     pub fn cancel_reminder(self, name: &str) -> Self {
         self.with(Ok(Change::Cancel(name.to_owned())))
     }
 
     /// Removes the reminder that this handler serves, in this write. So the reminder changes the
-    /// saved state exactly once. Does nothing in a handler that no reminder has started.
+    /// saved state exactly once. A periodic reminder gets its next time instead. Does nothing in a
+    /// handler that no reminder has started.
     pub fn done(self) -> Self {
         self.with(Ok(Change::Done))
     }
@@ -111,6 +126,7 @@ impl<'c, A: Actor> Saving<'c, A> {
     }
 
     fn poll_write(&mut self, task: &mut task::Context<'_>) -> Poll<Result<(), SaveError>> {
+        let is_in_doubt = self.cx.starts_anew();
         let storage = self.cx.storage().ok_or_else(no_store)?;
         if let Progress::Collecting(changes) = &mut self.progress {
             let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
@@ -120,6 +136,9 @@ impl<'c, A: Actor> Saving<'c, A> {
                     return Poll::Ready(Ok(()));
                 }
                 changes = request.with_key(changes);
+            }
+            if !is_in_doubt && changes.iter().all(|it| it.is_in(&storage.saved)) {
+                return Poll::Ready(Ok(()));
             }
             self.progress = Progress::Writing(storage.write(changes));
         }

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::clock::{ClockFuture, millis, millis_of, time_of};
-use super::packed::{Contents, Reminder, SavedMessage};
+use super::change::Change;
+use super::clock::{ClockFuture, millis_of, time_of};
+use super::packed::Contents;
 use super::pauses::backoff;
-use super::requests::{OpenRequest, SavedRequest};
+use super::requests::OpenRequest;
 use super::{SaveError, StateStore, StoredState, Storing};
 use crate::actor::once::AttemptAnswer;
 use crate::header::exit::ExitReason;
@@ -27,28 +28,6 @@ pub(crate) struct Storage {
     pub(super) unsaved_attempts: u32,
     /// The call with a key whose method runs, or has not come to a confirmed write.
     pub(crate) request: Option<OpenRequest>,
-}
-
-/// A part of one write.
-pub(crate) enum Change {
-    State(StoredState),
-    Forget,
-    Remind(String, SavedMessage, DueTime),
-    Cancel(String),
-    /// Removes the reminder that is served.
-    Done,
-    /// Gives the reminder that is served a later time.
-    Postpone {
-        pause: Duration,
-        is_stuck: bool,
-    },
-    Request(SavedRequest),
-}
-
-#[derive(Clone, Copy)]
-pub(crate) enum DueTime {
-    At(u64),
-    After(Duration),
 }
 
 /// The timer of an actor's next reminder.
@@ -107,7 +86,8 @@ impl Storage {
         let (store, serving) = (Arc::clone(&self.store), self.serving);
         Box::pin(async move {
             let mut now = 0;
-            if changes.iter().any(Change::needs_time) || !next.extras.requests.0.is_empty() {
+            let needs_time = changes.iter().any(|it| it.needs_time(&next));
+            if needs_time || !next.extras.requests.0.is_empty() {
                 now = millis_of(store.clock().now().await);
                 next.extras.requests.drop_expired(now);
             }
@@ -148,55 +128,5 @@ impl Storage {
                 store.clock().sleep_until(due).await;
             }),
         })
-    }
-}
-
-impl Change {
-    fn needs_time(&self) -> bool {
-        matches!(
-            self,
-            Self::Remind(.., DueTime::After(_)) | Self::Postpone { .. }
-        )
-    }
-
-    fn apply(self, to: &mut Contents, now: u64, serving: Option<u64>) {
-        let reminders = &mut to.extras.reminders;
-        let after = |delay| now.saturating_add(millis(delay));
-        match self {
-            Self::State(state) => to.state = Some(state),
-            Self::Forget => {
-                // Without its key, a late attempt would run again.
-                let requests = std::mem::take(&mut to.extras.requests);
-                *to = Contents::default();
-                to.extras.requests = requests;
-            }
-            Self::Request(request) => to.extras.requests.insert(request),
-            Self::Remind(name, message, due) => {
-                // The served reminder may be removed already. Its number must not be used again.
-                let highest = reminders.iter().map(|it| it.number).chain(serving).max();
-                reminders.retain(|it| it.name != name);
-                reminders.push(Reminder {
-                    number: highest.unwrap_or(0).wrapping_add(1),
-                    due: match due {
-                        DueTime::At(time) => time,
-                        DueTime::After(delay) => after(delay),
-                    },
-                    failures: 0,
-                    is_stuck: false,
-                    name,
-                    message,
-                    unfinished: None,
-                });
-            }
-            Self::Cancel(name) => reminders.retain(|it| it.name != name),
-            Self::Done => reminders.retain(|it| Some(it.number) != serving),
-            Self::Postpone { pause, is_stuck } => {
-                if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
-                    failed.due = after(pause);
-                    failed.failures = failed.failures.saturating_add(1);
-                    failed.is_stuck = is_stuck;
-                }
-            }
-        }
     }
 }

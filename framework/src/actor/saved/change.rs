@@ -1,0 +1,137 @@
+//! [`Change`]: a part of one write, and its effect on the saved contents. Times are milliseconds by
+//! the clock of the store.
+
+use std::time::Duration;
+
+use super::StoredState;
+use super::clock::millis;
+use super::packed::{Contents, Reminder, SavedMessage};
+use super::period::Period;
+use super::requests::SavedRequest;
+
+/// A part of one write.
+pub(crate) enum Change {
+    State(StoredState),
+    Forget,
+    Remind(String, SavedMessage, DueTime),
+    Cancel(String),
+    /// Removes the reminder that is served, or gives it the next time of its period.
+    Done,
+    /// Gives the reminder that is served a later time.
+    Postpone {
+        pause: Duration,
+        is_stuck: bool,
+    },
+    Request(SavedRequest),
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum DueTime {
+    At(u64),
+    After(Duration),
+    /// The length of a period, at least 1.
+    Every(u64),
+}
+
+impl Change {
+    pub(super) fn needs_time(&self, saved: &Contents) -> bool {
+        match self {
+            Self::Remind(.., DueTime::After(_) | DueTime::Every(_)) | Self::Postpone { .. } => true,
+            Self::Done => saved.extras.reminders.iter().any(|it| it.period.is_some()),
+            _ => false,
+        }
+    }
+
+    /// Returns whether this sets a periodic reminder that is saved already.
+    pub(super) fn is_in(&self, saved: &Contents) -> bool {
+        let Self::Remind(name, message, DueTime::Every(length)) = self else {
+            return false;
+        };
+        let mut reminders = saved.extras.reminders.iter();
+        reminders.any(|it| it.name == *name && it.has_period(*length) && it.message == *message)
+    }
+
+    /// `serving` is the number of the reminder whose handler runs.
+    pub(super) fn apply(self, to: &mut Contents, now: u64, serving: Option<u64>) {
+        let reminders = &mut to.extras.reminders;
+        match self {
+            Self::State(state) => to.state = Some(state),
+            Self::Forget => {
+                // Without its key, a late attempt would run again.
+                let requests = std::mem::take(&mut to.extras.requests);
+                *to = Contents::default();
+                to.extras.requests = requests;
+            }
+            Self::Request(request) => to.extras.requests.insert(request),
+            Self::Remind(name, message, DueTime::At(due)) => {
+                set(reminders, serving, Reminder::new(name, message, due, None));
+            }
+            Self::Remind(name, message, DueTime::After(delay)) => {
+                let due = now.saturating_add(millis(delay));
+                set(reminders, serving, Reminder::new(name, message, due, None));
+            }
+            Self::Remind(name, message, DueTime::Every(length)) => {
+                let mut first = now.saturating_add(length);
+                match reminders.iter_mut().find(|it| it.name == name) {
+                    Some(old) if old.has_period(length) => return old.message = message,
+                    Some(old) if Some(old.number) != serving => first = first.min(old.due),
+                    _ => {}
+                }
+                let period = Some(Period { first, length });
+                set(
+                    reminders,
+                    serving,
+                    Reminder::new(name, message, first, period),
+                );
+            }
+            Self::Cancel(name) => reminders.retain(|it| it.name != name),
+            Self::Done => {
+                let served = |it: &mut Reminder| Some(it.number) == serving;
+                let done = reminders.extract_if(.., served).next();
+                if let Some(done) = done
+                    && let Some(period) = done.period
+                {
+                    let due = period.next_after(now.max(done.due));
+                    let next = Reminder::new(done.name, done.message, due, Some(period));
+                    set(reminders, serving, next);
+                }
+            }
+            Self::Postpone { pause, is_stuck } => {
+                if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
+                    failed.due = now.saturating_add(millis(pause));
+                    failed.failures = failed.failures.saturating_add(1);
+                    failed.is_stuck = is_stuck;
+                }
+            }
+        }
+    }
+}
+
+impl Reminder {
+    /// Creates a reminder that has no number yet.
+    fn new(name: String, message: SavedMessage, due: u64, period: Option<Period>) -> Self {
+        Self {
+            number: 0,
+            due,
+            failures: 0,
+            is_stuck: false,
+            name,
+            message,
+            period,
+            unfinished: None,
+        }
+    }
+
+    fn has_period(&self, length: u64) -> bool {
+        self.period.is_some_and(|it| it.length == length)
+    }
+}
+
+/// Numbers a reminder, and puts it in the place of one with the same name.
+fn set(reminders: &mut Vec<Reminder>, serving: Option<u64>, mut new: Reminder) {
+    // The served reminder may be removed already. Its number must not be used again.
+    let highest = reminders.iter().map(|it| it.number).chain(serving).max();
+    new.number = highest.unwrap_or(0).wrapping_add(1);
+    reminders.retain(|it| it.name != new.name);
+    reminders.push(new);
+}
