@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::{StateStore, StoredState};
+use crate::actor::saved::{StateStore, StoredState, attempts};
 use crate::actor::spec::{Start, StartFuture};
 use crate::header::exit::ExitReason;
 
@@ -79,6 +79,9 @@ impl<A: Actor> StartFn<A> {
             Self::Saved(start, Some(store)) => {
                 let saved = cx.storage_in(store).load().await?;
                 cx.reset_alarm();
+                if attempts::is_woken_at_risk(cx) {
+                    return Box::pin(attempts::count_and_start(cx, |cx| start(cx, saved))).await;
+                }
                 start(cx, saved).await
             }
         }

@@ -2,8 +2,9 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::SystemTime;
 
-use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
+use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
 use crate::os::clock::ValidityCell;
@@ -26,6 +27,8 @@ pub(crate) enum StoreRequest {
 pub(crate) struct LeaseStore {
     pub(super) cell: Arc<ValidityCell>,
     pub(super) clock: RegionsClock,
+    /// The time at which the lease began.
+    began: SystemTime,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -35,8 +38,12 @@ impl LeaseStore {
         clock: RegionsClock,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
-        let send = Box::new(send);
-        Self { cell, clock, send }
+        Self {
+            cell,
+            began: clock.guess().into(),
+            clock,
+            send: Box::new(send),
+        }
     }
 
     /// Returns whether the shard moves to a node that reads these shapes.
@@ -69,10 +76,31 @@ impl StateStore for LeaseStore {
     }
 
     fn clock(&self) -> Arc<dyn WallClock> {
-        Arc::new(self.clock.clone())
+        Arc::new(LeaseClock(self.clock.clone(), self.began))
     }
 
     fn abandon(&self) {
         self.cell.end();
+    }
+}
+
+/// The clock of the regions for the actors of one lease, with the time at which that lease began.
+struct LeaseClock(RegionsClock, SystemTime);
+
+impl WallClock for LeaseClock {
+    fn now(&self) -> ClockFuture<SystemTime> {
+        WallClock::now(&self.0)
+    }
+
+    fn now_at_once(&self) -> SystemTime {
+        self.0.now_at_once()
+    }
+
+    fn taken_over_at(&self) -> SystemTime {
+        self.1
+    }
+
+    fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {
+        WallClock::sleep_until(&self.0, time)
     }
 }

@@ -36,6 +36,7 @@ pub mod pool;
 pub mod pool_dead_workers;
 pub mod redirector;
 pub mod registry;
+mod reminder_attempts;
 mod reminder_periods;
 mod reminder_retries;
 pub mod reminders;

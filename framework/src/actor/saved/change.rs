@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use super::StoredState;
+use super::attempts::Risk;
 use super::clock::millis;
-use super::packed::{Contents, Reminder, SavedMessage};
+use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
 use super::requests::SavedRequest;
 
@@ -22,6 +23,14 @@ pub(crate) enum Change {
         pause: Duration,
         is_stuck: bool,
     },
+    /// Counts an attempt of the reminder with this number before it begins.
+    CountAttempt {
+        number: u64,
+        /// The pause before the next attempt, should this one never end.
+        pause: Duration,
+    },
+    /// Notes that the process has outlived the counted attempt of the reminder with this number.
+    Survived(u64),
     Request(SavedRequest),
 }
 
@@ -36,7 +45,9 @@ pub(crate) enum DueTime {
 impl Change {
     pub(super) fn needs_time(&self, saved: &Contents) -> bool {
         match self {
-            Self::Remind(.., DueTime::After(_) | DueTime::Every(_)) | Self::Postpone { .. } => true,
+            Self::Remind(.., DueTime::After(_) | DueTime::Every(_))
+            | Self::Postpone { .. }
+            | Self::CountAttempt { .. } => true,
             Self::Done => saved.extras.reminders.iter().any(|it| it.period.is_some()),
             _ => false,
         }
@@ -99,8 +110,23 @@ impl Change {
             Self::Postpone { pause, is_stuck } => {
                 if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
                     failed.due = now.saturating_add(millis(pause));
-                    failed.failures = failed.failures.saturating_add(1);
-                    failed.is_stuck = is_stuck;
+                    let attempts = failed.unfinished.take().map_or(1, |it| it.attempts);
+                    failed.failures = failed.failures.saturating_add(attempts);
+                    (failed.is_stuck, failed.risk) = (is_stuck, Risk::Ordinary);
+                }
+            }
+            Self::CountAttempt { number, pause } => {
+                if let Some(risky) = reminders.iter_mut().find(|it| it.number == number) {
+                    risky.unfinished = Some(Unfinished {
+                        attempts: risky.unfinished_attempts().saturating_add(1),
+                        retry_at: now.saturating_add(millis(pause)),
+                    });
+                    risky.risk = Risk::Counted;
+                }
+            }
+            Self::Survived(number) => {
+                if let Some(counted) = reminders.iter_mut().find(|it| it.number == number) {
+                    counted.unfinished = None;
                 }
             }
         }
@@ -119,6 +145,7 @@ impl Reminder {
             message,
             period,
             unfinished: None,
+            risk: Risk::Ordinary,
         }
     }
 

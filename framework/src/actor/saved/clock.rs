@@ -30,6 +30,14 @@ pub trait WallClock: Send + Sync + 'static {
         }
     }
 
+    /// Returns the time at which this process became responsible for the actor's reminders. An
+    /// earlier process may have died of a reminder that was due by then. The default suits an actor
+    /// that is not woken for its reminders: the time at which it loads them.
+    #[doc(hidden)]
+    fn taken_over_at(&self) -> SystemTime {
+        self.now_at_once()
+    }
+
     /// Completes when this time has surely come.
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()>;
 }

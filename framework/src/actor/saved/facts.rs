@@ -27,8 +27,7 @@ pub struct ReminderFacts {
 impl From<Reminder> for ReminderFacts {
     fn from(reminder: Reminder) -> Self {
         // The newest of the unfinished attempts may still run, and end well.
-        let unfinished = reminder.unfinished.map_or(0, |it| it.attempts);
-        let lost = unfinished.saturating_sub(1);
+        let lost = reminder.unfinished_attempts().saturating_sub(1);
         Self {
             due: time_of(reminder.next_attempt()),
             failures: reminder.failures.saturating_add(lost),

@@ -5,6 +5,7 @@
 //! saving, storage  one write; the contents that an incarnation knows to be saved
 //! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
+//! attempts         the count of attempts that may take their process down
 //! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
 //! packed           the bytes of a state with reminders and requests
@@ -12,6 +13,7 @@
 //! view             a state as JSON text
 //! ```
 
+pub(crate) mod attempts;
 mod change;
 mod clock;
 mod facts;

@@ -22,6 +22,7 @@
 use std::time::{Duration, SystemTime};
 
 use super::StoredState;
+use super::attempts::Risk;
 use super::clock::time_of;
 use super::period::Period;
 use super::requests::{REQUEST_LIFETIME, SavedRequest, SavedRequests};
@@ -52,7 +53,7 @@ pub(super) struct Extras {
 pub(super) struct Reminder {
     /// Tells the reminder from a successor of the same name, and orders those of the same time.
     pub(super) number: u64,
-    /// The time of the next attempt, in milliseconds since 1970.
+    /// The time from which the reminder is due, in milliseconds since 1970.
     pub(super) due: u64,
     pub(super) failures: u32,
     /// Whether the program of the last attempt could not read the message.
@@ -61,6 +62,8 @@ pub(super) struct Reminder {
     pub(super) message: SavedMessage,
     pub(super) period: Option<Period>,
     pub(super) unfinished: Option<Unfinished>,
+    /// Known to one incarnation only, and not saved.
+    pub(super) risk: Risk,
 }
 
 /// The attempts in a row that were saved before they began, and whose end was not saved.
@@ -99,9 +102,11 @@ impl Contents {
 }
 
 impl Extras {
-    /// Returns the reminder that is due first.
+    /// Returns the reminder that runs first.
     pub(super) fn next(&self) -> Option<&Reminder> {
-        self.reminders.iter().min_by_key(|it| (it.due, it.number))
+        self.reminders
+            .iter()
+            .min_by_key(|it| (it.next_attempt(), it.number))
     }
 
     fn encode(&self) -> Vec<u8> {
@@ -155,7 +160,12 @@ impl Extras {
 impl Reminder {
     /// Returns the time before which no attempt begins.
     pub(super) fn next_attempt(&self) -> u64 {
-        self.unfinished.map_or(self.due, |it| it.retry_at)
+        let earlier = self.unfinished.filter(|_| self.risk != Risk::Counted);
+        earlier.map_or(self.due, |it| it.retry_at)
+    }
+
+    pub(super) fn unfinished_attempts(&self) -> u32 {
+        self.unfinished.map_or(0, |it| it.attempts)
     }
 
     fn encode_unfinished(&self) -> Option<Vec<u8>> {
@@ -194,6 +204,7 @@ impl Reminder {
             },
             period: None,
             unfinished: None,
+            risk: Risk::Ordinary,
         };
         if let Some((method, period)) = Period::split(&reminder.message.method) {
             (reminder.message.method, reminder.period) = (method.to_owned(), Some(period));
@@ -232,9 +243,17 @@ impl StoredState {
     /// The shape of a state that is packed with reminders.
     pub const PACKED_SHAPE: u64 = shape::start("packed state");
 
-    /// Returns the time at which the actor must run for its next reminder.
+    /// Returns the time from which a reminder is due. A reminder stays due after an attempt that
+    /// never ended, so that each later holder loads it and can report it.
     pub fn next_reminder(&self) -> Option<SystemTime> {
-        Some(time_of(self.extras()?.next()?.due))
+        let reminders = self.extras()?.reminders;
+        reminders.iter().map(|it| time_of(it.due)).min()
+    }
+
+    /// Returns the time at which the actor must run for its next reminder. After an attempt that
+    /// never ended, this is later than [`next_reminder`](Self::next_reminder).
+    pub fn next_attempt(&self) -> Option<SystemTime> {
+        Some(time_of(self.extras()?.next()?.next_attempt()))
     }
 
     /// Returns how long to keep this after its save, for a spec with the lifetime `wanted`. The

@@ -7,6 +7,9 @@ use crate::id::random;
 /// The pause after the first failure. It doubles with each further one. With less, one panicking
 /// reminder would come near the default restart limit of a supervisor.
 const FAILURE_PAUSE_MIN: Duration = Duration::from_secs(2);
+/// The pause after the first death of a process. It grows fourfold, as a death costs all the other
+/// actors of that process.
+const DEATH_PAUSE_MIN: Duration = Duration::from_secs(5);
 /// The longest pause, with its jitter.
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 /// The most jitter that the length of an attempt adds.
@@ -26,6 +29,13 @@ pub(super) fn after_failure(earlier_failures: u32, took: Duration, is_leased: bo
     let pause = backoff(earlier_failures);
     let for_crowds = if is_leased { pause / 4 } else { Duration::ZERO };
     with_jitter(pause, took.min(COLLISION_MAX) + for_crowds)
+}
+
+/// Returns the pause after an attempt that has taken its process down. The jitter parts that
+/// attempt from others that only ran beside it.
+pub(super) fn pause_after_death(earlier_deaths: u32) -> Duration {
+    let pause = (DEATH_PAUSE_MIN * 4u32.saturating_pow(earlier_deaths)).min(PAUSE_MAX);
+    with_jitter(pause, pause / 2)
 }
 
 /// Adds a random time of up to `jitter`. The longest pause keeps its jitter, and ends earlier.

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::change::Change;
 use super::packed::{Reminder, SavedMessage};
-use super::{SaveError, Saving, StoredState, pauses};
+use super::{SaveError, Saving, StoredState, attempts, pauses};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
@@ -37,6 +37,7 @@ impl<A: Actor> Context<A> {
     /// - **At least once.** The reminder is removed when its handler has returned, or by
     ///   [`Saving::done`]. If the handler panics or returns `Err`, the reminder comes again: after
     ///   2 s, then twice as late each time, at most an hour apart. These pauses have jitter.
+    ///   A handler that takes its process down also comes later each time.
     /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
     ///   one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or has changed its arguments, the
@@ -191,10 +192,13 @@ fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
 /// Runs the handler of the next reminder, which is due, and saves the outcome.
 pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
     cx.reset_alarm();
-    let Some(storage) = cx.storage() else { return };
-    let Some(reminder) = storage.saved.extras.next().cloned() else {
+    let Some(reminder) = cx.storage().and_then(|it| it.saved.extras.next().cloned()) else {
         return;
     };
+    if attempts::count(cx, &reminder).await.is_err() {
+        return cx.start_anew();
+    }
+    let Some(storage) = cx.storage() else { return };
     (storage.serving, storage.handler_error) = (Some(reminder.number), None);
     let began = Instant::now();
     // A panic waits until the later time is saved. Otherwise each restart would panic at once.

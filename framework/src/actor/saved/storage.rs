@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::change::Change;
 use super::clock::{ClockFuture, millis_of, time_of};
-use super::packed::Contents;
+use super::packed::{Contents, Reminder};
 use super::pauses::backoff;
 use super::requests::OpenRequest;
-use super::{SaveError, StateStore, StoredState, Storing};
+use super::{SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::once::AttemptAnswer;
 use crate::header::exit::ExitReason;
 
@@ -58,6 +58,7 @@ impl Storage {
                  state was not changed",
             )
         })?;
+        attempts::assess(&mut self.saved.extras.reminders, &*self.store);
         self.request = None;
         Ok(self.saved.state.clone())
     }
@@ -112,7 +113,7 @@ impl Storage {
 
     /// Returns the time of the next reminder.
     pub(super) fn next_due(&self) -> Option<u64> {
-        self.saved.extras.next().map(|it| it.due)
+        self.saved.extras.next().map(Reminder::next_attempt)
     }
 
     /// Returns the timer for the next reminder, if there is one.

@@ -135,6 +135,15 @@ impl<A: Actor> KeyedShard<A> {
             self.actors.note_asleep(due);
             return true;
         }
+        // The last attempt never ended, and may have died in `#[init]`: no start before its pause.
+        if let Some(state) = loaded.record.and_then(|it| it.state).map(stored)
+            && state
+                .next_attempt()
+                .is_some_and(|at| WallTime::from(at) > now)
+        {
+            self.data().records.note_reminders(&key, Some(&state));
+            return false;
+        }
         let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
             return false;
         };

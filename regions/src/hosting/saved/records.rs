@@ -290,7 +290,7 @@ impl ShardRecords {
         }
     }
 
-    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+    pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
         let why = state.and_then(|it| it.stuck_reminders().pop());
         let stuck = &mut self.troubles().stuck;
         stuck.remove(key);

@@ -1,0 +1,125 @@
+//! Attempts of reminders that may take their process down, as by a stack overflow.
+//!
+//! Such an attempt cannot save its failure, so it must be counted before it begins. That costs a
+//! write, which only a risky attempt pays: one whose reminder was due already when this process
+//! took the actor over.
+//!
+//! ```text
+//!   ordinary --- the process dies ---> risky --- a write ---> counted ---> its outcome is saved
+//!                                        ^                       |
+//!                                        +-- the process dies; --+
+//!                                            a pause, which grows
+//! ```
+//! An attempt that only ran beside a fatal one is counted too. Its next attempt comes at another
+//! time than the next fatal one, and its outcome clears the count.
+
+use std::future::poll_fn;
+use std::pin::pin;
+
+use super::StateStore;
+use super::change::Change;
+use super::clock::millis_of;
+use super::packed::Reminder;
+use super::pauses::pause_after_death;
+use super::storage::Storage;
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::spec::{Start, StartFuture};
+use crate::header::exit::{ExitReason, log_failure};
+use crate::header::panics;
+
+/// The knowledge of one incarnation about the next attempt of a reminder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Risk {
+    Ordinary,
+    /// An earlier process may have died of this reminder.
+    Risky,
+    /// This incarnation has saved that the attempt begins.
+    Counted,
+}
+
+/// Finds the risky ones among reminders that were just loaded.
+pub(super) fn assess(reminders: &mut [Reminder], store: &dyn StateStore) {
+    if reminders.is_empty() {
+        return;
+    }
+    let taken_over_at = millis_of(store.clock().taken_over_at());
+    for reminder in reminders {
+        if reminder.due < taken_over_at || reminder.unfinished.is_some() {
+            reminder.risk = Risk::Risky;
+        }
+    }
+}
+
+/// Saves that an attempt begins, if it is risky.
+///
+/// # Errors
+/// The store can neither save nor load.
+pub(super) async fn count<A: Actor>(
+    cx: &mut Context<A>,
+    next: &Reminder,
+) -> Result<(), ExitReason> {
+    if next.risk != Risk::Risky {
+        return Ok(());
+    }
+    let (number, unfinished) = (next.number, next.unfinished_attempts());
+    if unfinished > 0 {
+        let (reminder, method) = (&next.name, &next.message.method);
+        log_failure!(
+            cx.header(),
+            WARN,
+            "a reminder runs again after an attempt that never ended; if this repeats, its \
+             handler or the actor's `#[init]` takes the process down",
+            reminder,
+            method,
+            unfinished
+        );
+    }
+    let pause = pause_after_death(unfinished);
+    match cx.storage() {
+        Some(storage) => try_write(storage, Change::CountAttempt { number, pause }).await,
+        None => Ok(()),
+    }
+}
+
+/// Returns whether the actor that starts is woken for a risky attempt. Its `#[init]` is then a part
+/// of that attempt.
+pub(crate) fn is_woken_at_risk<A: Actor>(cx: &Context<A>) -> bool {
+    let storage = cx.storage_ref().filter(|it| it.store.wakes_actor());
+    let next = storage.and_then(|it| it.saved.extras.next());
+    next.is_some_and(|it| it.risk == Risk::Risky && it.next_attempt() <= millis_of(cx.now()))
+}
+
+/// Counts the attempt of the next reminder, and then starts the actor.
+pub(crate) async fn count_and_start<A: Actor>(
+    cx: &mut Context<A>,
+    start: impl for<'c> FnOnce(&'c mut Context<A>) -> StartFuture<'c, A>,
+) -> Result<Start<A>, ExitReason> {
+    let Some(next) = cx.storage().and_then(|it| it.saved.extras.next().cloned()) else {
+        return start(cx).await;
+    };
+    count(cx, &next).await?;
+    let started = {
+        let mut starting = pin!(async { start(cx).await });
+        poll_fn(|task| panics::poll_caught(starting.as_mut(), task)).await
+    };
+    let has_started = matches!(started, Ok(Ok(Start::Ready(_)))) && !cx.starts_anew();
+    // A start that has merely failed must not count as a death. It may have left a save in doubt.
+    if !has_started
+        && let Some(storage) = cx.storage()
+        && storage.load().await.is_ok()
+    {
+        drop(try_write(storage, Change::Survived(next.number)).await);
+    }
+    started.unwrap_or_else(|panic| panics::pass_on(panic))
+}
+
+/// Makes a write without which the actor can go on. A store that is full must not keep a handler
+/// from running, as that handler may free room.
+async fn try_write(storage: &mut Storage, change: Change) -> Result<(), ExitReason> {
+    match storage.write(vec![change]).await {
+        Ok(saved) => storage.saved = saved,
+        Err(_) => drop(storage.load().await?),
+    }
+    Ok(())
+}
