@@ -19,7 +19,7 @@ pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
-pub use crate::actor::saved::{ReminderFacts, StateView};
+pub use crate::actor::saved::{ReminderFacts, StartWatch, StateView, pause_after_death};
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};

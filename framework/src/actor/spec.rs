@@ -186,6 +186,13 @@ impl<A: Actor> ChildSpec<A> {
         self
     }
 
+    /// Runs each start of the actor under `watch`.
+    #[doc(hidden)]
+    pub fn watched(mut self, watch: Arc<dyn saved::StartWatch>) -> Self {
+        self.start = self.start.watched(watch);
+        self
+    }
+
     /// Returns whether the spec was given a store.
     #[doc(hidden)]
     pub fn has_store(&self) -> bool {

@@ -12,11 +12,13 @@ use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StoredState, System, Validity,
 };
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
 use super::shapes::Shapes;
+use super::start_notes::StartNotes;
 use super::store::{LeaseStore, Task};
 
 /// Time limit for the start of an actor. After that, the node releases the lease for others.
@@ -53,6 +55,11 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     fn shard_shapes(&self) -> Option<Shapes> {
         None
     }
+    /// Waits before the start, if an earlier start has taken this node's process down. Returns
+    /// false if the actor is told to stop after this call, and before the end of the wait.
+    fn pause(&self, _starts: &StartNotes) -> Task<bool> {
+        Box::pin(std::future::ready(true))
+    }
     /// Starts the actor under this lease. From then on, calls from this node go to it. The actor
     /// saves its state in this store, unless its spec has another one.
     fn start(self: Arc<Self>, lease: Lease, store: Arc<LeaseStore>)
@@ -82,6 +89,8 @@ pub(crate) struct HostedSingleton<A: Actor> {
     local: Mutex<Option<ActorRef<A>>>,
     /// The session to the present holder. Dropping it would close the session.
     remote_session: Mutex<Option<Arc<Peer>>>,
+    /// Changes at each request to stop, which ends a pause before the start.
+    stops: watch::Sender<()>,
     /// The user's runtime.
     runtime: Handle,
 }
@@ -103,6 +112,7 @@ impl<A: Actor> HostedSingleton<A> {
             followed,
             local: Mutex::new(None),
             remote_session: Mutex::new(None),
+            stops: watch::Sender::default(),
             runtime: Handle::current(),
         }
     }
@@ -121,8 +131,11 @@ impl<A: Actor> HostedSingleton<A> {
         let Some(mut spec) = self.spec.clone() else {
             return Err(StartError::Ignored);
         };
-        if let Some(store) = store.filter(|_| !spec.has_store()) {
-            spec = spec.with_store(store);
+        if let Some(store) = store {
+            spec = spec.watched(store.starts.watch(self.name.as_str(), None));
+            if !spec.has_store() {
+                spec = spec.with_store(store);
+            }
         }
         let epoch = lease.epoch();
         let spec = spec.name(self.name).lease(lease);
@@ -169,6 +182,20 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         shapes
     }
 
+    fn pause(&self, starts: &StartNotes) -> Task<bool> {
+        let (pause, mut stops) = (
+            starts.pause(self.name.as_str(), None),
+            self.stops.subscribe(),
+        );
+        Box::pin(async move {
+            let Some(pause) = pause else { return true };
+            tokio::select! {
+                () = pause => true,
+                _ = stops.changed() => false,
+            }
+        })
+    }
+
     fn start(
         self: Arc<Self>,
         lease: Lease,
@@ -190,6 +217,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
 
     fn shut_down(&self) -> Task<()> {
         let (local, system) = (self.local(), self.system.clone());
+        self.stops.send_replace(());
         // From here on, calls wait for the next holder.
         self.redirector.clear();
         Box::pin(async move {
@@ -201,6 +229,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn expire_lease(&self) {
+        self.stops.send_replace(());
         self.redirector.clear();
         if let Some(actor) = self.local() {
             ActorRef::expire_lease(&actor);

@@ -8,6 +8,7 @@
 //! - `children`: starts the actors in a saved list, and restarts them.
 //! - `saved`: the records of a shard, and their moves between stores.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
+//! - `start_notes`: delays a singleton or a child whose start has taken the process down.
 //! - `readers`: keeps shards on nodes that can read them; `shapes` tells which nodes can.
 
 mod actors;
@@ -24,6 +25,7 @@ mod readers;
 mod saved;
 mod shapes;
 mod shard;
+mod start_notes;
 mod store;
 
 pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUMENTS};
@@ -38,4 +40,5 @@ pub(crate) use name::{HostedName, NodeStores};
 pub(crate) use saved::{ShapedBytes, stored};
 pub use shapes::Shapes;
 pub(crate) use shard::{KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory};
+pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StoreRequest};

@@ -11,6 +11,7 @@ use crate::os::clock::ValidityCell;
 use crate::storage::RegionsClock;
 
 use super::shapes::Shapes;
+use super::start_notes::StartNotes;
 
 /// A boxed future. Boxing costs one allocation for each save or start, none for a message.
 pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T> + Send>>;
@@ -27,6 +28,7 @@ pub(crate) enum StoreRequest {
 pub(crate) struct LeaseStore {
     pub(super) cell: Arc<ValidityCell>,
     pub(super) clock: RegionsClock,
+    pub(super) starts: Arc<StartNotes>,
     /// The time at which the lease began.
     began: SystemTime,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
@@ -36,12 +38,14 @@ impl LeaseStore {
     pub(crate) fn new(
         cell: Arc<ValidityCell>,
         clock: RegionsClock,
+        starts: Arc<StartNotes>,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
             cell,
             began: clock.guess().into(),
             clock,
+            starts,
             send: Box::new(send),
         }
     }

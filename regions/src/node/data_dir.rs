@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 
 use crate::config::Config;
+use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, ProcessId};
 use crate::store::{DataDir, DataDirOwner, OpenError};
 
@@ -15,6 +17,8 @@ use super::options::JoinOptions;
 /// The file that has the version which removed the node's region. The other regions may refuse a
 /// removed node, so they cannot tell it again.
 const REMOVED_FILE: &str = "removed";
+
+const PANICKED: JoinError = JoinError::Config("opening the data directory panicked");
 
 /// Lets every later start in this directory fail with [`JoinError::Removed`].
 pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
@@ -47,7 +51,14 @@ pub(super) async fn open(
                 tokio::time::sleep(options.poll_interval).await;
             }
             Ok(opened) => return opened.map_err(JoinError::DataDir),
-            Err(_) => return Err(JoinError::Config("opening the data directory panicked")),
+            Err(_) => return Err(PANICKED),
         }
     }
+}
+
+/// Reads the notes that the last process has left in a directory which this process has opened.
+pub(super) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
+    let path = config.node.data_dir.clone();
+    let notes = tokio::task::spawn_blocking(move || StartNotes::open(&path)).await;
+    notes.map(Arc::new).map_err(|_| PANICKED)
 }

@@ -20,6 +20,7 @@ use tokio::sync::{mpsc, watch};
 use crate::config::{Config, RegionSection, TlsConfig};
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
+use crate::hosting::StartNotes;
 use crate::id::{ClusterName, MemberName, NodeName, ProcessId, RegionName};
 use crate::lease::RegionSet;
 use crate::os::{child, random};
@@ -69,6 +70,9 @@ static WILL: OnceLock<PathBuf> = OnceLock::new();
 /// releases the leases of the node in all regions, and ends with the child's exit status (128 + the
 /// signal). The singletons start on other nodes at once. One with a `lock_delay` is not released.
 ///
+/// Nothing is released if the child has died in the start of a singleton or of a supervised child,
+/// because that start would take one node after another down within moments.
+///
 /// The parent passes on SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2. As process 1 of a
 /// container it also removes dead processes. If the parent is killed, the kernel kills the child,
 /// and fail-over takes the lease term. The same holds for the loss of the machine.
@@ -97,6 +101,7 @@ pub fn guard() {
             Ok(end) => {
                 if end.is_certain
                     && let Some(will) = Will::take(&will)
+                    && !StartNotes::has_died_in_start(&will.data_dir)
                 {
                     will.execute();
                 }
@@ -120,6 +125,7 @@ pub(super) struct Will {
     region: RegionName,
     node: NodeName,
     listen: String,
+    data_dir: PathBuf,
     tls: Option<WillTls>,
     /// The names that each region's nodes may have, and where its nodes are.
     regions: BTreeMap<RegionName, (Vec<String>, Vec<String>)>,
@@ -198,6 +204,7 @@ impl Will {
             region: config.node.region.clone(),
             node: config.node.name.clone(),
             listen: config.node.listen.to_string(),
+            data_dir: config.node.data_dir.clone(),
             tls,
             regions: regions.collect(),
             groups: list.set.clone()?,

@@ -10,7 +10,7 @@ use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
 use crate::config::{Config, SingletonConfig};
-use crate::hosting::{NamedRecords, SingletonHost};
+use crate::hosting::{NamedRecords, SingletonHost, StartNotes};
 use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
 use crate::os::clock::HostClock;
@@ -53,6 +53,7 @@ pub(crate) struct NodeRuntime {
     process: ProcessId,
     /// The process of this node that ran on this machine before.
     dead_process: Option<ProcessId>,
+    starts: Arc<StartNotes>,
     pub(crate) app: System,
     pub(crate) clock: RegionsClock,
     lease: System,
@@ -101,6 +102,7 @@ impl NodeRuntime {
         let process = ProcessId::new(&name, random::u64());
         let dir = data_dir::open(config, process, join).await?;
         let dead_process = dir.dead_process();
+        let starts = data_dir::start_notes(config).await?;
         let dir = dir.without_group(own.lost_group).await;
         let dir = dir.map_err(JoinError::DataDir)?;
         let id = NodeId {
@@ -217,6 +219,7 @@ impl NodeRuntime {
         Ok(Self {
             process,
             dead_process,
+            starts,
             clock,
             lease,
             own_node,
@@ -289,7 +292,8 @@ impl NodeRuntime {
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
         let sessions = Arc::clone(&self.app_sessions);
-        let mut actors = HostedActors::new(sessions, self.clock.clone(), sender.clone());
+        let starts = Arc::clone(&self.starts);
+        let mut actors = HostedActors::new(sessions, self.clock.clone(), starts, sender.clone());
         let own = NodeFacts {
             process: self.process,
             name: MemberName {
@@ -308,6 +312,7 @@ impl NodeRuntime {
         };
         let watches = NodeWatches {
             names: self.names.clone(),
+            starts: Arc::clone(&self.starts),
             replica: self.replica.clone(),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),

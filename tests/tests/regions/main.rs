@@ -11,6 +11,7 @@ pub mod cluster_supervisor;
 pub mod config;
 pub mod discovery;
 pub mod dual_stack;
+mod fatal_work;
 pub mod formation;
 pub mod full_disk;
 pub mod groups;

@@ -6,6 +6,7 @@
 //! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
 //! attempts         the count of attempts that may take their process down
+//! watch            the same danger in the start of an actor that a cluster keeps running
 //! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
 //! packed           the bytes of a state with reminders and requests
@@ -26,18 +27,21 @@ mod saving;
 mod storage;
 mod store;
 mod view;
+pub(crate) mod watch;
 
 use std::fmt;
 
 use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
 pub use self::facts::ReminderFacts;
+pub use self::pauses::pause_after_death;
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::store::{FileStore, MemoryStore, StateStore, Storing};
 pub use self::view::StateView;
+pub use self::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::header::exit::ExitReason;

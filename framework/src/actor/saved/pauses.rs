@@ -33,7 +33,7 @@ pub(super) fn after_failure(earlier_failures: u32, took: Duration, is_leased: bo
 
 /// Returns the pause after an attempt that has taken its process down. The jitter parts that
 /// attempt from others that only ran beside it.
-pub(super) fn pause_after_death(earlier_deaths: u32) -> Duration {
+pub fn pause_after_death(earlier_deaths: u32) -> Duration {
     let pause = (DEATH_PAUSE_MIN * 4u32.saturating_pow(earlier_deaths)).min(PAUSE_MAX);
     with_jitter(pause, pause / 2)
 }

@@ -8,6 +8,7 @@ use super::clock::{ClockFuture, millis_of, time_of};
 use super::packed::{Contents, Reminder};
 use super::pauses::backoff;
 use super::requests::OpenRequest;
+use super::watch::HookWatch;
 use super::{SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::once::AttemptAnswer;
 use crate::header::exit::ExitReason;
@@ -28,6 +29,7 @@ pub(crate) struct Storage {
     pub(super) unsaved_attempts: u32,
     /// The call with a key whose method runs, or has not come to a confirmed write.
     pub(crate) request: Option<OpenRequest>,
+    pub(super) watch: Option<HookWatch>,
 }
 
 /// The timer of an actor's next reminder.
@@ -46,6 +48,7 @@ impl Storage {
             handler_error: None,
             unsaved_attempts: 0,
             request: None,
+            watch: None,
         }
     }
 

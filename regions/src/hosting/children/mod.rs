@@ -2,7 +2,8 @@
 //!
 //! Each child has a record with its arguments and its state; `list` reads and writes these. The
 //! holder of the shard starts every child in the list. A child that fails is restarted by the rules
-//! of its spec. When it fails too often, it is started again after a pause.
+//! of its spec. When it fails too often, it is started again after a pause; `pauses` has that one,
+//! and the one after a start that has taken the process down.
 //!
 //! ```text
 //!   start --> saved in the list --> runs <--> restarts in place
@@ -14,10 +15,10 @@
 //! ```
 
 mod list;
+mod pauses;
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -211,13 +212,17 @@ impl<A: Actor> ShardChildren<A> {
             // A temporary child does not move. This one has run on the last holder.
             self.remove(&id, Removal::WithState).await;
             return;
+        } else {
+            self.pause_after_death(&id).await;
         }
+        let watch = self.data().store.starts.watch(self.log.name(), Some(&id));
         loop {
             let begun = Instant::now();
             let spec = self.spec(&id, arguments.clone());
             let restart = spec
                 .as_ref()
                 .map_or(Restart::Permanent, |it| it.policy().restart);
+            let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
             let started = spec.map(|spec| self.actors.start(&id, spec));
             if starter.is_some() {
                 let opened = match &started {
@@ -261,12 +266,8 @@ impl<A: Actor> ShardChildren<A> {
             if begun.elapsed() > PAUSE_MAX {
                 pause = PAUSE_MIN;
             }
-            let message =
-                "a child of a cluster supervisor has ended; it starts again after the pause";
-            self.warn(message, Some(&id), &reason, pause);
-            self.set_failure(&id, Some(reason.to_string()));
-            tokio::time::sleep(pause).await;
-            self.set_failure(&id, None);
+            self.pause_after_failure(&id, reason.to_string(), pause)
+                .await;
             pause = PAUSE_MAX.min(pause * 2);
         }
         self.remove(&id, Removal::WithState).await;
@@ -299,22 +300,6 @@ impl<A: Actor> ShardChildren<A> {
         };
         // The caller may have stopped waiting.
         let _ = starter.map(|starter| starter.send(Err(why)));
-    }
-
-    /// Logs a failure. One cause often hits many children, so only a few lines are warnings.
-    fn warn(&self, message: &'static str, child: Option<&str>, why: &dyn Display, pause: Duration) {
-        let supervisor = self.log.name();
-        if let Some(last_10s) = self.log.count(message) {
-            tracing::warn!(last_10s, supervisor, child, reason = %why, ?pause, "{message}");
-        } else {
-            tracing::debug!(supervisor, child, reason = %why, ?pause, "{message}");
-        }
-    }
-
-    fn set_failure(&self, id: &str, failure: Option<String>) {
-        if let Some(child) = self.children().get_mut(id) {
-            child.failure = failure;
-        }
     }
 
     async fn open(&self, id: &str) -> Opened {

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
-use crate::hosting::{LeaseStore, START_MAX, SingletonHost, StoreRequest};
+use crate::hosting::{LeaseStore, START_MAX, SingletonHost, StartNotes, StoreRequest};
 use crate::id::{Epoch, ResourceId, unsharded};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
@@ -31,6 +31,7 @@ pub(crate) struct HostedActors {
     /// The sessions from the user's system to other nodes.
     sessions: Arc<Sessions>,
     clock: RegionsClock,
+    starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
 }
 
@@ -53,6 +54,7 @@ impl HostedActors {
     pub(crate) fn new(
         sessions: Arc<Sessions>,
         clock: RegionsClock,
+        starts: Arc<StartNotes>,
         manager: mpsc::Sender<Event>,
     ) -> Self {
         Self {
@@ -60,6 +62,7 @@ impl HostedActors {
             user: Handle::current(),
             sessions,
             clock,
+            starts,
             manager,
         }
     }
@@ -111,8 +114,16 @@ impl HostedActors {
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
                 let clock = self.clock.of(&resource);
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
-                self.user
-                    .spawn(run_actor(host, lease, cell, clock, reporter));
+                // The pause begins here, so that it hears the next command.
+                let (pause, starts) = (host.pause(&self.starts), Arc::clone(&self.starts));
+                self.user.spawn(async move {
+                    if pause.await {
+                        return run_actor(host, lease, cell, clock, starts, reporter).await;
+                    }
+                    let reason = "the actor was stopped before its start".to_owned();
+                    let was_valid = cell.is_valid();
+                    reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
+                });
             }
             HostCommand::ShutDown => drop(self.user.spawn(host.shut_down())),
             HostCommand::Expire => {
@@ -185,10 +196,11 @@ async fn run_actor(
     lease: Lease,
     cell: Arc<ValidityCell>,
     clock: RegionsClock,
+    starts: Arc<StartNotes>,
     reporter: Reporter,
 ) {
     let requests = reporter.clone();
-    let store = LeaseStore::new(Arc::clone(&cell), clock, move |request| {
+    let store = LeaseStore::new(Arc::clone(&cell), clock, starts, move |request| {
         Box::pin(requests.send(match request {
             StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
             StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),

@@ -1,13 +1,14 @@
 //! The facts that only the driver sees: replica, discovery, certificates and late timers. Also
 //! tells the program whether this node is ready, and which nodes it sees.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::remote::Tls;
 use tokio::sync::watch;
 
 use crate::config::SurvivalGoal;
-use crate::hosting::NamedRecords;
+use crate::hosting::{NamedRecords, StartNotes};
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::report::{ClusterView, Lateness, Status, Trust};
@@ -20,6 +21,7 @@ use super::calls::NodeCalls;
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) starts: Arc<StartNotes>,
     pub(crate) replica: Replica,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
@@ -149,6 +151,7 @@ impl Inspection {
                 ));
             }
         }
+        problems.extend(self.node.starts.problems());
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
         problems
     }

@@ -38,7 +38,7 @@ use crate::actor::cell::{self, Inbox};
 use crate::actor::context::AfterSave;
 use crate::actor::once;
 use crate::actor::request::Refusal;
-use crate::actor::saved::reminders;
+use crate::actor::saved::{reminders, watch};
 use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::header::signals::Signal;
@@ -285,10 +285,10 @@ fn begin_hook<A: Actor>(
             state.begin_handler(|actor, cx| PooledFuture::new(reminders::deliver(actor, cx)));
         }
         Next::Continue => {
-            state.begin_handler(|actor, cx| PooledFuture::new(actor.continued(cx)));
+            state.begin_handler(|actor, cx| watch::hook(cx, |cx| actor.continued(cx)));
         }
         Next::Tick(index) => {
-            state.begin_handler(|actor, cx| PooledFuture::new(actor.tick(index, cx)));
+            state.begin_handler(|actor, cx| watch::hook(cx, |cx| actor.tick(index, cx)));
         }
         Next::Item(item) => match item.into_inner() {
             Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {

@@ -1,0 +1,82 @@
+//! [`StartWatch`]: tells the host of an actor exactly when the code of that actor's start runs.
+//!
+//! A cluster starts its singletons and children again wherever it can. If a start takes its process
+//! down, the cluster must learn which of many concurrent starts it was.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::task::Poll;
+
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::start_fn::StartFn;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+/// The runs of `#[continued]` and `#[tick]` that count as a part of the start. Like `#[init]`, they
+/// come without a message.
+const WATCHED_HOOKS_MAX: u8 = 16;
+
+/// Surrounds each step of an actor's start.
+pub trait StartWatch: Send + Sync + 'static {
+    /// Calls `step` once. It runs the actor's code up to the next wait, and may panic.
+    fn run(&self, step: &mut dyn FnMut());
+}
+
+/// The watch of an incarnation, and the number of hooks that it still watches.
+pub(super) struct HookWatch(Arc<dyn StartWatch>, u8);
+
+impl<A: Actor> StartFn<A> {
+    /// Returns the start that runs under `watch`. Its first hooks do so too, if it has a store.
+    pub(crate) fn watched(self, watch: Arc<dyn StartWatch>) -> Self {
+        match self {
+            Self::Saved(start, store) => {
+                let watched = Self::saved(move |cx, saved| {
+                    let (start, watch) = (Arc::clone(&start), begin(cx, &watch));
+                    Box::pin(under(watch, async move { start(cx, saved).await }))
+                });
+                match store {
+                    Some(store) => watched.with_store(store),
+                    None => watched,
+                }
+            }
+            start => Self::Async(Arc::new(move |cx| {
+                let (start, watch) = (start.clone(), begin(cx, &watch));
+                Box::pin(under(watch, async move { start.run(cx).await }))
+            })),
+        }
+    }
+}
+
+/// Lets the first hooks after this start run under the watch. Returns the watch for the start.
+fn begin<A: Actor>(cx: &mut Context<A>, watch: &Arc<dyn StartWatch>) -> Arc<dyn StartWatch> {
+    if let Some(storage) = cx.storage() {
+        storage.watch = Some(HookWatch(Arc::clone(watch), WATCHED_HOOKS_MAX));
+    }
+    Arc::clone(watch)
+}
+
+/// Makes the future of a `#[continued]` or `#[tick]` hook.
+pub(crate) fn hook<'a, A: Actor, F: Future<Output = ()> + Send + 'a>(
+    cx: &'a mut Context<A>,
+    hook: impl FnOnce(&'a mut Context<A>) -> F,
+) -> PooledFuture<'a, ()> {
+    match cx.storage().and_then(|it| it.watch.as_mut()) {
+        Some(HookWatch(watch, left @ 1..)) => {
+            *left -= 1;
+            let watch = Arc::clone(watch);
+            PooledFuture::new(under(watch, Box::pin(hook(cx))))
+        }
+        _ => PooledFuture::new(hook(cx)),
+    }
+}
+
+async fn under<T>(watch: Arc<dyn StartWatch>, code: impl Future<Output = T>) -> T {
+    let mut code = pin!(code);
+    poll_fn(|task| {
+        let mut polled = Poll::Pending;
+        watch.run(&mut || polled = code.as_mut().poll(task));
+        polled
+    })
+    .await
+}
