@@ -6,8 +6,10 @@ use std::time::SystemTime;
 
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
+use quorate::testing::Log;
 use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
-use tokio::time::advance;
+use tests::three_regions::until;
+use tokio::time::{Instant, advance};
 
 const ACCOUNT: Name<Account> = Name::new("account");
 const HOUR: Duration = Duration::from_hours(1);
@@ -277,6 +279,55 @@ async fn an_actor_without_a_store_or_that_is_gone_handles_no_key() {
     assert_eq!(bare.ping().once("a").await, Err(CallError::NoStore));
     system.terminate(&bare).await;
     assert_eq!(bare.ping().once("a").await, Err(CallError::Gone));
+}
+
+/// Stands for an actor whose method takes its process down: it never answers.
+#[actor]
+struct Fatal(Log<()>);
+
+#[actor]
+impl Fatal {
+    #[init]
+    fn new(attempts: Log<()>) -> Self {
+        Self(attempts)
+    }
+
+    pub async fn run(&mut self) {
+        self.0.add(());
+        std::future::pending::<()>().await;
+    }
+}
+
+#[tokio::test]
+async fn a_call_that_loses_one_node_after_another_pauses() {
+    const FATAL: Name<Fatal> = Name::new("fatal");
+    let (near, attempts) = (System::new("near"), Log::default());
+    let (redirector, fatal) = ActorRef::redirected();
+    let mut second_loss = None;
+    let nodes = async {
+        for epoch in 1..=3 {
+            let far = System::new("far");
+            let spec = Fatal::spec(attempts.clone()).reminder_store(MemoryStore::default());
+            far.spawn(spec.name(FATAL)).await.unwrap();
+            let options = ListenOptions::cluster("c");
+            let listener = Listener::bind_with(([127, 0, 0, 1], 0).into(), options);
+            let listener = listener.await.unwrap();
+            listener.serve("far", &far).unwrap();
+            let peer = near.connect(listener.local_addr(), ConnectOptions::new("c", "far"));
+            let peer = peer.await.unwrap();
+            redirector.set(&peer.lookup(FATAL).await.unwrap(), epoch);
+            until("an attempt", async || attempts.take().pop()).await;
+            if epoch == 2 {
+                second_loss = Some(Instant::now());
+            }
+            peer.close();
+        }
+    };
+    tokio::select! {
+        () = nodes => {}
+        ended = fatal.run().once("a").timeout(tests::PATIENCE) => panic!("{ended:?}"),
+    }
+    assert!(second_loss.unwrap().elapsed() >= Duration::from_secs(2));
 }
 
 #[tokio::test]

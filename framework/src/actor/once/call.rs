@@ -21,6 +21,7 @@ use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError};
 use crate::actor::system::System;
 use crate::header::current;
 use crate::header::exit::ExitReason;
+use crate::header::ref_name::RefName;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
@@ -28,12 +29,16 @@ use crate::message::{
     ARCHIVE_BYTES_MAX, Body, EncodeError, FrameBuf, Message, decode_reply, encode, shape,
 };
 use crate::metrics;
+use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::sync::{Mutex, lock};
 use crate::trace;
 
 /// The pause before the second attempt. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// The pause after the second attempt that was lost with its node, as the method may be what takes
+/// the nodes down. It grows fourfold.
+const LOSS_PAUSE_MIN: Duration = Duration::from_secs(2);
 /// A start may fail because its store is away for a moment. More failures mean a mistake.
 const FAILED_STARTS_MAX: u32 = 3;
 
@@ -41,7 +46,9 @@ impl<'a, M: Method> Request<'a, M> {
     /// Makes a call that has its effect once, however often it is made with this key.
     ///
     /// The call repeats itself until its [deadline](Self::timeout) when the actor's node is lost,
-    /// the actor moves, or a save is in doubt. The program may repeat it too, on any node.
+    /// the actor moves, or a save is in doubt. The program may repeat it too, on any node. After
+    /// a second lost node the call pauses for 2 s, and four times as long after each further one,
+    /// because its method may be what takes the nodes down.
     ///
     /// - The actor saves the key in the same write as its state, and only then replies. It needs a
     ///   [store](crate::ChildSpec::store); the actors of a cluster have one.
@@ -185,7 +192,7 @@ async fn repeat<A: Actor>(
     let (deadline, mut to) = (began + timeout, to.clone());
     // The version of the last location that has no actor, and the last error that leaves doubt.
     let (mut outdated, mut doubt, mut pause) = (0, None, PAUSE_MIN);
-    let mut failed_starts = 0;
+    let (mut failed_starts, mut lost_nodes) = (0, 0);
     loop {
         let follows = matches!(to.to, To::Redirected(_));
         let located = timeout_at(deadline, locate(&to, outdated)).await;
@@ -210,9 +217,17 @@ async fn repeat<A: Actor>(
                 failure
             }
         };
+        let mut wait = pause;
+        if matches!(failure, Failure::Lost(CallError::NodeDown)) {
+            lost_nodes += 1;
+            if lost_nodes > 1 {
+                wait = LOSS_PAUSE_MIN * 4u32.saturating_pow(lost_nodes - 2);
+                log_lost_nodes(&to, method, &attempt.key, lost_nodes);
+            }
+        }
         let goes_on = is_transient(&failure, matches!(to.to, To::Redirected(_)))
             && failed_starts < FAILED_STARTS_MAX
-            && Instant::now() + pause < deadline;
+            && Instant::now() + wait < deadline;
         let is_refused = matches!(failure, Failure::Refused(_));
         let error = failure.into_error(A::NAME, method);
         if !is_refused && error.may_have_been_handled() {
@@ -221,9 +236,27 @@ async fn repeat<A: Actor>(
         if !goes_on {
             return Err(doubt.unwrap_or(error));
         }
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(wait).await;
         pause = PAUSE_MAX.min(2 * pause);
     }
+}
+
+fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_nodes: u32) {
+    static LIMITER: LogLimiter = LogLimiter::new();
+    let (To::Redirected(target), Some(last_10s)) = (&to.to, LIMITER.count()) else {
+        return;
+    };
+    let (name, key) = target.name.get().map(RefName::parts).unzip();
+    tracing::warn!(
+        last_10s,
+        name,
+        key,
+        actor = A::NAME,
+        method,
+        request,
+        lost_nodes,
+        "a call has lost one node after another; check whether its method takes the process down"
+    );
 }
 
 /// Returns whether a further attempt may succeed. `follows` says that the ref is redirected.
