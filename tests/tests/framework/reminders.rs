@@ -403,6 +403,16 @@ async fn an_operator_can_list_and_cancel_the_reminders_of_a_stored_state() {
     assert_eq!(rest.without_reminder("b"), Some(StoredState::of(&1u8)));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_state_of_the_other_byte_order_is_refused_with_its_cause() {
+    let (world, bytes) = (World::new(), vec![7]);
+    let shape = quorate::__private::shape::number(<u8 as Message>::SHAPE, 0xc0b9_8ce2);
+    let saved = Some(StoredState { shape, bytes });
+    world.store.save(saved).await.unwrap();
+    let refused = world.system.spawn(world.spec()).await.unwrap_err();
+    assert!(refused.to_string().contains("big_endian"), "{refused}");
+}
+
 proptest! {
     #[test]
     fn damaged_bytes_never_panic_and_pass_through_a_store_unchanged(

@@ -9,7 +9,7 @@
 //! watch            the same danger in the start of an actor that a cluster keeps running
 //! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
-//! packed           the bytes of a state with reminders and requests
+//! packed, format   the bytes of a state with reminders and requests; their byte order
 //! facts            the reminders of a stored state, for operators
 //! view             a state as JSON text
 //! ```
@@ -18,6 +18,7 @@ pub(crate) mod attempts;
 mod change;
 mod clock;
 mod facts;
+mod format;
 mod packed;
 mod pauses;
 mod period;
@@ -45,7 +46,7 @@ pub use self::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::header::exit::ExitReason;
-use crate::message::{Archive, Body, DecodeError, Message, fingerprint, shape};
+use crate::message::{Archive, Body, DecodeError, Message, shape};
 
 /// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when
 /// `#[init]` has a parameter with `#[saved]`.
@@ -76,7 +77,7 @@ impl StoredState {
     /// Returns the [`shape`](Self::shape) of states whose type has this [`Message::SHAPE`].
     #[doc(hidden)]
     pub fn shape_for(type_shape: u64) -> u64 {
-        shape::number(type_shape, fingerprint::format().into())
+        shape::number(type_shape, format::own())
     }
 
     /// Encodes a state.
@@ -231,6 +232,10 @@ where
         Some(Err(error)) => Err(ExitReason::error(format_args!(
             "its saved state is damaged: {error}"
         ))),
+        None if saved.shape == shape::number(S::SHAPE, format::other()) => Err(ExitReason::error(
+            "its saved state was written by a build with another byte order; the saved state was \
+             not changed; `cargo tree -e features -i rkyv` shows which crate turns on `big_endian`",
+        )),
         None => Err(ExitReason::error(format_args!(
             "its saved state has another structure ({:016x}) than the type that it is read as ({:016x}); \
              the saved state was not changed; `#[saved(from = OldState)]` reads older types",
