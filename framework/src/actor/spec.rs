@@ -200,8 +200,8 @@ impl<A: Actor> ChildSpec<A> {
     }
 
     /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
-    /// Nothing is deleted while the actor runs or a reminder waits. An actor with the key of a
-    /// [request](crate::Request::once) has a lifetime of at least 24 h.
+    /// Nothing is deleted while the actor runs or a reminder waits. The keys of
+    /// [requests](crate::Request::once) stay for their 24 h, also if the state ends earlier.
     ///
     /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
     /// no effect.

@@ -17,7 +17,7 @@ use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
 
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
-use super::saved::{Marker, MoveStage, ShardBackend, ShardRecords};
+use super::saved::{Marker, MoveStage, ShardBackend, ShardRecords, first_end};
 use super::shapes::Shapes;
 use super::shard::ShardFactory;
 use super::store::{LeaseStore, Task};
@@ -99,7 +99,8 @@ impl HostedName {
         records
     }
 
-    /// Reads a record from the nearest copy. `None` if only the holder knows where the record is.
+    /// Reads a record from the nearest copy. `None` if only the holder knows where the record is,
+    /// or whether its lifetime has ended.
     pub(super) async fn load_nearby(&self, key: &str) -> Option<Result<Option<Record>, SaveError>> {
         let shard = &self.shards[shard_of(key)];
         let marker = self
@@ -112,6 +113,12 @@ impl HostedName {
             .get(marker.store, marker.identity, None)
             .ok()?;
         let loaded = store.load_nearby(shard, key).await;
+        if let Some(end) = loaded.iter().flatten().find_map(first_end) {
+            let clock = self.node.upgrade()?.clock.of(shard);
+            if end <= clock.now().await {
+                return None;
+            }
+        }
         // A move may have emptied the store meanwhile.
         (self.marker(shard) == Some(marker)).then_some(loaded)
     }
@@ -253,6 +260,11 @@ impl ShardBackend for NodeBackend {
     fn now(&self) -> Task<WallTime> {
         let clock = self.clock.clone();
         Box::pin(async move { clock.now().await })
+    }
+
+    fn has_passed(&self, time: WallTime) -> Task<Option<bool>> {
+        let clock = self.clock.clone();
+        Box::pin(async move { clock.has_passed(time).await })
     }
 
     fn lifetime(&self, key: &str) -> Option<Duration> {

@@ -23,6 +23,9 @@ pub struct Nearby<S> {
 impl<A: Actor> KeyedActors<A> {
     /// Returns the newest confirmed state of a key; `None` if the key has none. Starts no actor.
     ///
+    /// A state whose [lifetime](quorate::ChildSpec::forget_after) has ended is `None`, unless its
+    /// actor runs or a reminder waits.
+    ///
     /// The node that holds the key's shard answers. While the shard moves, this waits up to 30 s.
     /// An older type is converted as for a start, by `#[saved(from = ..)]`.
     ///
@@ -44,8 +47,9 @@ impl<A: Actor> KeyedActors<A> {
     /// Returns the state of a key as this node's region has it, also while the region is cut off.
     ///
     /// The state may lack newer saves and deletes, or come from a save that was never confirmed.
-    /// Records in a database are read there. While records move to another store, this asks the
-    /// holder as [`saved`](Self::saved) does.
+    /// Records in a database are read there. This asks the holder as [`saved`](Self::saved) does
+    /// while records move to another store, and when the lifetime of the nearby state has ended,
+    /// because only the holder knows whether the actor still runs.
     ///
     /// # Errors
     ///

@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use futures_util::future::join_all;
 use quorate::{ClockFuture, WallClock};
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, timeout_at};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::config::HostPort;
 use crate::discovery::Contacts;
@@ -31,6 +31,8 @@ const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 const ASKED_MAX: usize = 5;
 /// How long after the first use [`RegionsClock::now`] still waits for answers.
 const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long [`RegionsClock::has_passed`] waits for the first answers of a majority.
+const MAJORITY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time that a majority of the regions has passed. Clones share their knowledge.
 #[derive(Clone)]
@@ -106,6 +108,19 @@ impl RegionsClock {
         let now = self.origin().elapsed();
         let passed = self.table().passed(now, self.scope.as_ref());
         self.with_skipped(passed)
+    }
+
+    /// Returns whether this time has [passed](Self::passed). While no majority has answered, a time
+    /// that the node's own clock has passed waits for the answers, and gives `None` without them.
+    pub(crate) async fn has_passed(&self, time: WallTime) -> Option<bool> {
+        if self.now().await < time {
+            return Some(false);
+        }
+        let (origin, scope) = (self.origin(), self.scope.as_ref());
+        let mut news = self.shared.news.subscribe();
+        let known = news.wait_for(|()| self.table().passed(origin.elapsed(), scope).0 > 0);
+        let is_known = timeout(MAJORITY_TIMEOUT, known).await.is_ok();
+        is_known.then(|| time <= self.passed())
     }
 
     /// Completes when this time has [passed](Self::passed).

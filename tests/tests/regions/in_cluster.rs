@@ -118,10 +118,10 @@ async fn a_singleton_calls_all_kinds_of_actors_and_their_keys_outlive_the_node()
     };
     assert_eq!([count("a").await, count("b").await], [[1; 3], [2; 3]]);
     node.kill().await;
-    // Longer than the lifetime of the keyed actor, which must not end before its keys.
+    // The state of the keyed actor ends meanwhile, but the keys of its requests stay.
     site.pass(Duration::from_hours(20)).await;
     node.restart().await.unwrap();
-    assert_eq!([count("a").await, count("c").await], [[1; 3], [3; 3]]);
+    assert_eq!([count("a").await, count("c").await], [[1; 3], [3, 1, 3]]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

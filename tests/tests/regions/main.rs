@@ -21,6 +21,7 @@ pub mod identity;
 pub mod in_cluster;
 pub mod invoices;
 pub mod keyed;
+pub mod keyed_lifetimes;
 pub mod keyed_records;
 pub mod lease_sim;
 pub mod lost_region;

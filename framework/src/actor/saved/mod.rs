@@ -11,6 +11,7 @@
 //! requests         the keys and replies of calls that may be repeated
 //! packed, format   the bytes of a state with reminders and requests; their byte order
 //! facts            the reminders of a stored state, for operators
+//! state_end        the end of a state that its requests outlive
 //! view             a state as JSON text
 //! ```
 
@@ -25,6 +26,7 @@ mod period;
 pub(crate) mod reminders;
 mod requests;
 mod saving;
+mod state_end;
 mod storage;
 mod store;
 mod view;

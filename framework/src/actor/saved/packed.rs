@@ -9,6 +9,7 @@
 //!            method:bytes shape:u64 arguments:bytes                     one reminder
 //! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
 //! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
+//! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
@@ -45,8 +46,8 @@ pub(super) struct Contents {
 pub(super) struct Extras {
     pub(super) reminders: Vec<Reminder>,
     pub(super) requests: SavedRequests,
-    /// The entries of later releases, with their tags.
-    unknown: Vec<(u8, Vec<u8>)>,
+    /// The entries of the store and of later releases, with their tags.
+    pub(super) unknown: Vec<(u8, Vec<u8>)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

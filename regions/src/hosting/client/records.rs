@@ -64,7 +64,7 @@ impl NamedRecords {
         read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await
     }
 
-    /// Returns the record in the nearest copy, or the holder's record during a move.
+    /// Returns the record in the nearest copy, or the holder's record if the copy cannot decide.
     pub(crate) async fn record_nearby(&self, key: &str) -> Result<Option<Record>, ReadError> {
         if key.len() > KEY_BYTES_MAX {
             return Ok(None);

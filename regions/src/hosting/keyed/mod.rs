@@ -84,7 +84,7 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
         let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
         let acts: [ActForKey; 2] = [
             Box::new(move |key, now| Box::pin(Arc::clone(&waking).wake(key, now))),
-            Box::new(move |key, now| Box::pin(Arc::clone(&expiring).expire(key, now))),
+            Box::new(move |key, _| Box::pin(Arc::clone(&expiring).expire(key))),
         ];
         for (driver, act) in drivers.into_iter().zip(acts) {
             data.records
@@ -99,7 +99,7 @@ struct KeyedShard<A: Actor> {
     name: Arc<HostedName>,
     spec: MakeSpec<A>,
     actors: Arc<ShardActors<A>>,
-    /// Held to start an actor, so that none starts while its key is being deleted.
+    /// Held to start an actor, so that none starts while its key is being forgotten.
     turns: KeyLocks,
     /// The actors that a reminder has started, and whose address no caller has asked for.
     woken: Mutex<HashMap<String, ActorId>>,
@@ -179,23 +179,19 @@ impl<A: Actor> KeyedShard<A> {
         }
     }
 
-    /// Deletes a key whose lifetime has ended by `now`, unless its actor runs (K12). Returns false
-    /// if the key must be tried again.
-    async fn expire(self: Arc<Self>, key: String, now: WallTime) -> bool {
-        let _turn = self.turns.lock(&key).await;
+    /// Loads a key whose lifetime may have ended, which deletes it unless its actor runs (K12).
+    /// Returns false if the key must be tried again.
+    async fn expire(self: Arc<Self>, key: String) -> bool {
         if self.actors.has(&key) {
             return true;
         }
         let Ok(loaded) = self.data().records.load(&key).await else {
             return false;
         };
-        if let Some(record) = &loaded.record
-            && record.due(Agenda::Expiries).is_none_or(|at| at > now)
-        {
+        if let Some(record) = &loaded.record {
             self.actors.note_asleep(DueTimes::of(record));
-            return true;
         }
-        self.data().records.delete(&key).await.is_ok()
+        true
     }
 
     fn woken(&self) -> MutexGuard<'_, HashMap<String, ActorId>> {

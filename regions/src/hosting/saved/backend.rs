@@ -39,6 +39,9 @@ pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
     /// Returns the time for a save.
     fn now(&self) -> Task<WallTime>;
 
+    /// Returns whether the regions have passed this time (K12); `None` if that is not known.
+    fn has_passed(&self, time: WallTime) -> Task<Option<bool>>;
+
     /// Returns the lifetime in the spec of a key.
     fn lifetime(&self, key: &str) -> Option<Duration>;
 

@@ -11,6 +11,7 @@ use crate::hosting::lease::KeyValidity;
 use crate::lease::State;
 use crate::records::{Record, WallTime};
 
+use super::expiry::RunningKey;
 use super::records::ShardRecords;
 
 /// The store of one actor, for all its incarnations.
@@ -35,6 +36,8 @@ struct Loaded {
     /// The arguments of a child, which each save writes again.
     arguments: Option<State>,
     pin: Option<Box<dyn Any + Send + Sync>>,
+    /// Set by the first load. A restart or a failed save does not end the lifetime.
+    running: Option<RunningKey>,
 }
 
 /// The times at which the holder must act for a key whose actor does not run.
@@ -98,7 +101,14 @@ impl StateStore for KeyStore {
     fn load(&self) -> Storing<Option<StoredState>> {
         let own = Arc::clone(&self.shared);
         Box::pin(async move {
-            let found = own.records.load(&own.key).await?;
+            let is_running = own.loaded().running.is_some();
+            let found = if is_running {
+                own.records.load(&own.key).await?
+            } else {
+                let (found, running) = own.records.load_for_start(&own.key).await?;
+                own.loaded().running = Some(running);
+                found
+            };
             let record = found.record.unwrap_or_default();
             own.due.send_replace(Some(DueTimes::of(&record)));
             let state = record.state.map(stored);

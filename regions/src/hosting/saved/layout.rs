@@ -33,13 +33,13 @@ impl StoreLayout {
         self.marker.is_some_and(|it| it.stage != MoveStage::Settled)
     }
 
-    /// Returns whether a key has a record, without copying the record.
-    pub(super) async fn has(&self, key: &str) -> Result<bool, SaveError> {
+    /// Returns the record of a key, without copying it from the source.
+    pub(super) async fn peek(&self, key: &str) -> Result<Option<Record>, SaveError> {
         let mut record = self.store.load(key).await?.record;
         if let (None, Some(source)) = (&record, &self.source) {
             record = source.load(key).await?.record;
         }
-        Ok(record.is_some_and(|it| !is_blank(&it)))
+        Ok(record.filter(|it| !is_blank(it)))
     }
 
     /// Lists the keys of both stores, also those with a blank record.
@@ -56,7 +56,7 @@ impl StoreLayout {
         Ok(KeyPage { keys, next })
     }
 
-    /// Lists an agenda of both stores. No lifetime ends while blank records must stay.
+    /// Lists an agenda of both stores. Expiries wait while blank records must stay.
     pub(super) async fn due(
         &self,
         agenda: Agenda,

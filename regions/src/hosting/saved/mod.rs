@@ -1,6 +1,7 @@
 //! The saved data of one shard under one lease: a record for each key, in whichever store.
 //!
 //! - `records`: loads, saves and lists; `key_store` does that for one actor.
+//! - `lifetime`: the times at which a record ends; `expiry` deletes it then, before it is read.
 //! - `marker`: the shard's own saved state, which names the store.
 //! - `map`: the form of that state in format 1, which has the data of all keys.
 //! - `layout`: finds a record while the shard has one store or two.
@@ -8,9 +9,11 @@
 //! - `backend`: the stores and the clock of the node; `key_locks` orders the work on one key.
 
 mod backend;
+mod expiry;
 mod key_locks;
 mod key_store;
 mod layout;
+mod lifetime;
 mod map;
 mod marker;
 mod mover;
@@ -22,6 +25,7 @@ pub(super) use backend::ShardBackend;
 pub(super) use key_locks::KeyLocks;
 pub(crate) use key_store::stored;
 pub(super) use key_store::{DueTimes, KeyStore, record_of};
+pub(super) use lifetime::first_end;
 pub(crate) use map::ShapedBytes;
 pub(super) use marker::{Marker, MoveStage};
 pub(super) use records::ShardRecords;

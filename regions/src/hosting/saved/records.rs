@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use quorate::{SaveError, StateStore, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
@@ -19,9 +18,10 @@ use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
 use crate::storage::{KeyPage, LoadedRecord};
 
 use super::backend::ShardBackend;
+use super::expiry::{RunningKey, RunningKeys};
 use super::key_locks::KeyLocks;
-use super::key_store::stored;
 use super::layout::{StoreLayout, blank, is_blank};
+use super::lifetime::stamped;
 use super::map::MapStore;
 use super::marker::Marker;
 use super::mover::{MoveRequest, Mover};
@@ -30,8 +30,6 @@ use super::mover::{MoveRequest, Mover};
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
 /// The most keys with one kind of problem that a shard remembers.
 const TROUBLED_KEYS_MAX: usize = 64;
-/// The most keys in a page during a move, when listing a key costs a load.
-const MOVING_PAGE_KEYS: u16 = 8;
 /// The longest wait for the first marker of a move. The move may still begin later.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -45,6 +43,7 @@ pub(in crate::hosting) struct ShardRecords {
     /// Shared by requests, and exclusive while the marker is saved.
     pub(super) gate: RwLock<()>,
     pub(super) locks: KeyLocks,
+    running: RunningKeys,
     moves: mpsc::Sender<MoveRequest>,
     troubles: Mutex<Troubles>,
     faults: Mutations,
@@ -107,6 +106,7 @@ impl ShardRecords {
             access: watch::Sender::new(StoreAccess::Opening),
             gate: RwLock::default(),
             locks: KeyLocks::default(),
+            running: RunningKeys::default(),
             moves,
             troubles: Mutex::default(),
             faults,
@@ -133,14 +133,23 @@ impl ShardRecords {
         *self.troubles() = Troubles::default();
     }
 
-    /// Loads a record that cannot be lost any more.
+    /// Loads a record that cannot be lost any more. Unless the key's actor runs, an expired state
+    /// is deleted first.
     pub(crate) async fn load(&self, key: &str) -> Result<LoadedRecord, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let mut loaded = self
-            .load_or_copy(&layout, key, layout.map.is_some())
-            .await?;
-        loaded.record.take_if(|it| is_blank(it));
-        self.if_valid(loaded)
+        self.if_valid(self.load_from(&layout, key).await?)
+    }
+
+    /// Loads the record from which an actor starts. It does not expire while the actor runs.
+    pub(super) async fn load_for_start(
+        &self,
+        key: &str,
+    ) -> Result<(LoadedRecord, RunningKey), SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let _turn = self.locks.lock(key).await;
+        let loaded = self.read(&layout, key, layout.map.is_some()).await?;
+        let loaded = self.expire(&layout, key, loaded).await?;
+        self.if_valid((loaded, self.running.add(key)))
     }
 
     /// Loads a record, with the JSON that the spec of its key makes of the state.
@@ -155,26 +164,17 @@ impl ShardRecords {
     pub(crate) async fn save(
         &self,
         key: &str,
-        mut record: Record,
+        record: Record,
         lifetime: Option<Duration>,
     ) -> Result<Option<WallTime>, SaveError> {
-        if record.size() > STATE_BYTES_MAX {
-            return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
-        }
         let (_gate, layout) = self.enter().await?;
         let _turn = self.locks.lock(key).await;
-        self.note_size(key, record.size());
-        if is_blank(&record) {
-            let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
-            layout.store.save(key, hides.then(blank)).await?;
-            self.note_reminders(key, None);
-            return self.if_valid(None);
+        let mut record = Some(record).filter(|it| !is_blank(it));
+        if let Some(unstamped) = record.take_if(|_| layout.marker.is_some()) {
+            record = Some(stamped(unstamped, self.backend.now().await, lifetime));
         }
-        if layout.marker.is_some() {
-            self.stamp(&mut record, lifetime).await;
-        }
-        let expires_at = record.expires_at;
-        layout.store.save(key, Some(record)).await?;
+        let expires_at = record.as_ref().and_then(|it| it.expires_at);
+        self.write(&layout, key, record).await?;
         self.if_valid(expires_at)
     }
 
@@ -186,14 +186,7 @@ impl ShardRecords {
     /// Lists about `limit` keys that have a record, from the key `from` on.
     pub(crate) async fn keys(&self, from: &str, limit: u16) -> Result<KeyPage, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        if !layout.is_moving() {
-            return self.if_valid(layout.keys(from, limit).await?);
-        }
-        let mut page = layout.keys(from, limit.min(MOVING_PAGE_KEYS)).await?;
-        let exist = try_join_all(page.keys.iter().map(|key| layout.has(key))).await?;
-        let mut exist = exist.into_iter();
-        page.keys.retain(|_| exist.next() == Some(true));
-        self.if_valid(page)
+        self.if_valid(self.live_keys(&layout, from, limit).await?)
     }
 
     /// Lists an agenda. An entry may be outdated, so the caller loads the key before it acts.
@@ -315,12 +308,36 @@ impl ShardRecords {
         may_skip: bool,
     ) -> Result<LoadedRecord, SaveError> {
         let _turn = self.locks.lock(key).await;
+        self.read(layout, key, may_skip).await
+    }
+
+    /// Does the work of [`load`](Self::load) for a request that has passed the gate.
+    pub(super) async fn load_from(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+    ) -> Result<LoadedRecord, SaveError> {
+        let _turn = self.locks.lock(key).await;
+        let loaded = self.read(layout, key, layout.map.is_some()).await?;
+        if self.running.has(key) {
+            return Ok(loaded);
+        }
+        self.expire(layout, key, loaded).await
+    }
+
+    /// Does the work of [`load_or_copy`](Self::load_or_copy). The caller has the key's lock.
+    async fn read(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+        may_skip: bool,
+    ) -> Result<LoadedRecord, SaveError> {
         let mut loaded = layout.store.load(key).await?;
         if let (None, Some(source)) = (&loaded.record, &layout.source)
             && let Some(mut record) = source.load(key).await?.record
         {
             if layout.map.is_some() {
-                self.stamp(&mut record, self.backend.lifetime(key)).await;
+                record = stamped(record, self.backend.now().await, self.backend.lifetime(key));
             }
             match layout.store.save(key, Some(record.clone())).await {
                 Err(SaveError::Full) if may_skip => {}
@@ -328,7 +345,29 @@ impl ShardRecords {
             }
             loaded.record = Some(record);
         }
+        loaded.record.take_if(|it| is_blank(it));
         Ok(loaded)
+    }
+
+    /// Writes a record as it is; `None` deletes it. The caller has the key's lock.
+    pub(super) async fn write(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+        record: Option<Record>,
+    ) -> Result<(), SaveError> {
+        let size = record.as_ref().map_or(0, Record::size);
+        if size > STATE_BYTES_MAX {
+            return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
+        }
+        self.note_size(key, size);
+        if record.is_some() {
+            return layout.store.save(key, record).await;
+        }
+        let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
+        layout.store.save(key, hides.then(blank)).await?;
+        self.note_reminders(key, None);
+        Ok(())
     }
 
     pub(super) fn access(&self) -> StoreAccess {
@@ -358,17 +397,6 @@ impl ShardRecords {
             StoreAccess::Failed(error) => Err(error),
             StoreAccess::Opening | StoreAccess::Closed => Err(SaveError::InDoubt),
         }
-    }
-
-    async fn stamp(&self, record: &mut Record, mut lifetime: Option<Duration>) {
-        // The keys of requests have a lifetime of their own. A child stays until it is stopped.
-        if let (Some(state), None) = (&record.state, &record.arguments)
-            && state.shape == StoredState::PACKED_SHAPE
-        {
-            lifetime = stored(state.clone()).lifetime(lifetime);
-        }
-        record.saved_at = self.backend.now().await;
-        record.expires_at = lifetime.map(|it| record.saved_at.after(it));
     }
 
     /// Accepts a result only under a valid lease. Otherwise another holder may have saved since.

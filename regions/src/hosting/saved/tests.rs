@@ -1,5 +1,7 @@
 //! Moves under requests, with a fault at each step in turn. The stores are in memory.
 
+mod lifetimes;
+
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -49,6 +51,8 @@ struct Holder {
     epoch: u64,
     store: StoreKind,
     ready_at: Instant,
+    /// The time that this holder knows to have passed.
+    passed: WallTime,
     permits: Arc<Semaphore>,
 }
 
@@ -174,6 +178,10 @@ impl ShardBackend for Holder {
         Box::pin(std::future::ready(IMPORT_TIME))
     }
 
+    fn has_passed(&self, time: WallTime) -> Task<Option<bool>> {
+        Box::pin(std::future::ready(Some(time <= self.passed)))
+    }
+
     fn lifetime(&self, _: &str) -> Option<Duration> {
         Some(LIFETIME)
     }
@@ -231,6 +239,7 @@ impl Run {
             epoch: 0,
             store: Regions,
             ready_at: Instant::now() + Duration::from_millis(15),
+            passed: IMPORT_TIME,
             permits: Arc::new(Semaphore::new(2)),
         };
         let records = Self::open(&holder, faults);

@@ -1,0 +1,138 @@
+//! Ends lifetimes when records are loaded or listed (K12).
+//!
+//! An expired state is deleted in the store before anybody hears that it is absent. Hiding it would
+//! not do: the next holder may know an earlier time, and would start an actor from it.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use quorate::SaveError;
+
+use crate::records::{Agenda, WallTime};
+use crate::storage::{KeyPage, LoadedRecord};
+
+use super::layout::StoreLayout;
+use super::lifetime::{first_end, without_state};
+use super::records::ShardRecords;
+
+/// The most expired keys that a list asks for. If a shard has more, the list checks all its keys.
+const EXPIRED_KEYS_MAX: u16 = 64;
+/// The most keys that one list checks at once.
+const CHECKS_MAX: usize = 16;
+/// The most keys in a page during a move, when listing a key costs a load.
+const MOVING_PAGE_KEYS: u16 = 8;
+
+/// The keys whose actors have loaded their records. An actor may load before the one before it is
+/// counted out, so each key has a count.
+#[derive(Clone, Default)]
+pub(super) struct RunningKeys(Arc<Mutex<HashMap<String, usize>>>);
+
+/// Keeps the lifetime of a key from ending, until it is dropped.
+pub(super) struct RunningKey(RunningKeys, String);
+
+impl RunningKeys {
+    pub(super) fn add(&self, key: &str) -> RunningKey {
+        *self.counts().entry(key.to_owned()).or_default() += 1;
+        RunningKey(self.clone(), key.to_owned())
+    }
+
+    pub(super) fn has(&self, key: &str) -> bool {
+        self.counts().contains_key(key)
+    }
+
+    fn counts(&self) -> MutexGuard<'_, HashMap<String, usize>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for RunningKey {
+    fn drop(&mut self) {
+        let mut counts = self.0.counts();
+        match counts.get_mut(&self.1) {
+            Some(count @ 2..) => *count -= 1,
+            _ => drop(counts.remove(&self.1)),
+        }
+    }
+}
+
+impl ShardRecords {
+    /// Deletes the parts of a loaded record whose time has passed. The caller has the key's lock.
+    pub(super) async fn expire(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+        mut loaded: LoadedRecord,
+    ) -> Result<LoadedRecord, SaveError> {
+        let end = loaded.record.as_ref().and_then(first_end);
+        if self.has_passed(end).await?
+            && let Some(record) = loaded.record.take()
+        {
+            if !self.has_passed(record.expires_at).await? {
+                loaded.record = Some(without_state(record));
+            }
+            self.write(layout, key, loaded.record.clone()).await?;
+        }
+        Ok(loaded)
+    }
+
+    /// Lists a page of keys, without those that have expired or were deleted during a move.
+    pub(super) async fn live_keys(
+        &self,
+        layout: &StoreLayout,
+        from: &str,
+        limit: u16,
+    ) -> Result<KeyPage, SaveError> {
+        // The agenda is read first. Otherwise a key that is deleted in between would be listed.
+        let (suspects, limit) = match layout.is_moving() {
+            true => (None, limit.min(MOVING_PAGE_KEYS)),
+            false => (self.expired_keys(layout).await?, limit),
+        };
+        let KeyPage { keys, next } = layout.keys(from, limit).await?;
+        let suspects = &suspects;
+        let checks = stream::iter(keys).map(|key| async move {
+            let is_sure = suspects.as_ref().is_some_and(|it| !it.contains(&key));
+            let is_live = is_sure || self.is_live(layout, &key).await?;
+            Ok::<_, SaveError>(is_live.then_some(key))
+        });
+        let keys: Vec<_> = checks.buffered(CHECKS_MAX).try_collect().await?;
+        let keys = keys.into_iter().flatten().collect();
+        Ok(KeyPage { keys, next })
+    }
+
+    /// Returns at least the keys whose records have expired; `None` if they are too many.
+    async fn expired_keys(
+        &self,
+        layout: &StoreLayout,
+    ) -> Result<Option<BTreeSet<String>>, SaveError> {
+        let page = layout.due(Agenda::Expiries, None, EXPIRED_KEYS_MAX).await?;
+        let mut keys = BTreeSet::new();
+        for (time, key) in page.entries {
+            if !self.has_passed(Some(time)).await? {
+                return Ok(Some(keys));
+            }
+            keys.insert(key);
+        }
+        Ok((!page.has_more).then_some(keys))
+    }
+
+    async fn is_live(&self, layout: &StoreLayout, key: &str) -> Result<bool, SaveError> {
+        let Some(record) = layout.peek(key).await? else {
+            return Ok(false);
+        };
+        if !self.has_passed(record.due(Agenda::Expiries)).await? {
+            return Ok(true);
+        }
+        Ok(self.load_from(layout, key).await?.record.is_some())
+    }
+
+    async fn has_passed(&self, time: Option<WallTime>) -> Result<bool, SaveError> {
+        let Some(time) = time else {
+            return Ok(false);
+        };
+        self.backend.has_passed(time).await.ok_or_else(|| {
+            let why = "the lifetime of a key may have ended, and no majority of the regions has told this node the time; check that it reaches their voters";
+            SaveError::Failed(why.to_owned())
+        })
+    }
+}

@@ -1,0 +1,104 @@
+//! The two ends of a record (K12). Pure code.
+//!
+//! A record ends as a whole at `expires_at`. The keys of requests may keep it beyond the lifetime
+//! of its state. Then the state has an earlier end, which is packed with it: a holder of an earlier
+//! release deletes all at `expires_at`, and must not drop those keys early.
+
+use std::time::Duration;
+
+use quorate::StoredState;
+
+use crate::records::{Agenda, Record, WallTime};
+
+use super::key_store::{record_of, stored};
+
+/// Returns the record as it is saved at `now`, for a spec with the lifetime `wanted`.
+pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration>) -> Record {
+    let mut lifetime = wanted;
+    // A child stays until it is stopped.
+    if let Some(state) = packed(&record).filter(|_| record.arguments.is_none()) {
+        lifetime = state.lifetime(wanted);
+        if let Some(wanted) = wanted.filter(|it| Some(*it) < lifetime && record.shape.is_some()) {
+            record = record_of(Some(state.with_state_end(now.0, now.after(wanted).0)), None);
+        }
+    }
+    Record {
+        saved_at: now,
+        expires_at: lifetime.map(|it| now.after(it)),
+        ..record
+    }
+}
+
+/// Returns the time at which the record loses its state, or is deleted. A record with a reminder
+/// has no such time.
+pub(crate) fn first_end(record: &Record) -> Option<WallTime> {
+    let whole = record.due(Agenda::Expiries)?;
+    let state = packed(record).filter(|_| record.shape.is_some());
+    let of_state = state.and_then(|it| it.state_end(record.saved_at.0));
+    Some(of_state.map_or(whole, WallTime))
+}
+
+/// Returns the record with only the keys of its requests. They end when they would have ended.
+pub(super) fn without_state(record: Record) -> Record {
+    let requests = record.state.and_then(|it| stored(it).into_parts().1);
+    Record {
+        saved_at: record.saved_at,
+        expires_at: record.expires_at,
+        ..record_of(StoredState::from_parts(None, requests), None)
+    }
+}
+
+fn packed(record: &Record) -> Option<StoredState> {
+    let state = record.state.as_ref();
+    let state = state.filter(|it| it.shape == StoredState::PACKED_SHAPE);
+    state.cloned().map(stored)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DAY: u64 = 24 * 3_600_000;
+
+    /// The extras of version 1 with one request, whose key is empty.
+    fn request() -> Vec<u8> {
+        [&[1, 2, 20, 0, 0, 0][..], &[0; 20]].concat()
+    }
+
+    fn saved(now: u64, lifetime: u64) -> Record {
+        let state = StoredState::from_parts(Some(StoredState::of(&7_u8)), Some(request()));
+        let lifetime = Some(Duration::from_millis(lifetime));
+        stamped(record_of(state, None), WallTime(now), lifetime)
+    }
+
+    #[test]
+    fn a_state_ends_before_the_keys_of_its_requests() {
+        let record = saved(1, 2);
+        assert_eq!(record.expires_at, Some(WallTime(1 + DAY)));
+        assert_eq!(first_end(&record), Some(WallTime(3)));
+        let rest = without_state(record);
+        assert_eq!((rest.shape, first_end(&rest)), (None, rest.expires_at));
+        assert_eq!(rest.expires_at, Some(WallTime(1 + DAY)));
+        assert_eq!(first_end(&saved(1, 2 * DAY)), Some(WallTime(1 + 2 * DAY)));
+    }
+
+    #[test]
+    fn the_end_of_a_state_keeps_its_bytes() {
+        let (_, extras) = packed(&saved(1, 2)).expect("it is packed").into_parts();
+        let times = [1_u64, 3].map(u64::to_le_bytes).concat();
+        assert_eq!(
+            extras,
+            Some([request(), vec![16, 16, 0, 0, 0], times].concat())
+        );
+    }
+
+    #[test]
+    fn an_end_that_an_earlier_release_has_saved_again_does_not_count() {
+        let again = Record {
+            saved_at: WallTime(2),
+            expires_at: Some(WallTime(2 + DAY)),
+            ..saved(1, 2)
+        };
+        assert_eq!(first_end(&again), again.expires_at);
+    }
+}
