@@ -87,7 +87,7 @@ impl Record {
 }
 
 /// A list of the keys for which the holder must act without a message, in the order of time.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Agenda {
     /// Supervised children, which always run. Their time is 0.
     Children,

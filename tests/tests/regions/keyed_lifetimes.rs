@@ -1,11 +1,10 @@
 //! A state whose lifetime has ended is absent, also before the cluster has come to delete it.
 
-use futures_util::future::join_all;
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, KeyedActors};
 use tests::PATIENCE;
-use tests::three_regions::until;
+use tokio::task::JoinSet;
 
 static SESSIONS: Name<Session> = Name::new("sessions");
 const LIFETIME: Duration = Duration::from_mins(15);
@@ -58,7 +57,8 @@ async fn visit(sessions: &KeyedActors<Session>, key: &str) {
 
 async fn visits(sessions: &KeyedActors<Session>, key: &str) -> u64 {
     let session = sessions.get(key);
-    until("an answer", async || session.visits().await.ok()).await
+    let visits = session.visits().timeout(PATIENCE).await;
+    visits.expect("it answers")
 }
 
 async fn nearby(sessions: &KeyedActors<Session>, key: &str) -> Option<u64> {
@@ -76,26 +76,34 @@ async fn list(sessions: &KeyedActors<Session>) -> Vec<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn states_that_expired_while_all_nodes_were_down_are_not_started_read_or_listed() {
+    const MANY: usize = 400;
     let site = start().await;
     let sessions = site.node("solo", 0).keyed(SESSIONS);
-    let keys: Vec<_> = (0..400).map(|it| it.to_string()).collect();
-    join_all(keys.iter().map(|key| visit(&sessions, key))).await;
+    let first_visits = (0..MANY).map(|number| {
+        let sessions = sessions.clone();
+        async move { visit(&sessions, &number.to_string()).await }
+    });
+    first_visits.collect::<JoinSet<_>>().join_all().await;
     visit(&sessions, "reminded").await;
     let reminded = sessions.get("reminded");
     assert_eq!(reminded.plan().timeout(PATIENCE).await, Ok(Ok(())));
 
-    let sessions = &pass_stopped(&site, HOUR).await;
-    let checks = keys.iter().enumerate().map(|(number, key)| async move {
-        match number % 4 {
-            0 => assert_eq!(visits(sessions, key).await, 0),
-            1 => assert_eq!(sessions.saved::<u64>(key).await, Ok(None)),
-            2 => assert_eq!(nearby(sessions, key).await, None),
-            _ => {}
+    let sessions = pass_stopped(&site, HOUR).await;
+    let checks = (0..MANY).map(|number| {
+        let (sessions, key) = (sessions.clone(), number.to_string());
+        async move {
+            match number % 4 {
+                0 => assert_eq!(visits(&sessions, &key).await, 0),
+                1 => assert_eq!(sessions.saved::<u64>(&key).await, Ok(None)),
+                2 => assert_eq!(nearby(&sessions, &key).await, None),
+                _ => {}
+            }
         }
     });
-    let (listed, _) = tokio::join!(list(sessions), join_all(checks));
-    assert_eq!(listed, ["reminded"]);
-    assert_eq!(visits(sessions, "reminded").await, 1);
+    let checks: JoinSet<_> = checks.collect();
+    assert_eq!(list(&sessions).await, ["reminded"]);
+    checks.join_all().await;
+    assert_eq!(visits(&sessions, "reminded").await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -23,6 +23,7 @@ pub mod invoices;
 pub mod keyed;
 pub mod keyed_lifetimes;
 pub mod keyed_records;
+pub mod keyed_waking;
 pub mod lease_sim;
 pub mod lost_region;
 pub mod operator;

@@ -12,6 +12,7 @@ const STATE_END_TAG: u8 = 16;
 impl StoredState {
     /// Notes that the state of the save at `saved_at` ends at `end`. Both are milliseconds since
     /// 1970. Damaged bytes stay as they are.
+    #[must_use]
     pub fn with_state_end(self, saved_at: u64, end: u64) -> Self {
         let changed = Contents::unpack(Some(self.clone())).and_then(|mut contents| {
             let entries = &mut contents.extras.unknown;

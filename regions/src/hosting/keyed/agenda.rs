@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use futures_util::future::join_all;
 use tokio::sync::Notify;
 
+use crate::hosting::limits::AgendaTurn;
 use crate::hosting::name::HostedName;
 use crate::hosting::readers::ShardData;
 use crate::hosting::shard::RELIST_INTERVAL;
@@ -23,7 +23,7 @@ const LIST_PAUSE: Duration = Duration::from_millis(50);
 const FAILURE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Acts for a key that was listed as due by a time. Returns false if that must be tried again.
-pub(super) type ActForKey = Box<dyn Fn(String, WallTime) -> Task<bool> + Send + Sync>;
+pub(super) type ActForKey = Box<dyn Fn(String, WallTime, AgendaTurn) -> Task<bool> + Send + Sync>;
 
 /// The driver of one [`AgendaSchedule`].
 pub(super) struct AgendaDriver {
@@ -70,7 +70,7 @@ impl AgendaDriver {
         }
     }
 
-    async fn follow(&self, name: &HostedName, data: &ShardData, act: &ActForKey) {
+    async fn follow(self: &Arc<Self>, name: &HostedName, data: &ShardData, act: &ActForKey) {
         let clock = &data.store.clock;
         loop {
             let now = clock.passed();
@@ -88,15 +88,23 @@ impl AgendaDriver {
                     continue;
                 }
             };
-            let acts = keys.into_iter().map(|key| async move {
-                if name.limits.in_turn(act(key.clone(), now)).await {
-                    self.schedule().handle_success(&key);
-                } else {
-                    let failed_at = clock.now().await.max(now);
-                    self.schedule().handle_failure(failed_at, key);
-                }
-            });
-            tokio::join!(join_all(acts), tokio::time::sleep(LIST_PAUSE));
+            let pause = tokio::time::sleep(LIST_PAUSE);
+            for key in keys {
+                let turn = name.limits.turn(name.name, self.agenda).await;
+                let acting = act(key.clone(), now, turn);
+                let (driver, clock) = (Arc::clone(self), clock.clone());
+                // The next keys do not wait for this one, whose handler may be slow.
+                data.records.spawn(async move {
+                    if acting.await {
+                        driver.schedule().handle_success(&key);
+                    } else {
+                        let failed_at = clock.now().await.max(now);
+                        driver.schedule().handle_failure(failed_at, key);
+                    }
+                    driver.noted.notify_one();
+                });
+            }
+            pause.await;
         }
     }
 

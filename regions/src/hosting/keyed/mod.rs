@@ -19,6 +19,7 @@ use crate::records::{Agenda, Record, WallTime};
 use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
 use super::lease::ShardLease;
+use super::limits::AgendaTurn;
 use super::name::HostedName;
 use super::readers::ShardData;
 use super::saved::{DueTimes, KeyLocks, stored};
@@ -26,8 +27,6 @@ use super::shapes::Shapes;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
 use super::store::Task;
 
-/// The longest time for which a woken actor with a slow handler delays the waking of others.
-const DELIVERY_WAIT_MAX: Duration = Duration::from_secs(2);
 /// The longest time for which callers wait for the end of a woken actor.
 const STOP_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long an actor lives without a message, if its spec does not say otherwise.
@@ -83,8 +82,8 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
         });
         let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
         let acts: [ActForKey; 2] = [
-            Box::new(move |key, now| Box::pin(Arc::clone(&waking).wake(key, now))),
-            Box::new(move |key, _| Box::pin(Arc::clone(&expiring).expire(key))),
+            Box::new(move |key, now, turn| Box::pin(Arc::clone(&waking).wake(key, now, turn))),
+            Box::new(move |key, _, turn| Box::pin(Arc::clone(&expiring).expire(key, turn))),
         ];
         for (driver, act) in drivers.into_iter().zip(acts) {
             data.records
@@ -122,7 +121,7 @@ impl<A: Actor> KeyedShard<A> {
 
     /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
     /// delivers its reminders itself. Returns false if the key must be tried again.
-    async fn wake(self: Arc<Self>, key: String, now: WallTime) -> bool {
+    async fn wake(self: Arc<Self>, key: String, now: WallTime, mut agenda: AgendaTurn) -> bool {
         if self.actors.has(&key) {
             return true;
         }
@@ -150,10 +149,11 @@ impl<A: Actor> KeyedShard<A> {
         let id = ActorRef::id(&running.actor);
         self.woken().insert(key.clone(), id);
         drop(turn);
-        let delivered = tokio::time::timeout(DELIVERY_WAIT_MAX, running.delivered(now)).await;
+        agenda.end_load();
+        let is_delivered = running.delivered(now).await;
         let stop = Self::stop_woken(Arc::downgrade(&self), key.clone(), id);
         self.name.limits.add_woken(Box::pin(stop));
-        if delivered == Ok(false) {
+        if !is_delivered {
             self.data().move_if_unreadable(&key, None).await;
             return false;
         }
@@ -181,7 +181,7 @@ impl<A: Actor> KeyedShard<A> {
 
     /// Loads a key whose lifetime may have ended, which deletes it unless its actor runs (K12).
     /// Returns false if the key must be tried again.
-    async fn expire(self: Arc<Self>, key: String) -> bool {
+    async fn expire(self: Arc<Self>, key: String, _agenda: AgendaTurn) -> bool {
         if self.actors.has(&key) {
             return true;
         }

@@ -26,6 +26,9 @@ pub(super) struct AgendaSchedule {
     unfinished: Cursor,
     /// The time of the next attempt, and the pause before it.
     failing: BTreeMap<String, (WallTime, Duration)>,
+    /// The keys whose attempts have not ended, with the time under which a list has had them since.
+    /// The node's limits bound their number.
+    acting: BTreeMap<String, Option<WallTime>>,
 }
 
 /// The next piece of work.
@@ -59,7 +62,7 @@ impl AgendaSchedule {
             return AgendaStep::List(Some(last));
         }
         // The older work goes first, so that neither kind can starve the other.
-        let retry_at = self.failing.values().map(|it| it.0).min();
+        let retry_at = self.retries().map(|(_, at)| at).min();
         match self.next.into_iter().chain(retry_at).min() {
             Some(first) if first <= now && self.next == Some(first) => {
                 self.next = None;
@@ -71,14 +74,16 @@ impl AgendaSchedule {
                 )
             }
             Some(first) if first <= now => {
-                let due = self.failing.iter().filter(|(_, (at, _))| *at <= now);
-                AgendaStep::Retry(due.map(|(key, _)| key.clone()).collect())
+                let due = self.retries().filter(|(_, at)| *at <= now);
+                let keys: Vec<_> = due.map(|(key, _)| key.clone()).collect();
+                self.acting.extend(keys.iter().map(|it| (it.clone(), None)));
+                AgendaStep::Retry(keys)
             }
             deadline => AgendaStep::Wait(deadline),
         }
     }
 
-    /// Returns the keys to act for.
+    /// Returns the keys to act for. Each attempt must end with a success or a failure.
     pub(super) fn handle_page(&mut self, now: WallTime, page: DuePage) -> Vec<String> {
         let (due, later): (Vec<_>, Vec<_>) = page.entries.into_iter().partition(|it| it.0 <= now);
         if let Some((time, _)) = later.first() {
@@ -86,20 +91,39 @@ impl AgendaSchedule {
         } else if page.has_more {
             self.unfinished = due.last().cloned();
         }
-        let keys = due.into_iter().map(|(_, key)| key);
-        keys.filter(|key| !self.failing.contains_key(key)).collect()
+        let mut keys = Vec::new();
+        for (time, key) in due {
+            if let Some(listed) = self.acting.get_mut(&key) {
+                *listed = Some(time);
+            } else if !self.failing.contains_key(&key) {
+                self.acting.insert(key.clone(), None);
+                keys.push(key);
+            }
+        }
+        keys
     }
 
     pub(super) fn handle_success(&mut self, key: &str) {
         self.failing.remove(key);
+        // The key may have become due again after the attempt had looked at it.
+        if let Some(Some(listed)) = self.acting.remove(key) {
+            self.note(listed);
+        }
     }
 
     pub(super) fn handle_failure(&mut self, now: WallTime, key: String) {
+        self.acting.remove(&key);
         let last = self.failing.remove(&key);
         let pause = last.map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(2 * pause));
         if self.failing.len() < FAILING_MAX {
             self.failing.insert(key, (now.after(pause), pause));
         }
+    }
+
+    /// Returns the failing keys that wait for their next attempt, with its time.
+    fn retries(&self) -> impl Iterator<Item = (&String, WallTime)> {
+        let all = self.failing.iter().map(|(key, (at, _))| (key, *at));
+        all.filter(|(key, _)| !self.acting.contains_key(*key))
     }
 }
 
@@ -138,6 +162,19 @@ mod tests {
     }
 
     #[test]
+    fn a_key_has_one_attempt_at_a_time_and_is_listed_again_if_it_was_passed_over() {
+        let (mut schedule, now) = (AgendaSchedule::default(), WallTime(5_000));
+        assert_eq!(schedule.handle_page(now, page(&[(5, "a")], false)), ["a"]);
+        schedule.handle_failure(WallTime(0), "a".to_owned());
+        assert_eq!(schedule.next_step(now), Retry(vec!["a".to_owned()]));
+        assert_eq!(schedule.next_step(now), Wait(None));
+        let both = page(&[(7, "a"), (8, "b")], false);
+        assert_eq!(schedule.handle_page(now, both), ["b"]);
+        schedule.handle_success("a");
+        assert_eq!(schedule.next_step(now), List(Some(entry(6, ""))));
+    }
+
+    #[test]
     fn a_failing_key_waits_ever_longer_and_delays_no_other() {
         let (mut schedule, mut now) = (AgendaSchedule::default(), WallTime(10));
         for seconds in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600] {
@@ -146,6 +183,7 @@ mod tests {
                 schedule.handle_page(now, page(&[(1, "bad"), (2, "b")], false)),
                 ["b"]
             );
+            schedule.handle_success("b");
             let next = now.after(Duration::from_secs(seconds));
             assert_eq!(schedule.next_step(now), Wait(Some(next)));
             now = next;

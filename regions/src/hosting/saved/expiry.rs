@@ -84,9 +84,10 @@ impl ShardRecords {
         limit: u16,
     ) -> Result<KeyPage, SaveError> {
         // The agenda is read first. Otherwise a key that is deleted in between would be listed.
-        let (suspects, limit) = match layout.is_moving() {
-            true => (None, limit.min(MOVING_PAGE_KEYS)),
-            false => (self.expired_keys(layout).await?, limit),
+        let (suspects, limit) = if layout.is_moving() {
+            (None, limit.min(MOVING_PAGE_KEYS))
+        } else {
+            (self.expired_keys(layout).await?, limit)
         };
         let KeyPage { keys, next } = layout.keys(from, limit).await?;
         let suspects = &suspects;
