@@ -36,3 +36,8 @@ pub use crate::message::{
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };
+
+/// Returns whether the caller is a handler, a hook or a task of an actor.
+pub fn is_in_actor() -> bool {
+    crate::header::current::is_set()
+}

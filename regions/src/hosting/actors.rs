@@ -1,4 +1,8 @@
 //! The actors of one shard that run on this node under one lease: at most one for each key.
+//!
+//! - `stopping`: stops one actor, or all of them for a planned move.
+
+mod stopping;
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
@@ -13,6 +17,9 @@ use tokio::sync::watch;
 
 use crate::records::WallTime;
 
+use self::stopping::StopState;
+pub(super) use self::stopping::interrupted;
+use super::gate::{Caller, Phase, Started};
 use super::host::START_MAX;
 use super::lease::ShardLease;
 use super::readers::ShardData;
@@ -45,7 +52,8 @@ struct Known<A: Actor> {
 pub(super) struct Running<A: Actor> {
     pub(super) actor: ActorRef<A>,
     /// `None` until the start has ended. Closed when another actor may start for this key.
-    started: watch::Receiver<Option<Result<(), StartError>>>,
+    started: Started,
+    stop: Arc<StopState>,
     due: watch::Receiver<Option<DueTimes>>,
 }
 
@@ -97,6 +105,7 @@ impl<A: Actor> Clone for Running<A> {
         Self {
             actor: self.actor.clone(),
             started: self.started.clone(),
+            stop: Arc::clone(&self.stop),
             due: self.due.clone(),
         }
     }
@@ -146,11 +155,11 @@ impl<A: Actor> ShardActors<A> {
         }
     }
 
-    /// Returns the actor of a key. Waits for the end of one that is ending.
+    /// Returns the actor of a key. Waits for the end of one that is ending by itself.
     pub(super) async fn find(&self, key: &str) -> Option<Running<A>> {
         loop {
             let found = self.known().actors.get(key)?.clone();
-            if !ActorRef::is_gone(&found.actor) {
+            if !ActorRef::is_gone(&found.actor) || found.stop.refusal().is_some() {
                 return Some(found);
             }
             found.removed().await;
@@ -161,7 +170,8 @@ impl<A: Actor> ShardActors<A> {
     ///
     /// # Errors
     ///
-    /// [`StartError::LeaseExpired`] when the shard is closed. Other errors come from the system.
+    /// [`StartError::LeaseExpired`] when the shard is closed, or its gate is. Other errors come
+    /// from the system.
     pub(super) fn start(
         self: &Arc<Self>,
         key: &str,
@@ -183,18 +193,20 @@ impl<A: Actor> ShardActors<A> {
             spec = spec.with_store(Arc::clone(&store) as _);
         }
         let mut known = self.known();
-        if known.is_closed {
+        if known.is_closed || !self.gate().is_open_for(Caller::Actor) {
             return Err(StartError::LeaseExpired);
         }
         let entry = match known.actors.entry(key.to_owned()) {
             Entry::Occupied(running) => return Ok(running.get().clone()),
             Entry::Vacant(entry) => entry,
         };
+        let stop = StopState::new(spec.policy().shutdown);
         let (actor, starting) = self.system.begin_spawn(spec)?;
         let (report, started) = watch::channel(None);
         let begun = Running {
             actor,
             started,
+            stop,
             due: store.due(),
         };
         entry.insert(begun.clone());
@@ -202,8 +214,8 @@ impl<A: Actor> ShardActors<A> {
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
         tokio::spawn(async move {
             let result = tokio::time::timeout(START_MAX, starting.finished()).await;
-            if result.is_err() {
-                actors.system.terminate(&actor).await;
+            if result.is_err() && !actors.system.terminate(&actor).await {
+                actors.note_blocking(&key, ActorRef::id(&actor));
             }
             let too_slow = || format!("its start took longer than {START_MAX:?}");
             let result =
@@ -227,6 +239,10 @@ impl<A: Actor> ShardActors<A> {
             Ok(running) => running.started().await,
             Err(error) => Err(error.clone()),
         };
+        if let Some(refusal) = begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
+            return refusal;
+        }
+        let is_moving = interrupted(&begun) || self.is_closed_now();
         let address = begun.ok().and_then(|it| ActorAddress::with_name(&it.actor));
         match (started, address) {
             (Ok(()), Some(actor)) => Opened::Running(KeyAddress {
@@ -234,19 +250,10 @@ impl<A: Actor> ShardActors<A> {
                 epoch: self.lease.epoch(),
             }),
             // A start that was interrupted by the move of the shard has not failed.
-            (Err(error), _) if self.lease.is_valid() && !self.is_closed_now() => {
+            (Err(error), _) if self.lease.is_valid() && !is_moving => {
                 Opened::Failed(error.to_string())
             }
             _ => Opened::Moving,
-        }
-    }
-
-    /// Stops the actor of a key by its shutdown policy, and waits until it has ended.
-    pub(super) async fn stop(&self, key: &str) {
-        let found = self.known().actors.get(key).cloned();
-        if let Some(found) = found {
-            self.system.terminate(&found.actor).await;
-            found.removed().await;
         }
     }
 
@@ -254,6 +261,7 @@ impl<A: Actor> ShardActors<A> {
     fn close(&self) -> Vec<ActorRef<A>> {
         let mut known = self.known();
         known.is_closed = true;
+        self.gate().enter(Phase::Closed);
         let actors = known.actors.values();
         actors.map(|running| running.actor.clone()).collect()
     }

@@ -34,6 +34,15 @@ impl Validity for ValidityCell {
     }
 }
 
+/// The reason why an actor that was stopped for a move has not ended.
+#[derive(PartialEq, Eq)]
+pub(crate) enum Obstacle {
+    /// The actor of a key blocks, so the shard has given the move up and serves its other keys.
+    Resumed,
+    /// Code has survived its kill. The stop goes on when that code yields.
+    Stuck,
+}
+
 /// The manager's view of a singleton, without the actor's type.
 pub(crate) trait SingletonHost: Send + Sync + 'static {
     /// Returns whether this node's program can run the actor, rather than only call it.
@@ -69,6 +78,9 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     /// Stops the actor by its own shutdown policy. Calls that wait in its mailbox go to the next
     /// holder. Completes when the actor has ended.
     fn shut_down(&self) -> Task<()>;
+    /// Begins the stop of [`shut_down`](Self::shut_down), and completes as soon as the actor turns
+    /// out not to end. Only a shard that `may_stay` gives the move up then.
+    fn stop_for_move(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>>;
     /// Drops the actor at its next await. This also ends an actor that is starting or waits for a
     /// restart.
     fn expire_lease(&self);
@@ -224,6 +236,17 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
             if let Some(actor) = local {
                 system.terminate(&actor).await;
                 ActorRef::gone(&actor).await;
+            }
+        })
+    }
+
+    fn stop_for_move(self: Arc<Self>, _: bool) -> Task<Result<(), Obstacle>> {
+        let local = self.local();
+        self.redirector.clear();
+        Box::pin(async move {
+            match local {
+                Some(actor) if !self.system.terminate(&actor).await => Err(Obstacle::Stuck),
+                _ => Ok(()),
             }
         })
     }

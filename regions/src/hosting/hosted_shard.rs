@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 
 use crate::id::Epoch;
 
-use super::host::{HostedSingleton, SingletonHost};
+use super::host::{HostedSingleton, Obstacle, SingletonHost};
 use super::lease::ShardLease;
 use super::name::HostedName;
 use super::readers::ShardData;
@@ -135,6 +135,27 @@ impl SingletonHost for HostedShard {
 
     fn shut_down(&self) -> Task<()> {
         self.shut_down_after(self.singleton.shut_down())
+    }
+
+    fn stop_for_move(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        let Some(held) = self.held.lock().clone() else {
+            return Arc::clone(&self.singleton).stop_for_move(may_stay);
+        };
+        Box::pin(async move {
+            // The shard's own actor answers until the actors of the keys have ended.
+            let stopped = Arc::clone(&held).wind_down(may_stay).await;
+            if stopped.is_err() {
+                let (name, shard, keys) = (self.name.name, self.number, held.blocking_keys());
+                tracing::debug!(name, shard, ?keys, "actors keep their shard from moving");
+            }
+            // The lock keeps a later lease from starting, whose actor must not be stopped.
+            let present = self.held.lock();
+            let is_same = present.as_ref().is_some_and(|it| Arc::ptr_eq(it, &held));
+            if is_same && stopped != Err(Obstacle::Resumed) {
+                tokio::spawn(self.singleton.shut_down());
+            }
+            stopped
+        })
     }
 
     fn expire_lease(&self) {

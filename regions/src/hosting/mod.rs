@@ -3,7 +3,7 @@
 //!
 //! - `host`: starts and stops the actor of one singleton; `store` takes its saves.
 //! - `shard`: a singleton that runs the `actors` of many keys under one `lease`. The manager sees a
-//!   `hosted_shard`; other nodes ask through `client`.
+//!   `hosted_shard`; other nodes ask through `client`. Its `gate` admits callers while it moves.
 //! - `keyed`: starts an actor when its key is asked for, or its reminder is due.
 //! - `children`: starts the actors in a saved list, and restarts them.
 //! - `saved`: the records of a shard, and their moves between stores.
@@ -15,6 +15,7 @@ mod actors;
 mod children;
 #[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
 mod client;
+mod gate;
 mod host;
 mod hosted_shard;
 mod keyed;
@@ -33,7 +34,7 @@ pub(crate) use children::{ChildEntry, ChildrenFactory, MakeChild, UNKNOWN_ARGUME
 pub(crate) use client::NameUsage;
 pub use client::{ForgetError, KeyCursor, ReadError};
 pub(crate) use client::{NamedRecords, ask};
-pub(crate) use host::{HostedSingleton, START_MAX, SingletonHost};
+pub(crate) use host::{HostedSingleton, Obstacle, START_MAX, SingletonHost};
 pub(crate) use hosted_shard::HostedShard;
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
 pub(crate) use name::{HostedName, NodeStores};

@@ -17,6 +17,7 @@ use quorate::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use super::gate::Gate;
 use super::saved::ShardRecords;
 use super::shapes::Shapes;
 use super::shard::Refused;
@@ -27,11 +28,13 @@ const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between the searches of a shard that may not run here and gets no calls.
 const LEAVE_PAUSE: Duration = Duration::from_secs(5);
 
-/// The saved data of a shard under one lease, with the shapes that this node reads.
+/// The saved data of a shard under one lease, with the shapes that this node reads, and the
+/// shard's gate.
 pub(crate) struct ShardData {
     pub(super) records: Arc<ShardRecords>,
     pub(super) readable: Shapes,
     pub(super) store: Arc<LeaseStore>,
+    pub(super) gate: Gate,
     last_search: Mutex<Option<Search>>,
     arguments: std::sync::Mutex<ArgumentCounts>,
 }
@@ -73,6 +76,7 @@ impl ShardData {
             records,
             readable,
             store,
+            gate: Gate::default(),
             last_search: Mutex::default(),
             arguments: std::sync::Mutex::default(),
         }

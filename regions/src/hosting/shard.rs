@@ -20,6 +20,8 @@ use crate::format::{self, FormatVersion};
 use crate::records::Record;
 
 use super::children::ChildEntry;
+use super::gate::Caller;
+use super::host::Obstacle;
 use super::lease::ShardLease;
 use super::name::HostedName;
 use super::readers::ShardData;
@@ -160,6 +162,16 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
     /// Ends all actors at once, because their lease has ended.
     fn expire_lease(&self);
 
+    /// Returns the keys, or the ids of children, whose actor was told to stop, has overrun its
+    /// time, and has not ended. It never waits.
+    fn blocking_keys(&self) -> Vec<String> {
+        self.data().gate.blocking_keys()
+    }
+
+    /// Stops all actors for a planned move, and serves calls meanwhile. See
+    /// [`ShardActors::wind_down`](super::actors::ShardActors::wind_down).
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>>;
+
     /// Stops all actors by their shutdown policies, and waits until they have ended.
     fn shut_down(self: Arc<Self>) -> Task<()>;
 
@@ -225,8 +237,8 @@ impl Shard {
         Some(Self { held, requests })
     }
 
-    /// Stops the actors by their own policies. All requests get their answers, as this node still
-    /// has the lease.
+    /// Stops the actors that are left, which are none in a planned move. All requests get their
+    /// answers, as this node still has the lease.
     #[stopped]
     async fn stopped(&mut self) {
         Arc::clone(&self.held).shut_down().await;
@@ -236,19 +248,12 @@ impl Shard {
 
     /// Returns the address of the key's actor, and starts a keyed actor if it does not run.
     pub(crate) fn open(&mut self, key: String, reply: ReplyPort<Opened>) {
-        let held = Arc::clone(&self.held);
-        let opened = async move {
-            if let Err(refused) = held.data().check_store().await {
-                return refused.into();
-            }
-            let opened = Arc::clone(&held).open(key.clone()).await;
-            let has_failed = matches!(opened, Opened::Failed(_));
-            if has_failed && held.data().move_if_unreadable(&key, None).await {
-                return Opened::Moving;
-            }
-            opened
-        };
-        self.spawn(async move { reply.send(opened.await) });
+        self.open_for(Caller::Other, key, reply);
+    }
+
+    /// As `open`, for a call of an actor. A shard that moves serves such calls first.
+    pub(crate) fn open_for_actor(&mut self, key: String, reply: ReplyPort<Opened>) {
+        self.open_for(Caller::Actor, key, reply);
     }
 
     /// See [`HeldShard::start_child`].
@@ -258,7 +263,11 @@ impl Shard {
         arguments: ShapedBytes,
         reply: ReplyPort<Result<KeyAddress, Refused>>,
     ) {
-        self.answer(Arc::clone(&self.held).start_child(id, arguments), reply);
+        // The request does not name its caller, which may be an actor that the shard waits for.
+        match self.held.data().gate.admit(&id, Caller::Actor) {
+            Ok(()) => self.answer(Arc::clone(&self.held).start_child(id, arguments), reply),
+            Err(refused) => reply.send(Err(refused)),
+        }
     }
 
     /// See [`HeldShard::stop_child`]. Kept for nodes that lack `stop_child_with_shape`.
@@ -324,6 +333,25 @@ impl Shard {
 }
 
 impl Shard {
+    fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
+        if let Err(refused) = self.held.data().gate.admit(&key, caller) {
+            return reply.send(refused.into());
+        }
+        let held = Arc::clone(&self.held);
+        let opened = async move {
+            if let Err(refused) = held.data().check_store().await {
+                return refused.into();
+            }
+            let opened = Arc::clone(&held).open(key.clone()).await;
+            let has_failed = matches!(opened, Opened::Failed(_));
+            if has_failed && held.data().move_if_unreadable(&key, None).await {
+                return Opened::Moving;
+            }
+            opened
+        };
+        self.spawn(async move { reply.send(opened.await) });
+    }
+
     fn answer_encoded<T: Serialize, F>(
         &mut self,
         reply: ReplyPort<EncodedAnswer>,

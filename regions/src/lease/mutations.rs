@@ -63,6 +63,10 @@ pub enum Mutation {
     SpreadsAllAtOnce,
     /// A shard that once was on its best node never looks for a better one (breaks M9).
     KeepsOldRanks,
+    /// A shard that has given a move up tries again without a growing pause (breaks M10).
+    RetriesAtOnce,
+    /// A node that leaves releases the lease of an actor that is stuck (breaks M2).
+    ReleasesWhenStuck,
     /// A region saves records of an epoch below its fence (breaks K1).
     NoFence,
     /// A region replaces a record by one with an older label (breaks K2).

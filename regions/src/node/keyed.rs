@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate::__private::CastLimits;
+use quorate::__private::{CastLimits, is_in_actor};
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -134,9 +134,14 @@ impl<A: Actor> KeyedName<A> {
             shard: self.shard(key).clone(),
             system: self.system.clone(),
             is_running: AtomicBool::new(false),
+            is_for_actor: AtomicBool::new(false),
         });
         let runtime = self.runtime.clone();
         let (redirector, actor) = ActorRef::located_by(move |redirector: Redirector<A>| {
+            // The waiting call runs this function, so the current actor is the caller.
+            if is_in_actor() {
+                lookup.is_for_actor.store(true, Ordering::SeqCst);
+            }
             if !lookup.is_running.swap(true, Ordering::SeqCst) {
                 runtime.spawn(Arc::clone(&lookup).run(redirector));
             }
@@ -184,12 +189,15 @@ struct KeyLookup {
     shard: ActorRef<Shard>,
     system: System,
     is_running: AtomicBool,
+    /// Whether an actor has waited since the last answer. A shard that moves may wait for it.
+    is_for_actor: AtomicBool,
 }
 
 impl KeyLookup {
     async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
         loop {
             if let Some(found) = self.ask().await {
+                self.is_for_actor.store(false, Ordering::SeqCst);
                 // Before the calls go on: one that is refused there begins the next lookup.
                 self.is_running.store(false, Ordering::SeqCst);
                 return match found {
@@ -208,12 +216,7 @@ impl KeyLookup {
 
     /// Asks the shard once. `None` when it should be asked again.
     async fn ask<A: Actor>(&self) -> Option<Result<(ActorRef<A>, u64), ExitReason>> {
-        let opened = self
-            .shard
-            .open(self.key.clone())
-            .timeout(OPEN_TIMEOUT)
-            .await;
-        let failed = match opened {
+        let failed = match self.open().await {
             Ok(Opened::Running(KeyAddress { actor, epoch })) => {
                 let actor = actor.into_ref(&self.system);
                 let other = || ExitReason::error("the key's actor has another type on its node");
@@ -232,5 +235,16 @@ impl KeyLookup {
             "an actor could not be reached by its key"
         );
         Some(Err(ExitReason::error(failed)))
+    }
+
+    async fn open(&self) -> Result<Opened, CallError> {
+        let (shard, key) = (&self.shard, || self.key.clone());
+        let opened = shard.open(key()).timeout(OPEN_TIMEOUT).await?;
+        if !matches!(opened, Opened::Moving) || !self.is_for_actor.load(Ordering::SeqCst) {
+            return Ok(opened);
+        }
+        // A holder of an older release does not know this message, and is asked again later.
+        let again = shard.open_for_actor(key()).timeout(OPEN_TIMEOUT).await;
+        Ok(again.unwrap_or(Opened::Moving))
     }
 }

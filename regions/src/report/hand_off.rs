@@ -59,6 +59,9 @@ pub enum HandOffError {
     /// The target did not confirm in time that the singleton runs there. The holder may have
     /// stopped its actor; then the next node that wins the lease starts it.
     Unconfirmed,
+    /// The actor was killed after its `shutdown` time, but its handler does not yield. The holder
+    /// keeps the lease, and no instance runs, until the handler returns or that process ends.
+    Stuck,
 }
 
 impl HandOffError {
@@ -69,6 +72,7 @@ impl HandOffError {
             Self::NoTarget(region) => (2, region.clone()),
             Self::Busy => (3, String::new()),
             Self::Unconfirmed => (4, String::new()),
+            Self::Stuck => (5, String::new()),
         }
     }
 
@@ -78,6 +82,7 @@ impl HandOffError {
             1 => Self::NotHeld,
             2 => Self::NoTarget(detail),
             3 => Self::Busy,
+            5 => Self::Stuck,
             _ => Self::Unconfirmed,
         }
     }
@@ -94,6 +99,9 @@ impl fmt::Display for HandOffError {
             Self::Busy => f.write_str("the singleton is already being handed off or stopped; wait until that has ended"),
             Self::Unconfirmed => f.write_str(
                 "the target did not confirm the hand-off in time; see `status` for the node that runs the singleton now",
+            ),
+            Self::Stuck => f.write_str(
+                "the singleton cannot stop, because a handler does not yield; restart the node that holds it",
             ),
         }
     }

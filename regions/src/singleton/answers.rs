@@ -13,7 +13,7 @@ use crate::report::{
 };
 
 use super::context::ManagerContext;
-use super::leases::Leases;
+use super::leases::{ActorLease, Leases};
 use super::refs::Refs;
 use super::saves::Saves;
 use super::search::{Need, TargetSearch};
@@ -63,7 +63,9 @@ impl Absences {
         for (resource, singleton) in &around.own().singletons {
             let lease = leases.get(resource);
             let runs = match lease {
-                Some(lease) => lease.has_started(),
+                // A shard serves its keys while it waits for a slow one.
+                Some(lease) if singleton.is_shard => lease.has_started() && !lease.is_stuck(),
+                Some(lease) => lease.is_running(),
                 None => refs.reached(resource).is_some() && !campaign.is_free(resource),
             };
             if runs || self.retired.contains(resource) || singleton.homes.is_empty() {
@@ -76,6 +78,7 @@ impl Absences {
             }
             let absence = self.absent.entry(resource.clone()).or_default();
             absence.is_overdue |= now.since(*absence.since.get_or_insert(now)) > allowed;
+            absence.is_overdue |= lease.is_some_and(ActorLease::is_stuck);
         }
     }
 }
@@ -291,8 +294,10 @@ impl<'a> Answers<'a> {
     }
 
     fn cause_of(&self, resource: &ResourceId, absence: &Absence) -> String {
-        let around = self.around;
-        let cause = if self.trying.scope_conflicts(resource).is_some() {
+        let (around, lease) = (self.around, self.leases.get(resource));
+        let cause = if lease.is_some_and(ActorLease::is_stopping) {
+            "its actor on this node was told to stop, but a handler or a hook does not end; restart this node"
+        } else if self.trying.scope_conflicts(resource).is_some() {
             "the regions know its name under another scope"
         } else if resource.scope.region().is_none() && !around.hears_majority(self.cx) {
             "no majority of the regions answers"

@@ -65,16 +65,13 @@ impl Handover {
     /// Begins a move. The caller shuts the actor down.
     pub(super) fn begin(
         &mut self,
-        cx: &mut ManagerContext,
         around: &Surroundings,
         (resource, epoch): (ResourceId, Epoch),
         to: HostPort,
         cause: MoveCause,
         done: Option<Responder<HandOffResult>>,
     ) {
-        if around.is_shard(&resource) {
-            cx.log_shard(&resource, ShardEvent::HandedOff, cause.label());
-        } else {
+        if !around.is_shard(&resource) {
             tracing::info!(%resource, %epoch, %to, "a hand-off begins: the actor is shut down");
         }
         let outgoing = Outgoing {
@@ -84,6 +81,13 @@ impl Handover {
             until: None,
         };
         self.outgoing.insert((resource, epoch), outgoing);
+    }
+
+    /// Ends a move whose actor does not end. No other node has heard of the move.
+    pub(super) fn give_up(&mut self, cx: &mut ManagerContext, lease: &(ResourceId, Epoch)) {
+        if let Some(done) = self.outgoing.remove(lease).and_then(|it| it.done) {
+            cx.respond(done, Err(HandOffError::Stuck));
+        }
     }
 
     /// Tells the other nodes why this node releases a lease, and returns that cause. A lease that
@@ -99,6 +103,9 @@ impl Handover {
     ) -> Option<MoveCause> {
         let (cause, target) = match self.outgoing.get_mut(&(resource.clone(), epoch)) {
             Some(outgoing) => {
+                if around.is_shard(resource) {
+                    cx.log_shard(resource, ShardEvent::HandedOff, outgoing.cause.label());
+                }
                 outgoing.until = Some(cx.now().after(RELEASE_TIMEOUT));
                 campaign.yield_to_others(cx.now(), resource, around.timing().term);
                 (outgoing.cause, Some(&outgoing.to))

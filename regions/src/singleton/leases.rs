@@ -2,8 +2,11 @@
 //!
 //! ```text
 //!  acquired ---> starting ---> running ------------------------+
-//!                    |            | shut_down, expire          | its supervisor gives up
-//!                    +-------> stopping ---> ended: Release <--+
+//!                    |     resumed ^ | shut_down, expire       | its supervisor gives up
+//!                    |             | v                         |
+//!                    +---------> stopping --> ended: Release <-+
+//!                                    |          ^
+//!                                    +------> stuck ---> the node leaves: `overrun`, no Release
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
@@ -28,7 +31,18 @@ pub(super) struct Leases {
 pub(super) struct ActorLease {
     epoch: Epoch,
     has_started: bool,
-    is_stopping: bool,
+    stop: Option<Stop>,
+}
+
+/// The progress of an actor that was asked to stop.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stop {
+    /// The actor ends by its own policy.
+    Planned,
+    /// The actor has no valid lease any more, and is dropped.
+    Aborted,
+    /// The code of the actor does not yield.
+    Stuck,
 }
 
 impl ActorLease {
@@ -42,11 +56,15 @@ impl ActorLease {
 
     /// Returns whether the actor was asked to stop.
     pub(super) fn is_stopping(self) -> bool {
-        self.is_stopping
+        self.stop.is_some()
+    }
+
+    pub(super) fn is_stuck(self) -> bool {
+        self.stop == Some(Stop::Stuck)
     }
 
     pub(super) fn is_running(self) -> bool {
-        self.has_started && !self.is_stopping
+        self.has_started && !self.is_stopping()
     }
 }
 
@@ -91,7 +109,7 @@ impl Leases {
         let lease = ActorLease {
             epoch,
             has_started: false,
-            is_stopping: false,
+            stop: None,
         };
         self.held.insert(resource.clone(), lease);
         cx.host(resource, HostCommand::Start(validity));
@@ -109,7 +127,7 @@ impl Leases {
             return false;
         };
         lease.has_started = true;
-        if lease.is_stopping {
+        if lease.is_stopping() {
             // The request to stop may have come before there was an actor.
             cx.host(resource, HostCommand::Expire);
         }
@@ -117,10 +135,16 @@ impl Leases {
     }
 
     /// Stops an actor by its own policy, unless it is stopping already.
-    pub(super) fn shut_down(&mut self, cx: &mut ManagerContext, resource: &ResourceId) {
-        if let Some(lease) = self.held.get_mut(resource).filter(|it| !it.is_stopping) {
-            lease.is_stopping = true;
-            cx.host(resource, HostCommand::ShutDown);
+    pub(super) fn shut_down(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        resource: &ResourceId,
+    ) {
+        if let Some(lease) = self.held.get_mut(resource).filter(|it| !it.is_stopping()) {
+            lease.stop = Some(Stop::Planned);
+            let may_stay = lease.has_started && around.is_shard(resource) && !around.is_leaving();
+            cx.host(resource, HostCommand::ShutDown { may_stay });
             if cx.has(Mutation::ReleasesAtShutDown) {
                 let now = cx.now();
                 cx.holder_mut().release(now, resource, lease.epoch);
@@ -131,8 +155,46 @@ impl Leases {
     /// Drops an actor at once.
     pub(super) fn abort(&mut self, cx: &mut ManagerContext, resource: &ResourceId) {
         if let Some(lease) = self.held.get_mut(resource) {
-            lease.is_stopping = true;
+            lease.stop = lease
+                .stop
+                .filter(|it| *it == Stop::Stuck)
+                .or(Some(Stop::Aborted));
             cx.host(resource, HostCommand::Expire);
+        }
+    }
+
+    /// Takes back the planned stop of a shard. Returns false if its lease has ended meanwhile.
+    pub(super) fn resumed(&mut self, resource: &ResourceId, epoch: Epoch) -> bool {
+        let lease = self.held.get_mut(resource).filter(|it| it.epoch == epoch);
+        let planned = lease.and_then(|it| it.stop.take_if(|stop| *stop == Stop::Planned));
+        planned.is_some()
+    }
+
+    /// Notes that the code of a stopped actor runs on. Its lease is still renewed (M2). Returns
+    /// false if the actor has ended meanwhile.
+    pub(super) fn stuck(&mut self, resource: &ResourceId, epoch: Epoch) -> bool {
+        let Some(lease) = self.held.get_mut(resource).filter(|it| it.epoch == epoch) else {
+            return false;
+        };
+        lease.stop = Some(Stop::Stuck);
+        true
+    }
+
+    /// Applies `overrun` and forgets the leases, if all actors that are left are stuck. The leases
+    /// are never released, and expire when this node has left (M11).
+    pub(super) fn abandon_stuck(&mut self, cx: &mut ManagerContext, around: &Surroundings) {
+        if !self.held.values().all(|it| it.is_stuck()) {
+            return;
+        }
+        for (resource, lease) in std::mem::take(&mut self.held) {
+            cx.host(&resource, HostCommand::Expire);
+            if let Some(singleton) = around.singleton(&resource) {
+                cx.host(&resource, HostCommand::CheckStopped(singleton.overrun));
+            }
+            if cx.has(Mutation::ReleasesWhenStuck) {
+                let now = cx.now();
+                cx.holder_mut().release(now, &resource, lease.epoch);
+            }
         }
     }
 

@@ -166,7 +166,7 @@ impl SingletonManager {
         self.saves.run_savers(cx);
         let has_left = self
             .moving
-            .finish_drain(cx, around, &self.leases, &self.handover);
+            .finish_drain(cx, around, &mut self.leases, &self.handover);
         cx.flush();
         if has_left {
             cx.command(ManagerCommand::Exit);
@@ -281,18 +281,10 @@ impl SingletonManager {
 
     fn members_refreshed(&mut self, region: &RegionName) {
         self.update_ranks();
-        let (cx, around) = (&mut self.cx, &self.around);
-        // Shards without a holder need the regions more than those with a worse one.
-        if *region == around.own().name.region
-            && !around.is_draining()
-            && !self.campaign.has_attempts()
-        {
-            self.moving
-                .spread(cx, around, &self.saves, &self.leases, &self.handover);
-        }
-        self.moving.fail_back(cx, around, &self.saves, &self.leases);
+        self.begin_due_moves(region);
+        let (now, around) = (self.cx.now(), &self.around);
         self.history
-            .review(cx.now(), around.members(), around.timing().term);
+            .review(now, around.members(), around.timing().term);
     }
 
     fn update_ranks(&mut self) {
@@ -384,6 +376,8 @@ impl SingletonManager {
             LeaseEvent::Ended { reason, was_valid } => {
                 self.ended(&resource, epoch, was_valid.then_some(reason));
             }
+            LeaseEvent::Resumed => self.resumed((resource, epoch)),
+            LeaseEvent::Stuck => self.stuck(&(resource, epoch)),
             LeaseEvent::Load(done) => self.saves.load(cx, &resource, epoch, done),
             LeaseEvent::Save(state, done) => {
                 self.saves.save(cx, around, &resource, epoch, state, done);
@@ -436,7 +430,7 @@ impl SingletonManager {
         let Some(lease) = self.leases.of(resource, epoch) else {
             return;
         };
-        let failure = reason.filter(|_| !lease.is_stopping());
+        let failure = reason.filter(|_| !lease.is_stopping() || lease.is_stuck());
         self.leases
             .release(&mut self.cx, &self.around, resource, failure.as_deref());
         self.releasing(resource, epoch, failure.is_some());

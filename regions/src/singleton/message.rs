@@ -50,6 +50,11 @@ pub enum LeaseEvent {
     /// The actor did not start, or has ended and is not restarted. `was_valid` is false if its
     /// lease had run out, or if the actor had abandoned the lease.
     Ended { reason: String, was_valid: bool },
+    /// The shard has given up a [`HostCommand::ShutDown`], because the actor of a key does not end.
+    /// It serves its other keys again.
+    Resumed,
+    /// The actor was told to end, and its code runs on. [`Ended`](Self::Ended) follows if it yields.
+    Stuck,
     /// An instance that starts asks for its saved state.
     Load(Responder<Result<Option<StoredState>, SaveError>>),
     /// The actor saves its state.
@@ -117,11 +122,12 @@ pub enum ManagerCommand {
 pub enum HostCommand {
     /// Start the actor. [`LeaseEvent::Started`] may follow, and [`LeaseEvent::Ended`] must.
     Start(ValidityPeriod),
-    /// Stop the actor by its own shutdown policy.
-    ShutDown,
+    /// Stop the actor by its own shutdown policy. [`LeaseEvent::Stuck`] may follow, or
+    /// [`LeaseEvent::Resumed`] for a shard that `may_stay`.
+    ShutDown { may_stay: bool },
     /// End the validity, and drop the actor at its next await.
     Expire,
-    /// Do as this setting says, if code of the actor still runs.
+    /// Do as this setting says, if code of the actor still runs. [`LeaseEvent::Stuck`] may follow.
     CheckStopped(Overrun),
     /// End the validity, and make calls wait. The actor has ended, and its lease is released next.
     Close,

@@ -2,7 +2,7 @@
 //!
 //! All five reasons call `move_to_first`, which looks for the first of some nodes that can run the
 //! singleton. Except in a drain, nothing stops before that node has said so. Then `handover` passes
-//! the lease. The rules M1 to M9 are in [`lease_protocol`](crate::docs::lease_protocol).
+//! the lease. The rules M1 to M11 are in [`lease_protocol`](crate::docs::lease_protocol).
 //!
 //! ```text
 //! reason      nodes                          without a target
@@ -13,7 +13,8 @@
 //! unreadable  all others                     the shard stays, and calls of the key fail
 //! ```
 //!
-//! Operators cannot ask for the hand-off of a shard.
+//! Operators cannot ask for the hand-off of a shard. A shard gives its move up when the actor of a
+//! key does not end, and the move is tried again later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -37,6 +38,8 @@ use super::surroundings::Surroundings;
 const SPREAD_MAX: usize = 4;
 /// The time between two attempts to spread a shard.
 const SPREAD_PAUSE: Duration = Duration::from_secs(10);
+/// The longest pause after a move that was given up. The pause doubles from [`SPREAD_PAUSE`] (M10).
+const GIVEN_UP_PAUSE_MAX: Duration = Duration::from_mins(10);
 
 #[derive(Default)]
 pub(super) struct Moving {
@@ -47,12 +50,22 @@ pub(super) struct Moving {
     spread_at: BTreeMap<ResourceId, Time>,
     /// The shards for which no other node is better, as long as the same nodes are ranked.
     best_here: BTreeSet<ResourceId>,
+    /// The last move that each shard has given up.
+    given_up: BTreeMap<ResourceId, GivenUp>,
+    /// The shards that have given up their move in a drain.
+    undrained: BTreeSet<ResourceId>,
     failbacks: Failbacks,
     /// The requests to drain or to leave that wait for their response.
     drains: Vec<Responder<()>>,
     /// The time to leave without further answers of regions or targets. `None` while an actor
     /// runs, because actors may take as long as their own shutdown policies allow.
     leave_at: Option<Time>,
+}
+
+struct GivenUp {
+    epoch: Epoch,
+    pause: Duration,
+    retry_at: Time,
 }
 
 enum Reason {
@@ -102,13 +115,68 @@ impl Moving {
         let held: Vec<_> = leases.all().map(|(id, it)| (id.clone(), it)).collect();
         for (resource, lease) in held {
             if lease.is_running() {
-                let nodes = around.other_nodes(cx.now(), &resource);
-                let lease = (resource, lease.epoch());
-                self.move_to_first(cx, around, saves, lease, &nodes, Reason::Drain);
+                self.drain_one(cx, around, saves, (resource, lease.epoch()));
             } else {
-                leases.shut_down(cx, &resource);
+                leases.shut_down(cx, around, &resource);
             }
         }
+    }
+
+    /// Moves the shards that a drain has left behind. A shard in which an actor still blocks
+    /// answers at once and stops no other actor, so a drain needs no growing pause.
+    pub(super) fn drain_again(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        leases: &Leases,
+    ) {
+        for shard in std::mem::take(&mut self.undrained) {
+            if let Some(lease) = leases.get(&shard).filter(|it| it.is_running()) {
+                self.drain_one(cx, around, saves, (shard, lease.epoch()));
+            }
+        }
+    }
+
+    fn drain_one(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        lease: (ResourceId, Epoch),
+    ) {
+        let nodes = around.other_nodes(cx.now(), &lease.0);
+        self.move_to_first(cx, around, saves, lease, &nodes, Reason::Drain);
+    }
+
+    /// Plans the next attempt for a shard that has given its move up.
+    pub(super) fn resumed(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        (shard, epoch): (ResourceId, Epoch),
+    ) {
+        let last = self.given_up.get(&shard).filter(|it| it.epoch == epoch);
+        if last.is_none() {
+            tracing::warn!(%shard, "a shard cannot move, because the actor of a key does not stop; it serves its other keys and tries again later; `quorate status` names the key");
+        }
+        let pause = last.map_or(SPREAD_PAUSE, |it| GIVEN_UP_PAUSE_MAX.min(2 * it.pause));
+        if around.is_draining() {
+            self.undrained.insert(shard.clone());
+        }
+        let retry_at = cx.now().after(pause);
+        let given_up = GivenUp {
+            epoch,
+            pause,
+            retry_at,
+        };
+        self.given_up.insert(shard, given_up);
+    }
+
+    /// Returns whether a shard waits after a move that it has given up.
+    fn is_paused(&self, cx: &ManagerContext, shard: &ResourceId, epoch: Epoch) -> bool {
+        let last = self.given_up.get(shard).filter(|it| it.epoch == epoch);
+        last.is_some_and(|it| cx.now() < it.retry_at) && !cx.has(Mutation::RetriesAtOnce)
     }
 
     /// Moves a few of the shards whose best node is another one, which has joined or come back.
@@ -126,7 +194,9 @@ impl Moving {
                 due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
             }
         }
-        due.retain(|(at, ..)| at.is_none_or(|at| at <= now));
+        due.retain(|(at, shard, epoch)| {
+            at.is_none_or(|at| at <= now) && !self.is_paused(cx, shard, *epoch)
+        });
         // Those that have waited longest come first, so that each has its turn.
         due.sort();
         for (_, shard, epoch) in due {
@@ -180,6 +250,9 @@ impl Moving {
         shapes: Shapes,
         done: Responder<bool>,
     ) {
+        if self.is_paused(cx, &lease.0, lease.1) {
+            return cx.respond(done, false);
+        }
         let nodes = around.other_nodes(cx.now(), &lease.0);
         let reason = Reason::Unreadable(shapes, done);
         self.move_to_first(cx, around, saves, lease, &nodes, reason);
@@ -245,8 +318,8 @@ impl Moving {
         if !is_current || to.is_none() && cause != MoveCause::Drain {
             return None;
         }
-        leases.shut_down(cx, &resource);
-        handover.begin(cx, around, (resource.clone(), epoch), to?, cause, done);
+        leases.shut_down(cx, around, &resource);
+        handover.begin(around, (resource.clone(), epoch), to?, cause, done);
         Some(resource)
     }
 
@@ -260,9 +333,13 @@ impl Moving {
         &mut self,
         cx: &mut ManagerContext,
         around: &Surroundings,
-        leases: &Leases,
+        leases: &mut Leases,
         handover: &Handover,
     ) -> bool {
+        if around.is_leaving() && self.under_way(handover) == 0 {
+            // Last, because `overrun` may abort the process.
+            leases.abandon_stuck(cx, around);
+        }
         if self.drains.is_empty() || !leases.is_empty() {
             return false;
         }

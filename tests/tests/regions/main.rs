@@ -28,6 +28,7 @@ pub mod lease_sim;
 pub mod lost_region;
 pub mod operator;
 pub mod overrun;
+pub mod planned_moves;
 pub mod postgres;
 pub mod process;
 pub mod readme;

@@ -33,7 +33,8 @@ use tokio::time::Instant;
 use crate::records::Record;
 
 use self::list::{ListResult, Removal};
-use super::actors::ShardActors;
+use super::actors::{ShardActors, interrupted};
+use super::host::Obstacle;
 use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
 use super::name::HostedName;
@@ -243,12 +244,13 @@ impl<A: Actor> ShardChildren<A> {
                     return self.refuse(&id, refusal, starter, why).await;
                 }
             }
-            let ended = match started {
+            let ended = match &started {
                 Ok(Ok(running)) => running.ended().await,
-                Ok(Err(error)) => Err(ExitReason::error(error)),
+                Ok(Err(error)) => Err(ExitReason::error(error.clone())),
                 Err(why) => Err(ExitReason::error(why)),
             };
-            let is_moving = self.actors.is_closed().await;
+            let is_moving =
+                self.actors.is_closed().await || started.is_ok_and(|it| interrupted(&it));
             let reason = match (ended, restart) {
                 // The child's `#[init]` has answered that the child is not wanted.
                 (Ok(None), _) | (Ok(Some(_)), Restart::Temporary) => break,
@@ -260,6 +262,9 @@ impl<A: Actor> ShardChildren<A> {
                 }
                 (Ok(Some(reason)) | Err(reason), _) => reason,
             };
+            if is_moving && self.actors.is_needed_again(&id).await {
+                continue;
+            }
             if is_moving || self.moves_to_reader(&id).await {
                 return;
             }
@@ -391,7 +396,10 @@ impl<A: Actor> ShardChildren<A> {
             // The child has ended by itself meanwhile.
             return Ok(());
         }
-        self.actors.stop(id).await;
+        if self.actors.stop(id).await.is_err() {
+            // The child has no task any more, so the stop goes on. The caller is left in doubt.
+            self.actors.until_ended(id).await;
+        }
         if self.remove(id, removal).await {
             Ok(())
         } else {
@@ -457,6 +465,10 @@ impl<A: Actor> HeldShard for ShardChildren<A> {
 
     fn expire_lease(&self) {
         self.actors.expire_lease();
+    }
+
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        Box::pin(async move { self.actors.wind_down(may_stay).await })
     }
 
     fn shut_down(self: Arc<Self>) -> Task<()> {

@@ -18,6 +18,8 @@ use crate::records::{Agenda, Record, WallTime};
 
 use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
+use super::gate::Caller;
+use super::host::Obstacle;
 use super::lease::ShardLease;
 use super::limits::AgendaTurn;
 use super::name::HostedName;
@@ -125,6 +127,9 @@ impl<A: Actor> KeyedShard<A> {
         if self.actors.has(&key) {
             return true;
         }
+        if !self.data().gate.is_open_for(Caller::Other) {
+            return false;
+        }
         let turn = self.turns.lock(&key).await;
         let Ok(loaded) = self.data().records.load(&key).await else {
             return false;
@@ -219,7 +224,7 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
     fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
         Box::pin(async move {
             let _turn = self.turns.lock(&key).await;
-            self.actors.stop(&key).await;
+            self.actors.stop(&key).await?;
             Ok(self.data().records.delete(&key).await?)
         })
     }
@@ -230,6 +235,10 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
 
     fn expire_lease(&self) {
         self.actors.expire_lease();
+    }
+
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        Box::pin(async move { self.actors.wind_down(may_stay).await })
     }
 
     fn shut_down(self: Arc<Self>) -> Task<()> {

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
-use crate::hosting::{LeaseStore, START_MAX, SingletonHost, StartNotes, StoreRequest};
+use crate::hosting::{LeaseStore, Obstacle, START_MAX, SingletonHost, StartNotes, StoreRequest};
 use crate::id::{Epoch, ResourceId, unsharded};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
@@ -24,6 +24,8 @@ use super::event::Event;
 
 /// Time limit for the connection to a holder.
 const REDIRECT_TIMEOUT: Duration = Duration::from_secs(2);
+/// The pause before another look whether the code of a stuck start still runs.
+const STUCK_RETRY: Duration = Duration::from_millis(100);
 
 pub(crate) struct HostedActors {
     singletons: BTreeMap<ResourceId, Hosted>,
@@ -125,7 +127,13 @@ impl HostedActors {
                     reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
                 });
             }
-            HostCommand::ShutDown => drop(self.user.spawn(host.shut_down())),
+            HostCommand::ShutDown { may_stay } => {
+                if let Some((lease, _)) = &hosted.lease {
+                    let reporter = Reporter(self.manager.clone(), resource, Epoch(lease.epoch()));
+                    let stopped = host.stop_for_move(may_stay);
+                    self.user.spawn(report_obstacle(stopped, reporter));
+                }
+            }
             HostCommand::Expire => {
                 if let Some((_, cell)) = &hosted.lease {
                     cell.end();
@@ -133,8 +141,12 @@ impl HostedActors {
                 host.expire_lease();
             }
             HostCommand::CheckStopped(overrun) => {
-                if let Some((lease, _)) = &hosted.lease {
-                    check_stopped(&resource, lease, overrun);
+                if let Some((lease, _)) = &hosted.lease
+                    && !check_stopped(&resource, lease, overrun)
+                {
+                    let reporter = Reporter(self.manager.clone(), resource, Epoch(lease.epoch()));
+                    // On this thread, because the code may block all threads of the user.
+                    tokio::spawn(reporter.send(LeaseEvent::Stuck));
                 }
             }
             HostCommand::Close => {
@@ -207,7 +219,7 @@ async fn run_actor(
             StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
         }))
     });
-    let start = Arc::clone(&host).start(lease, Arc::new(store));
+    let start = Arc::clone(&host).start(lease.clone(), Arc::new(store));
     let reason = match tokio::time::timeout(START_MAX, start).await {
         Ok(Ok(())) => {
             reporter.send(LeaseEvent::Started).await;
@@ -217,11 +229,24 @@ async fn run_actor(
         Ok(Err(error)) => format!("the actor did not start: {error}"),
         Err(_) => {
             host.shut_down().await;
+            // An earlier stop may have freed the name of an actor whose `#[init]` does not yield.
+            while lease.is_running_code() {
+                tokio::time::sleep(STUCK_RETRY).await;
+            }
             format!("the actor did not start: the start took longer than {START_MAX:?}")
         }
     };
     let was_valid = cell.is_valid();
     reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
+}
+
+/// Reports an actor that does not end for its move. [`run_actor`] reports its end.
+async fn report_obstacle(stopped: impl Future<Output = Result<(), Obstacle>>, reporter: Reporter) {
+    match stopped.await {
+        Ok(()) => {}
+        Err(Obstacle::Resumed) => reporter.send(LeaseEvent::Resumed).await,
+        Err(Obstacle::Stuck) => reporter.send(LeaseEvent::Stuck).await,
+    }
 }
 
 /// Leads a ref to the holder at `at`, and reports the result and the end of the session.
@@ -243,20 +268,21 @@ async fn redirect(
     }
 }
 
-/// Reports an actor whose code still runs after its stop budget, or aborts the process.
+/// Returns whether no code of the actor runs. Otherwise logs that, or aborts the process.
 ///
 /// On a busy machine, an actor that runs no code may be late to end, or the report of its end may
 /// be late. Such an actor has no effects any more, so it may take its time.
-fn check_stopped(resource: &ResourceId, lease: &Lease, overrun: Overrun) {
+fn check_stopped(resource: &ResourceId, lease: &Lease, overrun: Overrun) -> bool {
     let epoch = Epoch(lease.epoch());
     match overrun {
-        _ if !lease.is_running_code() => {}
+        _ if !lease.is_running_code() => true,
         Overrun::AbortProcess => {
-            tracing::error!(%resource, %epoch, "the actor still runs after its stop budget although its lease has expired; the process aborts, so that no two instances act at once");
+            tracing::error!(%resource, %epoch, "the actor still runs after its time to stop, although its lease has ended; the process aborts, so that no two instances act at once");
             std::process::abort();
         }
         Overrun::Alarm => {
-            tracing::error!(%resource, %epoch, "the actor still runs after its stop budget although its lease has expired; another node may start a second instance, so stop this process");
+            tracing::error!(%resource, %epoch, "the actor still runs after its time to stop, although its lease has ended; another node may start a second instance, so stop this process");
+            false
         }
     }
 }

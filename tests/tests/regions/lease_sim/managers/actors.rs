@@ -1,5 +1,7 @@
 //! A model of hosted actors: each singleton or shard counts and saves the calls of a few keys.
 
+use std::time::Duration;
+
 use quorate::StoredState;
 use quorate_regions::id::{Epoch, ResourceId};
 use quorate_regions::lease::Time;
@@ -8,6 +10,8 @@ use quorate_regions::singleton::{HostCommand, LeaseEvent, Shapes};
 use super::cluster::Cluster;
 
 pub(super) const KEYS: usize = 3;
+/// The time after which a stop finds that a handler does not yield.
+const STUCK_AFTER: Duration = Duration::from_secs(3);
 
 #[derive(Debug)]
 pub(super) struct Instance {
@@ -15,6 +19,10 @@ pub(super) struct Instance {
     /// The validity cell; `None` when it has ended.
     until: Option<Time>,
     pub(super) is_stopping: bool,
+    /// The time until which a handler does not yield.
+    pub(super) blocks_until: Time,
+    /// The number of moves that it has given up, and the time of the last one.
+    pub(super) given_up: (u32, Time),
     /// The shape that was loaded or saved last.
     pub(super) shape: Option<u64>,
     /// The count of each key; `None` while the instance starts or saves.
@@ -26,16 +34,12 @@ impl Cluster {
         let process = &mut self.processes[me];
         match command {
             HostCommand::Start(validity) => self.start(me, &of, validity.epoch, validity.until),
-            HostCommand::ShutDown | HostCommand::Expire => {
-                process.refs.remove(&of);
+            HostCommand::ShutDown { may_stay } => self.shut_down(me, of, may_stay),
+            HostCommand::Expire => {
                 if let Some(instance) = process.instances.get_mut(&of) {
-                    instance.is_stopping = true;
-                    instance
-                        .until
-                        .take_if(|_| matches!(command, HostCommand::Expire));
-                    let (epoch, delay) = (instance.epoch, self.delay(40, 1_500));
-                    self.after(delay, move |cluster| cluster.end(me, &of, epoch));
+                    instance.until = None;
                 }
+                self.stop(me, of);
             }
             HostCommand::Close | HostCommand::ClearRef => drop(process.refs.remove(&of)),
             HostCommand::CancelRedirect => drop(process.redirects.remove(&of)),
@@ -48,8 +52,81 @@ impl Cluster {
                 );
                 self.redirect(me, of, epoch, self.process_at(&at));
             }
-            // The model's actors never block.
-            HostCommand::CheckStopped(_) => {}
+            HostCommand::CheckStopped(_) => self.check_stopped(me, &of),
+        }
+    }
+
+    /// Makes a handler of the present instance block for this span.
+    pub(super) fn block(&mut self, resource: &ResourceId, span: u64) {
+        let until = self.now().after(Duration::from_millis(span));
+        if let Some(me) = self.holder(resource)
+            && let Some(instance) = self.processes[me].instances.get_mut(resource)
+            && !instance.is_stopping
+        {
+            instance.blocks_until = until;
+        }
+    }
+
+    fn shut_down(&mut self, me: usize, of: ResourceId, may_stay: bool) {
+        let stuck_at = self.now().after(STUCK_AFTER);
+        let instance = self.processes[me].instances.get_mut(&of);
+        let Some(instance) = instance.filter(|it| it.blocks_until > stuck_at) else {
+            return self.stop(me, of);
+        };
+        let epoch = instance.epoch;
+        if may_stay {
+            instance.given_up = (instance.given_up.0 + 1, stuck_at);
+        } else {
+            self.stop(me, of.clone());
+        }
+        self.at(stuck_at, move |cluster| {
+            let (name, event) = if may_stay {
+                ("resumed", LeaseEvent::Resumed)
+            } else {
+                ("stuck", LeaseEvent::Stuck)
+            };
+            cluster.count(name);
+            let has_expired = cluster
+                .instance(me, &of, epoch)
+                .is_some_and(|it| it.is_stopping);
+            if may_stay && has_expired {
+                cluster.event(me, &of, epoch, event);
+            } else {
+                cluster.give_up_move(me, &of, epoch, event);
+            }
+        });
+    }
+
+    fn give_up_move(&mut self, me: usize, of: &ResourceId, epoch: Epoch, event: LeaseEvent) {
+        let was_moving = self.targets.remove(&(of.clone(), epoch)).is_some();
+        self.processes[me].moves -= usize::from(was_moving);
+        self.event(me, of, epoch, event);
+    }
+
+    fn stop(&mut self, me: usize, of: ResourceId) {
+        let process = &mut self.processes[me];
+        process.refs.remove(&of);
+        if let Some(instance) = process.instances.get_mut(&of) {
+            instance.is_stopping = true;
+            let (epoch, delay) = (instance.epoch, self.delay(40, 1_500));
+            self.after(delay, move |cluster| cluster.end(me, &of, epoch));
+        }
+    }
+
+    /// Raises the alarm of `overrun`, if a handler still blocks.
+    fn check_stopped(&mut self, me: usize, of: &ResourceId) {
+        let (now, process) = (self.now(), &mut self.processes[me]);
+        let Some(instance) = process.instances.get(of) else {
+            return;
+        };
+        let (epoch, blocks) = (instance.epoch, instance.blocks_until > now);
+        process.checked.insert((of.clone(), epoch));
+        if blocks {
+            self.count("overrun");
+            let of = of.clone();
+            self.after(0, move |cluster| {
+                cluster.give_up_move(me, &of, epoch, LeaseEvent::Stuck);
+            });
         }
     }
 
@@ -77,7 +154,13 @@ impl Cluster {
     }
 
     pub(super) fn end(&mut self, me: usize, of: &ResourceId, epoch: Epoch) {
-        if self.instance(me, of, epoch).is_some() {
+        let Some(blocks_until) = self.instance(me, of, epoch).map(|it| it.blocks_until) else {
+            return;
+        };
+        if blocks_until > self.now() {
+            let of = of.clone();
+            self.at(blocks_until, move |cluster| cluster.end(me, &of, epoch));
+        } else {
             let (reason, was_valid) = ("ended".to_owned(), self.holder(of) == Some(me));
             self.processes[me].instances.remove(of);
             self.processes[me].ended_at = self.now();
@@ -117,6 +200,8 @@ impl Cluster {
             epoch,
             until: Some(until),
             is_stopping: false,
+            blocks_until: Time(0),
+            given_up: (0, Time(0)),
             shape: None,
             counts: None,
         };

@@ -1,6 +1,6 @@
 //! The nodes of the simulated cluster, the requests of its operator, and its faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -37,6 +37,10 @@ pub(super) fn billing() -> ResourceId {
     "global/billing".parse().unwrap()
 }
 
+pub(super) fn shard() -> ResourceId {
+    RESOURCES[1].clone()
+}
+
 pub(super) struct Cluster {
     pub(super) regions: Scenario,
     /// All processes that ever ran.
@@ -53,8 +57,8 @@ pub(super) struct Cluster {
     pub(super) waiters: Vec<Waiter>,
     /// The process of each instance that has started.
     pub(super) started: BTreeMap<(ResourceId, Epoch), usize>,
-    /// The node for which each instance was stopped.
-    pub(super) targets: BTreeMap<(ResourceId, Epoch), HostPort>,
+    /// The node for which each instance was stopped, and the time of that stop.
+    pub(super) targets: BTreeMap<(ResourceId, Epoch), (HostPort, Time)>,
     /// The counts of the last confirmed save.
     pub(super) confirmed: BTreeMap<ResourceId, Vec<u8>>,
     pub(super) seen: BTreeMap<&'static str, u64>,
@@ -78,6 +82,8 @@ pub(super) struct Process {
     /// The number of its moves, from the search to the response of the target.
     pub(super) moves: usize,
     pub(super) instances: BTreeMap<ResourceId, Instance>,
+    /// The instances for which the manager has applied `overrun`.
+    pub(super) checked: BTreeSet<(ResourceId, Epoch)>,
     /// The epoch and the process to which each ref leads.
     pub(super) refs: BTreeMap<ResourceId, (Epoch, usize)>,
     /// The epoch of the last redirection of each ref.
@@ -97,7 +103,11 @@ impl Cluster {
     }
 
     pub(super) fn calm() -> Self {
-        let mut cluster = Self::new(0, None, false);
+        Self::calm_with(None)
+    }
+
+    pub(super) fn calm_with(mutation: Option<Mutation>) -> Self {
+        let mut cluster = Self::new(0, mutation, false);
         cluster.pass(30_000);
         cluster
     }
@@ -205,6 +215,7 @@ impl Cluster {
                 }
             }
             16..100 => self.hand_off(me, &billing(), &target, None),
+            100..108 => self.block(resource, 9_000),
             _ => {}
         }
     }

@@ -55,9 +55,10 @@ impl Cluster {
         let Some(manager) = &mut process.manager else {
             return;
         };
-        // No move but spreading begins with the answer of a region.
-        let spreads = matches!(input, ManagerInput::Answered(..));
-        let drains = matches!(input, ManagerInput::Drain { .. });
+        // The answer of a region lets shards spread, or a drain try again.
+        let is_answer = matches!(input, ManagerInput::Answered(..));
+        let spreads = is_answer && !process.is_draining;
+        let drains = is_answer && !spreads || matches!(input, ManagerInput::Drain { .. });
         let is_unreadable = matches!(input, ManagerInput::Lease(..));
         manager.handle(now, input);
         for command in from_fn(|| manager.poll_command()).collect::<Vec<_>>() {
@@ -68,6 +69,10 @@ impl Cluster {
             };
             process.moves += 1;
             let instance = process.instances.get(search.resource());
+            let has_paused = instance.is_none_or(|it| {
+                let (count, at) = it.given_up;
+                count == 0 || now.since(at) >= Duration::from_secs(5 << count.min(6))
+            });
             let saved = instance.and_then(|it| it.shape);
             let saved = saved.filter(|it| is_unreadable || process.shapes.contains(it));
             let written = spreads.then(|| process.shapes[0]);
@@ -82,6 +87,7 @@ impl Cluster {
             };
             let is_paced = !spreads || process.moves <= 4;
             self.check("M8", is_paced, "more than four moves are under way");
+            self.check("M10", !spreads || has_paused, "a move is repeated too soon");
             self.after(BATCH, move |cluster| cluster.search(me, search));
         }
         self.wake(me, now.after(Duration::from_millis(BATCH)));
@@ -141,8 +147,15 @@ impl Cluster {
                     let process = &self.processes[me];
                     let has_waited =
                         process.moves == 0 || self.now().since(process.ended_at) >= TERM;
-                    let is_empty = process.instances.is_empty() && has_waited;
-                    self.check("M6", is_empty, "a node has left before its moves");
+                    let mut left = process.instances.iter();
+                    let is_empty =
+                        left.all(|(of, it)| process.checked.contains(&(of.clone(), it.epoch)));
+                    self.check("M6", has_waited, "a node has left before its moves");
+                    self.check(
+                        "M11",
+                        is_empty,
+                        "a node has left an actor without `overrun`",
+                    );
                     self.crash(me);
                 }
             }
@@ -212,7 +225,7 @@ impl Cluster {
         self.processes[me].moves -= 1;
         self.input(me, ManagerInput::Found(search.id, to.clone()));
         let process = &self.processes[me];
-        let stops = |it: &_| matches!(it, ManagerCommand::Host(_, HostCommand::ShutDown));
+        let stops = |it: &_| matches!(it, ManagerCommand::Host(_, HostCommand::ShutDown { .. }));
         if !process.commands[before..].iter().any(stops) {
             return;
         }
@@ -227,9 +240,13 @@ impl Cluster {
         }
         let Some(to) = to else { return };
         self.processes[me].moves += 1;
-        self.targets.insert(lease.clone(), to);
+        let target = (to, self.now());
+        self.targets.insert(lease.clone(), target.clone());
         self.after(RELEASE_TIMEOUT, move |cluster| {
-            cluster.processes[me].moves -= usize::from(cluster.targets.remove(&lease).is_some());
+            if cluster.targets.get(&lease) == Some(&target) {
+                cluster.targets.remove(&lease);
+                cluster.processes[me].moves -= 1;
+            }
         });
         // The target may change its mind.
         if self.fault(3) {
@@ -248,7 +265,7 @@ impl Cluster {
         let chosen = self.targets.remove(&(of.clone(), after));
         self.check(
             "M1",
-            chosen.as_ref() == Some(at),
+            chosen.is_some_and(|it| it.0 == *at),
             "a move has changed its target",
         );
         let (to, resource) = (self.process_at(at), of.clone());
@@ -291,7 +308,7 @@ impl Cluster {
         let stopped = Rc::clone(&has_stopped);
         let done = self.responder(move |cluster, result: Option<HandOffResult>| {
             let result = result.unwrap_or(UNCONFIRMED);
-            if result.is_err() && result != UNCONFIRMED {
+            if result.is_err() && result != UNCONFIRMED && result != Err(HandOffError::Stuck) {
                 cluster.count("refused");
                 cluster.check(
                     "M3",

@@ -1,7 +1,7 @@
 //! Simulation of whole singleton managers: hand-offs, drains, spreading and keyed actors, with
 //! lost, late and repeated messages, cuts, crashes, and programs of two versions.
 //!
-//! Checks the rules M1 to M9 of [`lease_protocol`](quorate_regions::docs::lease_protocol). Managers
+//! Checks the rules M1 to M11 of [`lease_protocol`](quorate_regions::docs::lease_protocol). Managers
 //! and acceptors are the real ones. Actors are a model, and clocks are perfect.
 //!
 //! - `network`: the time and the messages.
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 use quorate_regions::lease::Mutation;
 
-use cluster::{Cluster, billing};
+use cluster::{Cluster, billing, shard};
 
 const SEEDS: u64 = 24;
 
@@ -41,6 +41,8 @@ fn no_seed_breaks_a_rule_of_moves() {
             "left",
             "unreadable",
             "saved",
+            "resumed",
+            "stuck",
         ] {
             assert!(seen.contains_key(event), "no seed had this: {event}");
         }
@@ -73,6 +75,59 @@ fn a_run_of_managers_follows_from_its_seed() {
     let [one, same, other] = [3, 3, 4].map(|seed| Cluster::run(seed, None).seen);
     assert_eq!(one, same);
     assert_ne!(one, other);
+}
+
+/// Lets a handler block for 160 s in a shard that is not on its best node.
+fn block_a_spreading_shard(mutation: Option<Mutation>) -> Cluster {
+    let mut cluster = Cluster::calm_with(mutation);
+    let best = cluster.holder(&shard()).expect("it runs");
+    cluster.drain(best, false);
+    cluster.pass(1_000);
+    let epoch = cluster.epoch(&shard()).expect("it runs on another node");
+    cluster.block(&shard(), 160_000);
+    cluster.pass(150_000);
+    assert_eq!(cluster.epoch(&shard()), Some(epoch));
+    cluster
+}
+
+#[test]
+fn a_shard_with_a_blocked_key_stays_tries_ever_more_seldom_and_moves_in_the_end() {
+    let mut cluster = block_a_spreading_shard(None);
+    assert_eq!(cluster.seen["resumed"], 4);
+    cluster.settle();
+    assert_eq!(cluster.violation, None);
+    let hasty = block_a_spreading_shard(Some(Mutation::RetriesAtOnce));
+    assert_eq!(hasty.violation.map(|it| it.invariant), Some("M10"));
+}
+
+#[test]
+fn a_drain_waits_for_a_blocked_key_and_then_ends() {
+    let mut cluster = Cluster::calm();
+    let holder = cluster.holder(&shard()).expect("it runs");
+    cluster.block(&shard(), 20_000);
+    cluster.drain(holder, false);
+    cluster.pass(19_000);
+    assert_eq!(cluster.holder(&shard()), Some(holder));
+    cluster.settle();
+    assert_eq!(cluster.violation, None);
+}
+
+#[test]
+fn a_node_leaves_a_stuck_actor_to_overrun_and_does_not_release_its_lease() {
+    for (mutation, broken) in [
+        (None, None),
+        (Some(Mutation::ReleasesWhenStuck), Some("M2")),
+    ] {
+        let mut cluster = Cluster::calm_with(mutation);
+        let holder = cluster.holder(&shard()).expect("it runs");
+        cluster.block(&shard(), 1_000_000);
+        cluster.drain(holder, false);
+        cluster.pass(1_000);
+        cluster.drain(holder, true);
+        cluster.settle();
+        assert_eq!(cluster.violation.map(|it| it.invariant), broken);
+        assert_eq!(cluster.seen["overrun"], 1);
+    }
 }
 
 #[test]

@@ -1,0 +1,149 @@
+//! The gate of a shard: decides for which callers an actor may start while the shard moves.
+//!
+//! ```text
+//!               a round begins                later              later
+//!   Staying -----------------> Holding ----> ForActors -----> ForAll
+//!      ^                        |  ^             |              |
+//!      |                        |  +-------------+--------------+  the next round begins
+//!      |                        +--> Refusing                      in the last round
+//!      +--- from any of these, when the move is given up
+//! ```
+//!
+//! `actors/stopping.rs` sets these phases. Each can be followed by `Closed`, which is final.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use quorate::StartError;
+use tokio::sync::{oneshot, watch};
+
+use super::shard::Refused;
+
+/// The start of an actor. The channel closes when the actor has ended.
+pub(super) type Started = watch::Receiver<Option<Result<(), StartError>>>;
+
+/// The origin of a request that may start an actor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Caller {
+    /// A handler, a hook or a task of an actor. The shard may be waiting for the end of that actor.
+    Actor,
+    /// Other code, a reminder, or a node that does not say.
+    Other,
+}
+
+/// The progress of a shard's move.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Phase {
+    /// The shard does not move.
+    #[default]
+    Staying,
+    /// All callers wait.
+    Holding,
+    /// Calls of actors are served, and other callers wait.
+    ForActors,
+    /// All callers are served, while the shard waits for a slow actor.
+    ForAll,
+    /// Calls of actors fail, and other callers wait.
+    Refusing,
+    /// All callers wait for the next holder.
+    Closed,
+}
+
+/// The gate of one shard under one lease.
+#[derive(Default)]
+pub(super) struct Gate(Mutex<GateState>);
+
+#[derive(Default)]
+struct GateState {
+    phase: Phase,
+    /// The children that were stopped for the move. A message starts the child again.
+    stopped_children: HashMap<String, oneshot::Sender<()>>,
+    /// The actors that have overrun their time to stop. Some may have ended since.
+    blocking: BTreeMap<String, Started>,
+}
+
+impl Gate {
+    fn state(&self) -> MutexGuard<'_, GateState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn enter(&self, phase: Phase) {
+        let mut state = self.state();
+        if state.phase == Phase::Closed {
+            return;
+        }
+        state.phase = phase;
+        if matches!(phase, Phase::Staying | Phase::Closed) {
+            for (_, child) in state.stopped_children.drain() {
+                let _ = child.send(());
+            }
+        }
+    }
+
+    /// Returns whether an actor may start for this caller now.
+    pub(super) fn is_open_for(&self, caller: Caller) -> bool {
+        self.state().phase.is_open_for(caller)
+    }
+
+    /// Admits a request for a key, and starts a child that was stopped for the move.
+    ///
+    /// # Errors
+    ///
+    /// [`Refused::Moving`] if the caller must ask again. Any other error ends its call.
+    pub(super) fn admit(&self, key: &str, caller: Caller) -> Result<(), Refused> {
+        let mut state = self.state();
+        if state.phase.is_open_for(caller) {
+            if let Some(child) = state.stopped_children.remove(key) {
+                let _ = child.send(());
+            }
+            Ok(())
+        } else if state.phase == Phase::Refusing && caller == Caller::Actor {
+            let why = "its shard must move, and the actors of that shard keep starting each other \
+                while they stop; check their `#[stopped]` hooks for a circle of calls";
+            Err(Refused::NotStarted(why.to_owned()))
+        } else {
+            Err(Refused::Moving)
+        }
+    }
+
+    /// Waits until a request for this child is admitted, or the move is over.
+    pub(super) async fn until_needed(&self, id: &str) {
+        let (wake, needed) = oneshot::channel();
+        {
+            let mut state = self.state();
+            if matches!(state.phase, Phase::Staying | Phase::Closed) {
+                return;
+            }
+            state.stopped_children.insert(id.to_owned(), wake);
+        }
+        let _ = needed.await;
+    }
+
+    /// Lists a key among the [blocking ones](Self::blocking_keys) until this actor has ended.
+    pub(super) fn note_blocking(&self, key: &str, started: Started) {
+        self.live_blocking()
+            .blocking
+            .insert(key.to_owned(), started);
+    }
+
+    /// Returns the keys whose actor was told to stop, has overrun its time, and has not ended.
+    pub(super) fn blocking_keys(&self) -> Vec<String> {
+        self.live_blocking().blocking.keys().cloned().collect()
+    }
+
+    fn live_blocking(&self) -> MutexGuard<'_, GateState> {
+        let mut state = self.state();
+        state.blocking.retain(|_, it| it.has_changed().is_ok());
+        state
+    }
+}
+
+impl Phase {
+    fn is_open_for(self, caller: Caller) -> bool {
+        match self {
+            Self::Staying | Self::ForAll => true,
+            Self::ForActors => caller == Caller::Actor,
+            Self::Holding | Self::Refusing | Self::Closed => false,
+        }
+    }
+}
