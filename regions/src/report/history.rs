@@ -14,6 +14,8 @@ use crate::placement::MemberTables;
 
 /// The number of moves that a node remembers of each name. The shards of a name share them.
 pub const MOVES_MAX: usize = 64;
+/// A holder that shows within this time after a release has most likely followed that release.
+const SUCCESSOR_WITHIN: Duration = Duration::from_secs(30);
 
 /// The reason why a singleton runs on another node than before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,10 +43,12 @@ pub enum MoveCause {
     Unknown,
     /// A preferred region had been well for `failback_after`.
     Failback,
+    /// The singleton was to go back to a preferred region, but did not start there, or failed soon.
+    FailbackFailed,
 }
 
 impl MoveCause {
-    pub(crate) const ALL: [(Self, &str); 10] = [
+    pub(crate) const ALL: [(Self, &str); 11] = [
         (Self::FirstStart, "first-start"),
         (Self::HandOff, "hand-off"),
         (Self::Drain, "drain"),
@@ -55,6 +59,7 @@ impl MoveCause {
         (Self::NotRenewed, "not-renewed"),
         (Self::Unknown, "unknown"),
         (Self::Failback, "failback"),
+        (Self::FailbackFailed, "failback-failed"),
     ];
 
     /// Returns a name without spaces, such as `node-lost`: for other nodes, metrics and JSON.
@@ -79,6 +84,7 @@ impl fmt::Display for MoveCause {
             Self::Drain => "the last node was drained or has left",
             Self::Spread => "the new node is the best one for it",
             Self::Failback => "it went back to a preferred region",
+            Self::FailbackFailed => "it had failed in the preferred region to which it was sent",
             Self::Failed => "the actor had failed on the last node",
             Self::NodeLost => "the last node was lost",
             Self::RegionLost => "the last region was lost",
@@ -122,8 +128,8 @@ pub(crate) struct NewHolder {
 #[derive(Default)]
 pub(crate) struct History {
     holders: BTreeMap<ResourceId, NewHolder>,
-    /// The last lease of each singleton that was released on purpose, and why.
-    released: BTreeMap<ResourceId, (Epoch, MoveCause)>,
+    /// The last lease of each singleton that was released on purpose, why, and when.
+    released: BTreeMap<ResourceId, (Epoch, MoveCause, Time)>,
     /// The moves by the name without the number of a shard, oldest first.
     moves: BTreeMap<String, VecDeque<Recorded>>,
 }
@@ -132,6 +138,8 @@ struct Recorded {
     at: Time,
     /// The last process, whose death may show later.
     last_process: Option<ProcessId>,
+    /// Whether the new holder has named the cause. One whose actor does not start never does.
+    is_explained: bool,
     /// `ago` is not set.
     moved: Move,
 }
@@ -150,6 +158,12 @@ impl History {
             return;
         }
         let last = self.holders.insert(resource.clone(), holder.clone());
+        let released = self.released.get(resource).filter(|(epoch, _, at)| {
+            let is_between =
+                last.as_ref().is_some_and(|it| it.epoch <= *epoch) && *epoch < holder.epoch;
+            is_between && now.since(*at) < SUCCESSOR_WITHIN
+        });
+        let cause = holder.cause.or(released.map(|(_, cause, _)| *cause));
         let moves = self.moves.entry(name_of(resource)).or_default();
         if moves.len() >= MOVES_MAX {
             moves.pop_front();
@@ -157,35 +171,47 @@ impl History {
         moves.push_back(Recorded {
             at: now,
             last_process: last.as_ref().and_then(|last| last.process),
+            is_explained: holder.cause.is_some(),
             moved: Move {
                 resource: resource.clone(),
                 epoch: holder.epoch,
                 from: last.map(|last| last.node),
                 to: holder.node,
-                cause: holder.cause.unwrap_or(MoveCause::Unknown),
+                cause: cause.unwrap_or(MoveCause::Unknown),
                 ago: Duration::ZERO,
             },
         });
     }
 
-    /// Sets the cause of a move, if none or only the usual one was known.
+    /// Sets the cause of a move, if it was guessed, or only the usual one was known.
     pub(crate) fn explain(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
         let moves = self.moves.get_mut(&name_of(resource));
         let mut moves = moves.into_iter().flatten();
         if let Some(known) =
             moves.find(|known| known.moved.epoch == epoch && known.moved.resource == *resource)
-            && matches!(
-                known.moved.cause,
-                MoveCause::Unknown | MoveCause::NotRenewed
-            )
+            && (!known.is_explained
+                || matches!(
+                    known.moved.cause,
+                    MoveCause::Unknown | MoveCause::NotRenewed
+                ))
         {
-            known.moved.cause = cause;
+            (known.moved.cause, known.is_explained) = (cause, true);
         }
     }
 
-    /// Notes why a holder has released its lease.
-    pub(crate) fn released(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
-        self.released.insert(resource.clone(), (epoch, cause));
+    /// Notes why a holder has released its lease. Returns false if that, or a later release, is known.
+    pub(crate) fn released(
+        &mut self,
+        now: Time,
+        resource: &ResourceId,
+        epoch: Epoch,
+        cause: MoveCause,
+    ) -> bool {
+        let is_new = self.released.get(resource).is_none_or(|it| it.0 < epoch);
+        if is_new {
+            self.released.insert(resource.clone(), (epoch, cause, now));
+        }
+        is_new
     }
 
     /// Returns the cause of a move that no holder has asked for. `was_held` says whether any region
@@ -193,7 +219,8 @@ impl History {
     pub(crate) fn next_cause(&self, resource: &ResourceId, was_held: bool) -> MoveCause {
         match (self.holders.get(resource), self.released.get(resource)) {
             (None, _) if !was_held => MoveCause::FirstStart,
-            (Some(last), Some((epoch, cause))) if last.epoch == *epoch => *cause,
+            // A holder whose actor did not start may be known only by its release.
+            (Some(last), Some((epoch, cause, _))) if last.epoch <= *epoch => *cause,
             _ => MoveCause::NotRenewed,
         }
     }
@@ -338,6 +365,20 @@ mod tests {
         assert_eq!(moves[0].ago, Duration::from_secs(4));
         assert_eq!(history.moves(at(9), Some("global/billing")), moves);
         assert_eq!(history.moves(at(9), Some("carts")), []);
+    }
+
+    #[test]
+    fn a_holder_whose_actor_does_not_start_is_explained_by_the_releases_around_it() {
+        let mut history = History::default();
+        history.record(at(0), &billing(), holder(1, "west/a", 0, None));
+        history.released(at(60), &billing(), Epoch(1), MoveCause::HandOff);
+        history.record(at(61), &billing(), holder(2, "east/a", 2, None));
+        assert_eq!(history.cause(&billing()), MoveCause::HandOff);
+        assert!(history.released(at(62), &billing(), Epoch(3), MoveCause::Failed));
+        assert!(!history.released(at(63), &billing(), Epoch(2), MoveCause::Drain));
+        assert_eq!(history.next_cause(&billing(), true), MoveCause::Failed);
+        history.record(at(600), &billing(), holder(9, "east/b", 3, None));
+        assert_eq!(history.cause(&billing()), MoveCause::Unknown);
     }
 
     #[test]

@@ -3,29 +3,144 @@
 //! A region is well while it answers and has a node that takes singletons. The time counts from the
 //! start of the lease at the earliest, so a hand-off that an operator asked for is not undone at
 //! once.
+//!
+//! A region may answer and yet fail to run the singleton. Each such attempt stops a healthy
+//! instance, so the wait doubles with each. Every node counts the attempts from the notices of the
+//! holders, because the singleton may come back to another node than it has left.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::lease::Time;
+use crate::report::{History, MoveCause};
 
 use super::leases::Leases;
 use super::surroundings::Surroundings;
+
+/// A failure within this time after an attempt counts against that attempt.
+const PROBATION: Duration = Duration::from_mins(10);
+/// The longest wait, which is also the highest `failback_after`.
+const WAIT_MAX: Duration = Duration::from_hours(24);
 
 #[derive(Default)]
 pub(super) struct Failbacks {
     well_since: BTreeMap<RegionName, Time>,
     /// The start of each lease, or its last attempt to go back.
     waiting_since: BTreeMap<(ResourceId, Epoch), Time>,
+    attempts: BTreeMap<ResourceId, Attempt>,
+    /// The reason why each singleton has failed that came back to this node.
+    reasons: BTreeMap<ResourceId, String>,
+}
+
+/// The last attempt of a singleton to go back.
+struct Attempt {
+    at: Time,
+    /// The region that the singleton has left.
+    from: RegionName,
+    /// The number of attempts in a row, of which all earlier ones have failed.
+    number: u32,
 }
 
 impl Failbacks {
+    /// Notes that the holder has released a singleton for a preferred region.
+    pub(super) fn attempted(&mut self, now: Time, history: &History, resource: &ResourceId) {
+        if let Some((_, holder)) = history.holder(resource) {
+            let attempt = Attempt {
+                at: now,
+                from: holder.region.clone(),
+                number: self.failures(history, resource).saturating_add(1),
+            };
+            self.attempts.insert(resource.clone(), attempt);
+        }
+    }
+
+    /// Notes that the actor of a singleton has failed on this node.
+    pub(super) fn failed(&mut self, history: &History, resource: &ResourceId, reason: &str) {
+        if history.cause(resource) == MoveCause::Failback {
+            self.reasons.insert(resource.clone(), reason.to_owned());
+        }
+    }
+
+    /// Returns whether a singleton that this node has won for `cause` returns from a failed attempt.
+    pub(super) fn is_return(
+        &self,
+        now: Time,
+        around: &Surroundings,
+        resource: &ResourceId,
+        cause: MoveCause,
+    ) -> bool {
+        let homes = around.singleton(resource).map_or(&[][..], |it| &it.homes);
+        self.attempts.get(resource).is_some_and(|attempt| {
+            let mut preferred = homes.iter().take_while(|it| **it != attempt.from);
+            // The cause is still `Failback` when no node of a preferred region has taken the lease.
+            matches!(cause, MoveCause::Failed | MoveCause::Failback)
+                && now.since(attempt.at) < PROBATION
+                && !preferred.any(|it| *it == around.own().name.region)
+        })
+    }
+
+    /// Returns a sentence for each singleton whose last attempt has failed, if it runs on this node
+    /// or has failed here.
+    pub(super) fn problems(
+        &self,
+        around: &Surroundings,
+        leases: &Leases,
+        history: &History,
+    ) -> Vec<String> {
+        let mut problems = Vec::new();
+        for (resource, reason) in &self.reasons {
+            if history.cause(resource) == MoveCause::FailbackFailed
+                && leases.get(resource).is_none()
+            {
+                problems.push(format!(
+                    "{resource} was to come back to this node, and failed: {reason}"
+                ));
+            }
+        }
+        for resource in self.attempts.keys().filter(|it| leases.get(it).is_some()) {
+            let failures = self.failures(history, resource);
+            if let Some(wait) = self
+                .wait(around, history, resource)
+                .filter(|_| failures > 0)
+            {
+                problems.push(format!(
+                    "{resource} stays on this node, because it has failed in a preferred region                      (attempts: {failures}); the next attempt comes after {wait:?}; see the problems                      and the logs of that region's nodes"
+                ));
+            }
+        }
+        problems
+    }
+
+    /// Returns the number of attempts in a row that have failed right before the present lease.
+    fn failures(&self, history: &History, resource: &ResourceId) -> u32 {
+        let attempt = self.attempts.get(resource);
+        let failed = attempt.filter(|_| history.cause(resource) == MoveCause::FailbackFailed);
+        failed.map_or(0, |it| it.number)
+    }
+
+    /// Returns the time for which a preferred region must be well; `None` without fail-back.
+    fn wait(
+        &self,
+        around: &Surroundings,
+        history: &History,
+        resource: &ResourceId,
+    ) -> Option<Duration> {
+        let after = around
+            .singleton(resource)
+            .filter(|it| !it.is_shard)?
+            .failback?;
+        let factor = 2_u32.saturating_pow(self.failures(history, resource));
+        Some(WAIT_MAX.min(after.saturating_mul(factor)))
+    }
+
     /// Returns the leases that are due, each with the preferred regions that have been well.
     pub(super) fn due(
         &mut self,
         now: Time,
         around: &Surroundings,
         leases: &Leases,
+        history: &History,
     ) -> Vec<((ResourceId, Epoch), Vec<RegionName>)> {
         let well = around.ranked_regions().map(|region| {
             let since = self.well_since.get(region).copied();
@@ -34,9 +149,8 @@ impl Failbacks {
         self.well_since = well.collect();
         let (mut before, mut due) = (std::mem::take(&mut self.waiting_since), Vec::new());
         for (resource, lease) in leases.all().filter(|(_, it)| it.is_running()) {
-            let singleton = around.singleton(resource).filter(|it| !it.is_shard);
-            let Some((homes, after)) = singleton.and_then(|it| Some((&it.homes, it.failback?)))
-            else {
+            let homes = around.singleton(resource).map(|it| &it.homes);
+            let Some((homes, after)) = homes.zip(self.wait(around, history, resource)) else {
                 continue;
             };
             let lease = (resource.clone(), lease.epoch());

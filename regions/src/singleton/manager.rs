@@ -25,6 +25,7 @@ use crate::report::{History, NewHolder, metrics};
 
 use super::answers::{Absences, Answers};
 use super::context::ManagerContext;
+use super::failback::Failbacks;
 use super::handover::{Handover, YIELD_FOR};
 use super::leases::Leases;
 use super::membership::OwnMembership;
@@ -49,6 +50,7 @@ pub struct SingletonManager {
     refs: Refs,
     handover: Handover,
     moving: Moving,
+    failbacks: Failbacks,
     absences: Absences,
 }
 
@@ -74,6 +76,7 @@ impl SingletonManager {
             refs: Refs::default(),
             handover: Handover::default(),
             moving: Moving::default(),
+            failbacks: Failbacks::default(),
             absences: Absences::default(),
             around,
         }
@@ -123,7 +126,8 @@ impl SingletonManager {
             ManagerInput::Inspected(mut problems) => {
                 self.absences
                     .review(cx, around, &self.campaign, &self.leases, &self.refs);
-                problems.extend(self.answers(now).problems());
+                let failbacks = self.failbacks.problems(around, &self.leases, &self.history);
+                problems.extend(self.answers(now).problems().into_iter().chain(failbacks));
                 self.membership.set_problems(now, problems);
             }
             ManagerInput::Lease(resource, epoch, event) => {
@@ -356,14 +360,12 @@ impl SingletonManager {
         if let Some(won) = won {
             self.saves.begin(cx, around, &won);
         }
-        let was_held = self.campaign.last_holder(resource).is_some();
-        let cause = self.handover.incoming_cause(resource);
-        let cause = cause.unwrap_or_else(|| self.history.next_cause(resource, was_held));
+        let (cause, own) = (self.cause_of_win(resource), self.around.own());
         metrics::moved(resource, cause);
         let holder = NewHolder {
             epoch: validity.epoch,
-            node: around.own().name.clone(),
-            process: Some(around.own().process),
+            node: own.name.clone(),
+            process: Some(own.process),
             cause: Some(cause),
         };
         self.history.record(now, resource, holder);
@@ -435,6 +437,7 @@ impl SingletonManager {
             .release(&mut self.cx, &self.around, resource, failure.as_deref());
         self.releasing(resource, epoch, failure.is_some());
         if let Some(failure) = failure {
+            self.failbacks.failed(&self.history, resource, &failure);
             self.absences.failed(resource, failure);
         }
     }
@@ -448,7 +451,7 @@ impl SingletonManager {
         campaign.set_urgent(cx.now(), resource, true);
         let handover = &mut self.handover;
         if let Some(cause) = handover.releasing(cx, around, campaign, resource, epoch, has_failed) {
-            self.history.released(resource, epoch, cause);
+            self.note_release(resource, epoch, cause);
         }
     }
 
@@ -474,10 +477,10 @@ impl SingletonManager {
                     .redirect(cx, around, &self.leases, resource, (epoch, at));
             }
             Notice::Released { cause, has_target } => {
-                self.history.released(resource, epoch, cause);
                 if has_target {
                     campaign.yield_to_others(cx.now(), resource, YIELD_FOR);
                 }
+                self.note_release(resource, epoch, cause);
             }
         }
     }

@@ -21,12 +21,11 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, ResourceId};
+use crate::id::{Epoch, MemberName, RegionName, ResourceId};
 use crate::lease::{Mutation, Time};
 use crate::report::{HandOffError, HandOffTarget, MoveCause};
 
 use super::context::ManagerContext;
-use super::failback::Failbacks;
 use super::handover::Handover;
 use super::leases::{ActorLease, Leases};
 use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
@@ -54,7 +53,6 @@ pub(super) struct Moving {
     given_up: BTreeMap<ResourceId, GivenUp>,
     /// The shards that have given up their move in a drain.
     undrained: BTreeSet<ResourceId>,
-    failbacks: Failbacks,
     /// The requests to drain or to leave that wait for their response.
     drains: Vec<Responder<()>>,
     /// The time to leave without further answers of regions or targets. `None` while an actor
@@ -218,19 +216,18 @@ impl Moving {
         }
     }
 
-    /// Moves the singletons whose preferred regions have been well for long enough.
+    /// Moves a singleton to one of these preferred regions.
     pub(super) fn fail_back(
         &mut self,
         cx: &mut ManagerContext,
         around: &Surroundings,
         saves: &Saves,
-        leases: &Leases,
+        lease: (ResourceId, Epoch),
+        regions: &[RegionName],
     ) {
-        for (lease, regions) in self.failbacks.due(cx.now(), around, leases) {
-            let mut nodes = around.ranked_nodes(cx.now(), &lease.0);
-            nodes.retain(|(name, _)| regions.contains(&name.region));
-            self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
-        }
+        let mut nodes = around.ranked_nodes(cx.now(), &lease.0);
+        nodes.retain(|(name, _)| regions.contains(&name.region));
+        self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
     }
 
     /// Lets all shards look for a better node again (M9).

@@ -45,7 +45,7 @@ async fn ask(node: &TestNode, command: &str) -> (Exit, String) {
 }
 
 /// Repeats a command until its output has these words.
-async fn until_it_says(node: &TestNode, command: &str, words: &'static str) -> Exit {
+pub(crate) async fn until_it_says(node: &TestNode, command: &str, words: &'static str) -> Exit {
     until(words, async || {
         tokio::time::sleep(Duration::from_millis(200)).await;
         let (outcome, text) = ask(node, command).await;

@@ -2,6 +2,7 @@
 
 mod blocked;
 mod circles;
+mod failing_target;
 
 use std::sync::{Arc, Mutex, mpsc};
 

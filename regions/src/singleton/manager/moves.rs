@@ -2,7 +2,7 @@
 //! routes the news of an actor that does not end for its move.
 
 use crate::id::{Epoch, RegionName, ResourceId};
-use crate::report::{HandOffError, HandOffTarget};
+use crate::report::{HandOffError, HandOffTarget, MoveCause};
 
 use super::super::message::{HandOffResult, ManagerCommand, Responder};
 use super::SingletonManager;
@@ -53,7 +53,31 @@ impl SingletonManager {
             moving.spread(cx, around, saves, leases, &self.handover);
         }
         moving.drain_again(cx, around, saves, leases);
-        moving.fail_back(cx, around, saves, leases);
+        for (lease, regions) in self.failbacks.due(cx.now(), around, leases, &self.history) {
+            moving.fail_back(cx, around, saves, lease, &regions);
+        }
+    }
+
+    /// Notes that a holder, on this node or on another, releases its lease for this cause.
+    pub(super) fn note_release(&mut self, resource: &ResourceId, epoch: Epoch, cause: MoveCause) {
+        let now = self.cx.now();
+        if self.history.released(now, resource, epoch, cause) && cause == MoveCause::Failback {
+            self.failbacks.attempted(now, &self.history, resource);
+        }
+    }
+
+    /// Returns the cause for which this node has just won a lease.
+    pub(super) fn cause_of_win(&self, resource: &ResourceId) -> MoveCause {
+        if let Some(cause) = self.handover.incoming_cause(resource) {
+            return cause;
+        }
+        let was_held = self.campaign.last_holder(resource).is_some();
+        let (now, cause) = (self.cx.now(), self.history.next_cause(resource, was_held));
+        if self.failbacks.is_return(now, &self.around, resource, cause) {
+            MoveCause::FailbackFailed
+        } else {
+            cause
+        }
     }
 
     /// Handles a shard that has given its move up, and runs on under the same epoch (M10).
