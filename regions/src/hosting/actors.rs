@@ -221,6 +221,7 @@ impl<A: Actor> ShardActors<A> {
             let result =
                 result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
             let has_started = result.is_ok();
+            actors.data.count_start(has_started);
             report.send_replace(Some(result));
             ActorRef::gone(&actor).await;
             actors.known().actors.remove(&key);
@@ -233,15 +234,20 @@ impl<A: Actor> ShardActors<A> {
         Ok(begun)
     }
 
-    /// Waits until an actor has started, and returns its address.
+    /// Returns the address of an actor for its callers, unless the actor was told to stop.
     pub(super) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
+        match begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
+            Some(refusal) => refusal,
+            None => self.start_result(begun).await,
+        }
+    }
+
+    /// Waits until an actor has started, and returns its address.
+    pub(super) async fn start_result(&self, begun: Result<Running<A>, StartError>) -> Opened {
         let started = match &begun {
             Ok(running) => running.started().await,
             Err(error) => Err(error.clone()),
         };
-        if let Some(refusal) = begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
-            return refusal;
-        }
         let is_moving = interrupted(&begun) || self.is_closed_now();
         let address = begun.ok().and_then(|it| ActorAddress::with_name(&it.actor));
         match (started, address) {

@@ -5,11 +5,13 @@
 //! - After a fail-over, any node may have the shard. When that node cannot read the data of a key,
 //!   it hands the shard to a node that can, and calls wait meanwhile.
 //! - A node whose file does not fit the marker hands the shard on in the same way, at once.
+//! - A shard in which only starts have failed says so, and the manager may send it back.
 //!
 //! The target must also read all data of the shard that the holder reads. So two programs that
 //! cannot read each other's data do not pass a shard back and forth.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -27,6 +29,8 @@ use super::store::LeaseStore;
 const SEARCH_PAUSE: Duration = Duration::from_secs(1);
 /// The pause between the searches of a shard that may not run here and gets no calls.
 const LEAVE_PAUSE: Duration = Duration::from_secs(5);
+/// The number of failed starts, without a success, after which a shard asks for another node.
+const FAILED_STARTS_MIN: u64 = 4;
 
 /// The saved data of a shard under one lease, with the shapes that this node reads, and the
 /// shard's gate.
@@ -36,6 +40,8 @@ pub(crate) struct ShardData {
     pub(super) store: Arc<LeaseStore>,
     pub(super) gate: Gate,
     last_search: Mutex<Option<Search>>,
+    has_any_started: AtomicBool,
+    failed_starts: AtomicU64,
     arguments: std::sync::Mutex<ArgumentCounts>,
 }
 
@@ -78,6 +84,8 @@ impl ShardData {
             store,
             gate: Gate::default(),
             last_search: Mutex::default(),
+            has_any_started: AtomicBool::new(false),
+            failed_starts: AtomicU64::new(0),
             arguments: std::sync::Mutex::default(),
         }
     }
@@ -128,6 +136,19 @@ impl ShardData {
         }
         wanted.arguments.extend(arguments);
         !self.readable.contains(&wanted) && self.move_to_reader(wanted).await
+    }
+
+    /// Counts the start of an actor. While all starts fail, tells the manager ever more seldom.
+    pub(super) fn count_start(&self, has_started: bool) {
+        // Relaxed: these counts are hints, and guard no other memory.
+        if has_started {
+            self.has_any_started.store(true, Ordering::Relaxed);
+        } else if !self.has_any_started.load(Ordering::Relaxed) {
+            let failed = self.failed_starts.fetch_add(1, Ordering::Relaxed) + 1;
+            if failed >= FAILED_STARTS_MIN && failed.is_power_of_two() {
+                tokio::spawn(self.store.report_failing_starts());
+            }
+        }
     }
 
     async fn move_to_reader(&self, wanted: Shapes) -> bool {

@@ -22,6 +22,8 @@ pub(crate) enum StoreRequest {
     Save(Option<StoredState>, oneshot::Sender<Result<(), SaveError>>),
     /// Hand the shard to a node that reads these shapes, and say whether there is one.
     MoveToReader(Shapes, oneshot::Sender<bool>),
+    /// Consider another node for the shard, because its actors do not start.
+    StartsFail,
 }
 
 /// The store of one actor under one lease.
@@ -53,6 +55,10 @@ impl LeaseStore {
     /// Returns whether the shard moves to a node that reads these shapes.
     pub(super) fn move_to_reader(&self, shapes: Shapes) -> Task<bool> {
         self.ask(|done| StoreRequest::MoveToReader(shapes, done), false)
+    }
+
+    pub(super) fn report_failing_starts(&self) -> Task<()> {
+        (self.send)(StoreRequest::StartsFail)
     }
 
     fn ask<T: Send + 'static>(

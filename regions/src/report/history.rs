@@ -199,7 +199,8 @@ impl History {
         }
     }
 
-    /// Notes why a holder has released its lease. Returns false if that, or a later release, is known.
+    /// Notes why a holder has released its lease. Returns false if this release, or a later one, is
+    /// known already.
     pub(crate) fn released(
         &mut self,
         now: Time,

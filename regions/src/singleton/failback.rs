@@ -62,7 +62,8 @@ impl Failbacks {
         }
     }
 
-    /// Returns whether a singleton that this node has won for `cause` returns from a failed attempt.
+    /// Returns whether a singleton that this node has won for `cause` returns from a failed
+    /// attempt.
     pub(super) fn is_return(
         &self,
         now: Time,

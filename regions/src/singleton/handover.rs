@@ -22,7 +22,7 @@ use crate::placement::Campaign;
 use crate::report::{HandOffError, MoveCause, ShardEvent};
 
 use super::context::ManagerContext;
-use super::leases::Leases;
+use super::leases::{ActorLease, Leases};
 use super::message::{HandOffResult, ManagerCommand, Notice, Responder};
 use super::surroundings::Surroundings;
 
@@ -156,7 +156,7 @@ impl Handover {
     }
 
     /// Handles a holder's request that this node win the lease `after` that holder's own. Returns
-    /// the epoch if the actor runs here already.
+    /// the epoch if this node has won that lease already.
     pub(super) fn take_over(
         &mut self,
         cx: &mut ManagerContext,
@@ -190,7 +190,7 @@ impl Handover {
             until,
         };
         self.incoming.insert(resource.clone(), incoming);
-        None
+        lease.map(ActorLease::epoch)
     }
 
     /// Returns the cause for which the last holder hands this singleton to this node.

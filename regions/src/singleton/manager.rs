@@ -202,7 +202,8 @@ impl SingletonManager {
     /// Returns the shapes that this node reads, if it can take the singleton now.
     pub fn ability(&self, resource: &ResourceId) -> Option<Shapes> {
         let readable = &self.around.singleton(resource)?.readable;
-        self.around.can_run(resource).then(|| readable.clone())
+        let declines = self.moving.declines(self.cx.now(), resource);
+        (self.around.can_run(resource) && !declines).then(|| readable.clone())
     }
 
     /// Returns whether the regions have formed a cluster, as far as this node knows.
@@ -378,8 +379,9 @@ impl SingletonManager {
             LeaseEvent::Ended { reason, was_valid } => {
                 self.ended(&resource, epoch, was_valid.then_some(reason));
             }
-            LeaseEvent::Resumed => self.resumed((resource, epoch)),
+            LeaseEvent::Resumed => self.resumed(&(resource, epoch)),
             LeaseEvent::Stuck => self.stuck(&(resource, epoch)),
+            LeaseEvent::StartsFail => self.starts_fail((resource, epoch)),
             LeaseEvent::Load(done) => self.saves.load(cx, &resource, epoch, done),
             LeaseEvent::Save(state, done) => {
                 self.saves.save(cx, around, &resource, epoch, state, done);
@@ -399,10 +401,10 @@ impl SingletonManager {
             LeaseEvent::Notice(notice) => self.handle_notice(&resource, epoch, notice),
             LeaseEvent::TakeOver(cause, done) => {
                 let (last, request) = ((&resource, epoch), (cause, done));
-                let running =
+                let won =
                     self.handover
                         .take_over(cx, around, campaign, &self.leases, last, request);
-                if let Some(epoch) = running {
+                if let Some(epoch) = won {
                     self.history.explain(&resource, epoch, cause);
                 }
             }

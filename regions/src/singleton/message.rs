@@ -53,8 +53,11 @@ pub enum LeaseEvent {
     /// The shard has given up a [`HostCommand::ShutDown`], because the actor of a key does not end.
     /// It serves its other keys again.
     Resumed,
-    /// The actor was told to end, and its code runs on. [`Ended`](Self::Ended) follows if it yields.
+    /// The actor was told to end, and its code runs on. [`Ended`](Self::Ended) follows if that
+    /// code yields.
     Stuck,
+    /// Several actors of the shard have failed to start, and none has started under this lease.
+    StartsFail,
     /// An instance that starts asks for its saved state.
     Load(Responder<Result<Option<StoredState>, SaveError>>),
     /// The actor saves its state.

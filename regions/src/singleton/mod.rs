@@ -8,6 +8,7 @@
 //! outbox        the requests to the regions that wait or are under way
 //! machines      many candidates or savers, by their deadlines
 //! search        finds the first of some nodes that can run a singleton
+//! pauses        the growing pauses after moves that have failed
 //! message       the inputs and the commands of the manager
 //! context       the time, the holder, and the way out for commands
 //! surroundings  this node, its singletons, and the members of all regions
@@ -39,6 +40,7 @@ mod membership;
 mod message;
 mod moving;
 mod outbox;
+mod pauses;
 mod refs;
 mod saves;
 mod search;

@@ -1,6 +1,6 @@
 //! Chooses the singletons that leave this node, and their next nodes.
 //!
-//! All five reasons call `move_to_first`, which looks for the first of some nodes that can run the
+//! All six reasons call `move_to_first`, which looks for the first of some nodes that can run the
 //! singleton. Except in a drain, nothing stops before that node has said so. Then `handover` passes
 //! the lease. The rules M1 to M11 are in [`lease_protocol`](crate::docs::lease_protocol).
 //!
@@ -11,6 +11,7 @@
 //! spreading   those that rank above this one the shard stays, and tries again later
 //! fail-back   those of preferred regions     the singleton stays, and tries again later
 //! unreadable  all others                     the shard stays, and calls of the key fail
+//! no start    all others                     the shard stays, and its calls fail
 //! ```
 //!
 //! Operators cannot ask for the hand-off of a shard. A shard gives its move up when the actor of a
@@ -23,12 +24,13 @@ use crate::config::HostPort;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, MemberName, RegionName, ResourceId};
 use crate::lease::{Mutation, Time};
-use crate::report::{HandOffError, HandOffTarget, MoveCause};
+use crate::report::{HandOffError, HandOffTarget, MoveCause, ShardEvent};
 
 use super::context::ManagerContext;
 use super::handover::Handover;
 use super::leases::{ActorLease, Leases};
 use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
+use super::pauses::Pauses;
 use super::saves::Saves;
 use super::search::Need;
 use super::surroundings::Surroundings;
@@ -37,8 +39,6 @@ use super::surroundings::Surroundings;
 const SPREAD_MAX: usize = 4;
 /// The time between two attempts to spread a shard.
 const SPREAD_PAUSE: Duration = Duration::from_secs(10);
-/// The longest pause after a move that was given up. The pause doubles from [`SPREAD_PAUSE`] (M10).
-const GIVEN_UP_PAUSE_MAX: Duration = Duration::from_mins(10);
 
 #[derive(Default)]
 pub(super) struct Moving {
@@ -49,8 +49,10 @@ pub(super) struct Moving {
     spread_at: BTreeMap<ResourceId, Time>,
     /// The shards for which no other node is better, as long as the same nodes are ranked.
     best_here: BTreeSet<ResourceId>,
-    /// The last move that each shard has given up.
-    given_up: BTreeMap<ResourceId, GivenUp>,
+    /// The shards that have given a move up.
+    given_up: Pauses,
+    /// The shards whose actors did not start on this node.
+    sent_back: Pauses,
     /// The shards that have given up their move in a drain.
     undrained: BTreeSet<ResourceId>,
     /// The requests to drain or to leave that wait for their response.
@@ -60,18 +62,14 @@ pub(super) struct Moving {
     leave_at: Option<Time>,
 }
 
-struct GivenUp {
-    epoch: Epoch,
-    pause: Duration,
-    retry_at: Time,
-}
-
 enum Reason {
     /// A hand-off to the region of this name.
     HandOff(String, Responder<HandOffResult>),
     Drain,
     Spread,
     Failback,
+    /// No actor of a shard starts on this node.
+    StartsFail,
     /// A shard has data of these shapes, which this node cannot all read.
     Unreadable(Shapes, Responder<bool>),
 }
@@ -148,33 +146,35 @@ impl Moving {
     }
 
     /// Plans the next attempt for a shard that has given its move up.
-    pub(super) fn resumed(
-        &mut self,
-        cx: &mut ManagerContext,
-        around: &Surroundings,
-        (shard, epoch): (ResourceId, Epoch),
-    ) {
-        let last = self.given_up.get(&shard).filter(|it| it.epoch == epoch);
-        if last.is_none() {
+    pub(super) fn resumed(&mut self, now: Time, around: &Surroundings, shard: &ResourceId) {
+        if self.given_up.begin(now, shard) {
             tracing::warn!(%shard, "a shard cannot move, because the actor of a key does not stop; it serves its other keys and tries again later; `quorate status` names the key");
         }
-        let pause = last.map_or(SPREAD_PAUSE, |it| GIVEN_UP_PAUSE_MAX.min(2 * it.pause));
         if around.is_draining() {
             self.undrained.insert(shard.clone());
         }
-        let retry_at = cx.now().after(pause);
-        let given_up = GivenUp {
-            epoch,
-            pause,
-            retry_at,
-        };
-        self.given_up.insert(shard, given_up);
     }
 
-    /// Returns whether a shard waits after a move that it has given up.
-    fn is_paused(&self, cx: &ManagerContext, shard: &ResourceId, epoch: Epoch) -> bool {
-        let last = self.given_up.get(shard).filter(|it| it.epoch == epoch);
-        last.is_some_and(|it| cx.now() < it.retry_at) && !cx.has(Mutation::RetriesAtOnce)
+    /// Returns whether a shard waits after a move that it has given up (M10).
+    fn is_paused(&self, cx: &ManagerContext, shard: &ResourceId) -> bool {
+        self.given_up.is_waiting(cx.now(), shard) && !cx.has(Mutation::RetriesAtOnce)
+    }
+
+    /// Moves a shard away that was spread to this node, and whose actors do not start here.
+    pub(super) fn send_back(
+        &mut self,
+        cx: &mut ManagerContext,
+        around: &Surroundings,
+        saves: &Saves,
+        lease: (ResourceId, Epoch),
+    ) {
+        let nodes = around.other_nodes(cx.now(), &lease.0);
+        self.move_to_first(cx, around, saves, lease, &nodes, Reason::StartsFail);
+    }
+
+    /// Returns whether this node declines a shard, because it has lately sent that shard back.
+    pub(super) fn declines(&self, now: Time, shard: &ResourceId) -> bool {
+        self.sent_back.is_waiting(now, shard)
     }
 
     /// Moves a few of the shards whose best node is another one, which has joined or come back.
@@ -192,9 +192,7 @@ impl Moving {
                 due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
             }
         }
-        due.retain(|(at, shard, epoch)| {
-            at.is_none_or(|at| at <= now) && !self.is_paused(cx, shard, *epoch)
-        });
+        due.retain(|(at, shard, _)| at.is_none_or(|at| at <= now) && !self.is_paused(cx, shard));
         // Those that have waited longest come first, so that each has its turn.
         due.sort();
         for (_, shard, epoch) in due {
@@ -247,7 +245,7 @@ impl Moving {
         shapes: Shapes,
         done: Responder<bool>,
     ) {
-        if self.is_paused(cx, &lease.0, lease.1) {
+        if self.is_paused(cx, &lease.0) {
             return cx.respond(done, false);
         }
         let nodes = around.other_nodes(cx.now(), &lease.0);
@@ -266,7 +264,7 @@ impl Moving {
     ) {
         let need = match &reason {
             _ if cx.has(Mutation::IgnoresShapes) => Need::Most,
-            Reason::HandOff(..) | Reason::Failback => Need::Saved,
+            Reason::HandOff(..) | Reason::Failback | Reason::StartsFail => Need::Saved,
             Reason::Drain => Need::Most,
             Reason::Spread => Need::Written,
             Reason::Unreadable(shapes, _) => Need::Exactly(shapes.clone()),
@@ -306,6 +304,7 @@ impl Moving {
             Reason::Drain => (MoveCause::Drain, None),
             Reason::Spread => (MoveCause::Spread, None),
             Reason::Failback => (MoveCause::Failback, None),
+            Reason::StartsFail => (MoveCause::Failed, None),
             Reason::Unreadable(_, done) => {
                 cx.respond(done, to.is_some());
                 (MoveCause::Spread, None)
@@ -314,6 +313,12 @@ impl Moving {
         let to = to.filter(|_| !is_here);
         if !is_current || to.is_none() && cause != MoveCause::Drain {
             return None;
+        }
+        if cause == MoveCause::Failed {
+            self.sent_back.begin(cx.now(), &resource);
+            let why =
+                "no actor has started since the shard came here; see the errors of the starts";
+            cx.log_shard(&resource, ShardEvent::Failed, why);
         }
         leases.shut_down(cx, around, &resource);
         handover.begin(around, (resource.clone(), epoch), to?, cause, done);

@@ -227,7 +227,7 @@ impl<A: Actor> ShardChildren<A> {
             let started = spec.map(|spec| self.actors.start(&id, spec));
             if starter.is_some() {
                 let opened = match &started {
-                    Ok(started) => self.actors.opened(started.clone()).await,
+                    Ok(started) => self.actors.start_result(started.clone()).await,
                     Err(why) => Opened::Failed(why.clone()),
                 };
                 let why = match opened {

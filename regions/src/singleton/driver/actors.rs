@@ -217,6 +217,7 @@ async fn run_actor(
             StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
             StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),
             StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
+            StoreRequest::StartsFail => LeaseEvent::StartsFail,
         }))
     });
     let start = Arc::clone(&host).start(lease.clone(), Arc::new(store));

@@ -4,6 +4,7 @@
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, MoveCause};
 
+use super::super::leases::ActorLease;
 use super::super::message::{HandOffResult, ManagerCommand, Responder};
 use super::SingletonManager;
 
@@ -81,11 +82,24 @@ impl SingletonManager {
     }
 
     /// Handles a shard that has given its move up, and runs on under the same epoch (M10).
-    pub(super) fn resumed(&mut self, lease: (ResourceId, Epoch)) {
+    pub(super) fn resumed(&mut self, lease: &(ResourceId, Epoch)) {
         if self.leases.resumed(&lease.0, lease.1) {
-            self.handover.give_up(&mut self.cx, &lease);
+            self.handover.give_up(&mut self.cx, lease);
             self.refs.set_local(&mut self.cx, &lease.0, lease.1);
-            self.moving.resumed(&mut self.cx, &self.around, lease);
+            self.moving.resumed(self.cx.now(), &self.around, &lease.0);
+        }
+    }
+
+    /// Handles a shard in which no actor has started. Only a shard that was spread to this node is
+    /// sent back, so a failure on all nodes does not pass shards around.
+    pub(super) fn starts_fail(&mut self, lease: (ResourceId, Epoch)) {
+        let runs = self
+            .leases
+            .of(&lease.0, lease.1)
+            .is_some_and(ActorLease::is_running);
+        if runs && self.history.cause(&lease.0) == MoveCause::Spread {
+            self.moving
+                .send_back(&mut self.cx, &self.around, &self.saves, lease);
         }
     }
 

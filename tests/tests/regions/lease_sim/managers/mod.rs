@@ -1,8 +1,8 @@
 //! Simulation of whole singleton managers: hand-offs, drains, spreading and keyed actors, with
 //! lost, late and repeated messages, cuts, crashes, and programs of two versions.
 //!
-//! Checks the rules M1 to M11 of [`lease_protocol`](quorate_regions::docs::lease_protocol). Managers
-//! and acceptors are the real ones. Actors are a model, and clocks are perfect.
+//! Checks the rules M1 to M11 of [`lease_protocol`](quorate_regions::docs::lease_protocol).
+//! Managers and acceptors are the real ones. Actors are a model, and clocks are perfect.
 //!
 //! - `network`: the time and the messages.
 //! - `driver`: runs the commands of a manager; `actors` has those about actors and refs.
@@ -13,9 +13,10 @@ mod cluster;
 mod driver;
 mod network;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_regions::lease::Mutation;
+use quorate_regions::singleton::LeaseEvent;
 
 use cluster::{Cluster, billing, shard};
 
@@ -86,7 +87,8 @@ fn block_a_spreading_shard(mutation: Option<Mutation>) -> Cluster {
     let epoch = cluster.epoch(&shard()).expect("it runs on another node");
     cluster.block(&shard(), 160_000);
     cluster.pass(150_000);
-    assert_eq!(cluster.epoch(&shard()), Some(epoch));
+    // The simulation stops at a violation, and the leases run out.
+    assert!(cluster.violation.is_some() || cluster.epoch(&shard()) == Some(epoch));
     cluster
 }
 
@@ -98,6 +100,25 @@ fn a_shard_with_a_blocked_key_stays_tries_ever_more_seldom_and_moves_in_the_end(
     assert_eq!(cluster.violation, None);
     let hasty = block_a_spreading_shard(Some(Mutation::RetriesAtOnce));
     assert_eq!(hasty.violation.map(|it| it.invariant), Some("M10"));
+}
+
+#[test]
+fn a_node_that_starts_no_actor_of_a_shard_sends_it_back_and_takes_it_ever_more_seldom() {
+    let mut cluster = Cluster::calm();
+    let best = cluster.holder(&shard()).expect("it runs");
+    cluster.drain(best, false);
+    cluster.pass(1_000);
+    let (other, mut epochs) = (cluster.holder(&shard()), BTreeSet::new());
+    for _ in 0..1_500 {
+        cluster.pass(100);
+        if let Some((holder, epoch)) = cluster.holder(&shard()).zip(cluster.epoch(&shard())) {
+            cluster.event(holder, &shard(), epoch, LeaseEvent::StartsFail);
+            epochs.extend((Some(holder) != other).then_some(epoch));
+        }
+    }
+    assert_eq!((epochs.len(), cluster.holder(&shard())), (4, other));
+    cluster.settle();
+    assert_eq!(cluster.violation, None);
 }
 
 #[test]
