@@ -43,7 +43,10 @@ pub struct Setup {
 }
 
 /// An instance of the singleton.
-#[actor(shutdown = "2s")]
+///
+/// A hand-off kills a handler that outlasts `shutdown`, and its call fails. A charge waits for the
+/// ledger and for a save, which a busy machine makes slow, so it gets as long as its caller waits.
+#[actor(shutdown = "1m")]
 pub struct Billing {
     setup: Setup,
     epoch: u64,

@@ -54,8 +54,8 @@ pub struct HolderAnswers {
 pub struct CallLog {
     totals: Calls,
     holders: BTreeMap<u64, HolderAnswers>,
-    /// Failed calls: the times at which they were made and ended.
-    failures: Vec<(u64, u64)>,
+    /// Failed calls: the times at which they were made and ended, and their errors.
+    failures: Vec<(u64, u64, String)>,
     /// Calls that ended before an earlier one: their number, and when they were made. Bounded by
     /// the calls in flight.
     ahead: BTreeMap<u64, u64>,
@@ -63,7 +63,6 @@ pub struct CallLog {
     ended_below: u64,
     /// The time at which the last of these was made.
     ended_sent_ns: Option<u64>,
-    last_error: Option<String>,
     contradiction: Option<String>,
 }
 
@@ -84,8 +83,7 @@ impl CallLog {
             }
             Outcome::Failed(error) => {
                 self.totals.failed += 1;
-                self.failures.push((call.sent_ns, call.done_ns));
-                self.last_error = Some(error);
+                self.failures.push((call.sent_ns, call.done_ns, error));
             }
         }
     }
@@ -143,8 +141,15 @@ impl CallLog {
 
     /// Counts the calls that failed after `from_ns` and were made before `to_ns`.
     pub fn failed_between(&self, from_ns: u64, to_ns: u64) -> u64 {
-        let within = |(sent_ns, done_ns): &&(u64, u64)| *done_ns >= from_ns && *sent_ns <= to_ns;
-        self.failures.iter().filter(within).count() as u64
+        self.errors_between(from_ns, to_ns).count() as u64
+    }
+
+    /// Returns the errors of the calls that [`failed_between`](Self::failed_between) counts.
+    pub fn errors_between(&self, from_ns: u64, to_ns: u64) -> impl Iterator<Item = &str> {
+        self.failures
+            .iter()
+            .filter(move |(sent_ns, done_ns, _)| *done_ns >= from_ns && *sent_ns <= to_ns)
+            .map(|(.., error)| error.as_str())
     }
 
     /// Returns whether all calls made up to `at_ns` have ended, and a later one too.
@@ -154,7 +159,7 @@ impl CallLog {
 
     /// The reason of the last failed call.
     pub fn last_error(&self) -> Option<&str> {
-        self.last_error.as_deref()
+        self.failures.last().map(|(.., error)| error.as_str())
     }
 
     /// Describes an answer that a singleton cannot give: an older epoch after a newer one, or two
@@ -233,6 +238,7 @@ mod tests {
         ]);
         assert_eq!(log.failed_between(450 * MS, 1000 * MS), 3);
         assert_eq!(log.failed_between(600 * MS, 999 * MS), 1);
+        assert!(log.errors_between(600 * MS, 999 * MS).eq(["timeout"]));
         assert_eq!(log.failed_between(2000 * MS, 3000 * MS), 0);
     }
 

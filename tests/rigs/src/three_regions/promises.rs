@@ -235,7 +235,10 @@ fn hand_off(report: &Report) -> Option<Breach> {
     };
     if step.calls_failed > 0 {
         let failed = step.calls_failed;
-        return Some(Breach::Seen(format!("{failed} calls failed, and none may")));
+        let error = step.first_error.as_deref().unwrap_or("not known");
+        return Some(Breach::Seen(format!(
+            "{failed} calls failed, and none may; the first error: {error}"
+        )));
     }
     let home = report.regions.first();
     (home != Some(&step.region_after)).then(|| {

@@ -121,6 +121,9 @@ pub struct HandOff {
     pub region_after: String,
     /// Calls that failed after the request and were made before the first answer of the new holder.
     pub calls_failed: u64,
+    /// The error of the first of those calls. It is left out if none has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_error: Option<String>,
 }
 
 /// The time in which one instance could act.

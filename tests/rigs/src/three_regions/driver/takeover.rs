@@ -82,13 +82,16 @@ pub(super) async fn hand_off(
         .calls
         .holder(before.epoch)
         .map_or(asked_ns, |holder| holder.last_ns);
+    let calls = &testbed.reported.calls;
+    let first_error = calls.errors_between(asked_ns, first_ns).next();
     let step = HandOff {
         unavailable_ms: ms_between(last_ns, first_ns),
         epoch_before: before.epoch,
         epoch_after: after.epoch,
         region_before: before.region.clone(),
         region_after: after.region.clone(),
-        calls_failed: testbed.reported.calls.failed_between(asked_ns, first_ns),
+        calls_failed: calls.failed_between(asked_ns, first_ns),
+        first_error: first_error.map(str::to_owned),
     };
     tell(testbed, &after, step.unavailable_ms, step.calls_failed);
     testbed.observed.hand_offs.push(step);

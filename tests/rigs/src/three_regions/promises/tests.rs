@@ -55,6 +55,7 @@ pub(in crate::three_regions) fn good() -> Report {
             region_before: "us-west".to_owned(),
             region_after: "us-east".to_owned(),
             calls_failed: 0,
+            first_error: None,
         }],
         intervals: ends.into_iter().enumerate().map(interval).collect(),
         max_concurrent_holders: 1,
@@ -176,8 +177,11 @@ fn each_promise_is_broken_by_what_it_names() {
         ),
         (
             "hand-off",
-            |it| it.hand_offs[0].calls_failed = 1,
-            "1 calls failed",
+            |it| {
+                it.hand_offs[0].calls_failed = 1;
+                it.hand_offs[0].first_error = Some("it was killed".to_owned());
+            },
+            "1 calls failed, and none may; the first error: it was killed",
         ),
         (
             "hand-off",
