@@ -33,6 +33,7 @@ pub mod named_refs;
 pub mod once;
 pub mod partition_supervisor;
 pub mod pool;
+pub mod pool_busy_workers;
 pub mod pool_dead_workers;
 pub mod redirector;
 pub mod registry;

@@ -1,18 +1,17 @@
 //! [`Pool`]: a fixed number of workers, each lent to one caller at a time.
 //!
-//! The module `queue` decides which caller gets which worker.
+//! The module `queue` decides which caller gets which worker, and `shared` carries that out.
 
 mod queue;
+mod shared;
 
 use std::fmt;
 use std::marker::PhantomData;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::oneshot;
-
-use self::queue::{Checkin, Ticket, WorkerQueue};
+use self::shared::{Checkout, PoolShared};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::RawRef;
@@ -29,6 +28,9 @@ pub const POOL_WAITING_MAX: usize = 1024;
 /// A supervisor of a fixed number of `A`s, each lent to one caller at a time (Erlang: poolboy).
 ///
 /// - Callers are served in order of arrival, and workers are lent in the order of their return.
+/// - A free worker comes first. One that still handles a message of an earlier borrower, or waits
+///   for its restart, is lent only when no other worker is lent and so could come back, or to a
+///   caller that cannot wait any longer.
 /// - A [`PooledWorker`] is given back when it is dropped, also when its owner crashes.
 /// - A worker that ends while it is lent is restarted, and the caller's ref stays valid.
 /// - Workers are permanent, whatever their own policy says. The strategy is one_for_one.
@@ -99,10 +101,7 @@ impl<A: Actor> Pool<A> {
             let workers = (0..size)
                 .map(|number| children.add(&number.to_string(), worker.clone()))
                 .collect::<Result<_, _>>()?;
-            Ok(Arc::new(PoolShared {
-                workers,
-                queue: Mutex::new(WorkerQueue::new(size, waiting_max)),
-            }))
+            Ok(Arc::new(PoolShared::new(workers, waiting_max)))
         })
         .pausing()
     }
@@ -137,9 +136,11 @@ impl std::error::Error for PoolError {}
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PoolStatus {
-    /// The number of workers that are not lent.
+    /// The number of workers that are not lent, and could begin a message at once. A handler that
+    /// blocks its thread is noticed 100 ms after the return of its worker.
     pub idle: usize,
-    /// The number of lent workers.
+    /// The number of workers that are lent, still work for an earlier borrower, or are being
+    /// restarted.
     pub busy: usize,
     /// The number of callers that wait for a worker.
     pub waiting: usize,
@@ -152,7 +153,7 @@ pub struct PoolHandle<A: Actor> {
 }
 
 impl<A: Actor> PoolHandle<A> {
-    /// Borrows a worker. When all are lent, waits in order of arrival for 5 s at most.
+    /// Borrows a worker. When none is free, waits in order of arrival for 5 s at most.
     ///
     /// # Errors
     /// [`PoolError`].
@@ -191,7 +192,9 @@ impl<A: Actor> PoolHandle<A> {
             biased;
             worker = waiting.worker() => worker?,
             () = pool.gone() => return Err(PoolError::Gone),
-            () = tokio::time::sleep(timeout) => return Err(PoolError::Timeout),
+            () = tokio::time::sleep(timeout) => {
+                self.shared.checkout_any().ok_or(PoolError::Timeout)?
+            }
         };
         if is_stopping() {
             return Err(PoolError::Gone);
@@ -219,15 +222,7 @@ impl<A: Actor> PoolHandle<A> {
 
     /// Returns the present load of the pool. Only workers that run or are being restarted count.
     pub fn status(&self) -> PoolStatus {
-        let (idle, busy, waiting) = self
-            .shared
-            .queue()
-            .counts(|worker| self.shared.is_alive(worker));
-        PoolStatus {
-            idle,
-            busy,
-            waiting,
-        }
+        self.shared.status()
     }
 }
 
@@ -262,104 +257,6 @@ impl<A: Actor> Deref for PooledWorker<A> {
 impl<A: Actor> Drop for PooledWorker<A> {
     fn drop(&mut self) {
         self.shared.checkin(self.worker);
-    }
-}
-
-/// The state that all refs of one pool share.
-struct PoolShared<A: Actor> {
-    workers: Arc<[ActorRef<A>]>,
-    queue: Mutex<WorkerQueue<oneshot::Sender<usize>>>,
-}
-
-enum Checkout<A: Actor> {
-    Worker(PooledWorker<A>),
-    Waiting(WaitingCaller<A>),
-}
-
-impl<A: Actor> PoolShared<A> {
-    /// Lends an idle worker, or lets the caller wait if it may.
-    fn checkout(self: &Arc<Self>, may_wait: bool) -> Result<Checkout<A>, PoolError> {
-        let mut queue = self.queue();
-        if let Some(worker) = queue.take_idle(|worker| self.is_alive(worker)) {
-            return Ok(Checkout::Worker(self.lend(worker)));
-        }
-        if !may_wait {
-            return Err(PoolError::Busy);
-        }
-        let (sender, receiver) = oneshot::channel();
-        let ticket = queue.wait(sender)?;
-        Ok(Checkout::Waiting(WaitingCaller {
-            shared: Arc::clone(self),
-            ticket,
-            receiver,
-        }))
-    }
-
-    fn lend(self: &Arc<Self>, worker: usize) -> PooledWorker<A> {
-        PooledWorker {
-            shared: Arc::clone(self),
-            worker,
-        }
-    }
-
-    /// Gives a worker to the next waiting caller, or back to the pool.
-    fn checkin(&self, worker: usize) {
-        let mut returned = worker;
-        loop {
-            let checkin = self
-                .queue()
-                .checkin(returned, |worker| self.is_alive(worker));
-            // Other results need nothing: dropping the channels of callers tells them that all
-            // workers are dead.
-            let Checkin::Lend(worker, caller) = checkin else {
-                return;
-            };
-            match caller.send(worker) {
-                Ok(()) => return,
-                // The caller has gone away in the meantime.
-                Err(worker) => returned = worker,
-            }
-        }
-    }
-
-    /// Returns whether a worker runs or is being restarted.
-    fn is_alive(&self, worker: usize) -> bool {
-        let header = ActorRef::raw(&self.workers[worker]).header();
-        header.is_some_and(|header| !header.is_gone())
-    }
-
-    fn queue(&self) -> MutexGuard<'_, WorkerQueue<oneshot::Sender<usize>>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-/// A caller in the queue of a pool. Dropping it leaves the queue.
-struct WaitingCaller<A: Actor> {
-    shared: Arc<PoolShared<A>>,
-    ticket: Ticket,
-    receiver: oneshot::Receiver<usize>,
-}
-
-impl<A: Actor> WaitingCaller<A> {
-    async fn worker(&mut self) -> Result<PooledWorker<A>, PoolError> {
-        match (&mut self.receiver).await {
-            Ok(worker) => Ok(self.shared.lend(worker)),
-            // The queue drops the sender when all workers are dead.
-            Err(_) => Err(PoolError::Gone),
-        }
-    }
-}
-
-impl<A: Actor> Drop for WaitingCaller<A> {
-    fn drop(&mut self) {
-        if self.shared.queue().leave(self.ticket) {
-            return;
-        }
-        // A worker was sent to this caller. If `worker` has not received it, it goes back.
-        self.receiver.close();
-        if let Ok(worker) = self.receiver.try_recv() {
-            self.shared.checkin(worker);
-        }
     }
 }
 

@@ -1,7 +1,11 @@
-//! The state of a pool: idle workers and waiting callers, both first in, first out.
+//! The state of a pool: returned workers and waiting callers, both first in, first out.
+//!
+//! A returned worker is not always free: it may still handle a message of its last borrower, or
+//! wait for its restart. Such a worker is lent only when no other one can come back, or to a caller
+//! that cannot wait any more.
 //!
 //! A dead worker does not come back by itself: its pool is stopping, or an operator has terminated
-//! it. It is kept among the idle ones, but not lent.
+//! it. It is kept among the returned ones, but not lent.
 
 use std::collections::VecDeque;
 
@@ -11,14 +15,34 @@ use super::PoolError;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Ticket(u64);
 
-/// The consequence of a worker's return.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Checkin<W> {
-    /// No caller waits, or a dead worker came back while others are lent.
+/// The state of a worker at one moment, the best one first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum WorkerState {
     Idle,
+    /// The worker runs, and has most likely just sent its last reply.
+    Finishing,
+    /// The worker has messages to handle.
+    Working,
+    Restarting,
+    Dead,
+}
+
+impl WorkerState {
+    fn is_free(self) -> bool {
+        self <= Self::Finishing
+    }
+}
+
+/// The next step for the callers that wait.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Serve<W> {
+    /// No caller waits, or all workers are lent.
+    Nothing,
     /// The worker of this number goes to this caller.
     Lend(usize, W),
-    /// All workers are idle and dead, so these callers wait in vain.
+    /// Callers wait beside returned workers that are not free. Those do not say when they are.
+    LookAgain,
+    /// All workers are returned and dead, so these callers wait in vain.
     Dead(Vec<W>),
 }
 
@@ -26,7 +50,7 @@ pub(super) enum Checkin<W> {
 #[derive(Debug)]
 pub(super) struct WorkerQueue<W> {
     size: usize,
-    idle: VecDeque<usize>,
+    returned: VecDeque<usize>,
     waiting: VecDeque<(Ticket, W)>,
     waiting_max: usize,
     next_ticket: u64,
@@ -36,54 +60,88 @@ impl<W> WorkerQueue<W> {
     pub(super) fn new(size: usize, waiting_max: usize) -> Self {
         Self {
             size,
-            idle: (0..size).collect(),
+            returned: (0..size).collect(),
             waiting: VecDeque::new(),
             waiting_max,
             next_ticket: 0,
         }
     }
 
-    /// Lends the worker that has been idle longest, except dead ones.
-    pub(super) fn take_idle(&mut self, is_alive: impl Fn(usize) -> bool) -> Option<usize> {
-        let index = self.idle.iter().position(|worker| is_alive(*worker))?;
-        self.idle.remove(index)
+    /// Lends a worker to a new caller, unless others wait or the caller had better wait.
+    pub(super) fn take(&mut self, state: impl Fn(usize) -> WorkerState) -> Option<usize> {
+        self.waiting.is_empty().then(|| self.take_next(state))?
     }
 
-    /// Adds a caller to the queue, when no worker could be lent.
-    pub(super) fn wait(&mut self, waiter: W) -> Result<Ticket, PoolError> {
-        if self.idle.len() == self.size {
-            return Err(PoolError::Gone);
+    /// Lends the best worker that is not dead, to a caller that cannot wait.
+    pub(super) fn take_any(&mut self, state: impl Fn(usize) -> WorkerState) -> Option<usize> {
+        self.take_best(WorkerState::Restarting, state)
+    }
+
+    fn take_next(&mut self, state: impl Fn(usize) -> WorkerState) -> Option<usize> {
+        if self.are_all_returned() {
+            return self.take_any(state);
         }
+        self.take_best(WorkerState::Finishing, state)
+    }
+
+    /// Lends the worker in the best state, if that is no worse than `worst`. Among equal ones it is
+    /// the one that was returned first.
+    fn take_best(
+        &mut self,
+        worst: WorkerState,
+        state: impl Fn(usize) -> WorkerState,
+    ) -> Option<usize> {
+        let mut best = (WorkerState::Dead, 0);
+        for (index, worker) in self.returned.iter().enumerate() {
+            best = best.min((state(*worker), index));
+            if best.0 == WorkerState::Idle {
+                break;
+            }
+        }
+        (best.0 <= worst).then(|| self.returned.remove(best.1))?
+    }
+
+    /// Returns why a caller that cannot wait has got no worker.
+    pub(super) fn refusal(&self) -> PoolError {
+        if self.are_all_returned() {
+            PoolError::Gone
+        } else {
+            PoolError::Busy
+        }
+    }
+
+    /// Adds a caller to the queue. `None` when the queue is full.
+    pub(super) fn wait(&mut self, waiter: W) -> Option<Ticket> {
         if self.waiting.len() >= self.waiting_max {
-            return Err(PoolError::Busy);
+            return None;
         }
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.waiting.push_back((ticket, waiter));
-        Ok(ticket)
+        Some(ticket)
     }
 
-    /// Takes a worker back. If the next caller has gone away, the worker is checked in again.
-    pub(super) fn checkin(
-        &mut self,
-        worker: usize,
-        is_alive: impl Fn(usize) -> bool,
-    ) -> Checkin<W> {
-        debug_assert!(!self.idle.contains(&worker), "a worker comes back once");
-        self.idle.push_back(worker);
-        if self.waiting.is_empty() {
-            return Checkin::Idle;
+    /// Takes a worker back.
+    pub(super) fn checkin(&mut self, worker: usize) {
+        debug_assert!(!self.returned.contains(&worker), "a worker comes back once");
+        self.returned.push_back(worker);
+    }
+
+    /// Serves the first waiting caller, if that is possible now.
+    pub(super) fn serve(&mut self, state: impl Fn(usize) -> WorkerState) -> Serve<W> {
+        if self.waiting.is_empty() || self.returned.is_empty() {
+            return Serve::Nothing;
         }
-        if let Some(worker) = self.take_idle(is_alive)
+        if let Some(worker) = self.take_next(state)
             && let Some((_, waiter)) = self.waiting.pop_front()
         {
-            return Checkin::Lend(worker, waiter);
+            return Serve::Lend(worker, waiter);
         }
-        if self.idle.len() == self.size {
+        if self.are_all_returned() {
             let waiting = self.waiting.drain(..);
-            return Checkin::Dead(waiting.map(|(_, waiter)| waiter).collect());
+            return Serve::Dead(waiting.map(|(_, waiter)| waiter).collect());
         }
-        Checkin::Idle
+        Serve::LookAgain
     }
 
     /// Removes a waiting caller. Returns false when the caller has been given a worker, or was told
@@ -94,62 +152,85 @@ impl<W> WorkerQueue<W> {
         self.waiting.len() < before
     }
 
-    /// Returns the numbers of idle workers, lent workers and waiting callers, without dead workers.
-    pub(super) fn counts(&self, is_alive: impl Fn(usize) -> bool) -> (usize, usize, usize) {
+    /// Counts the free workers, the others that are not dead, and the waiting callers.
+    pub(super) fn counts(&self, state: impl Fn(usize) -> WorkerState) -> (usize, usize, usize) {
         // Each worker is asked once, as it may end meanwhile.
-        let alive: Vec<bool> = (0..self.size).map(is_alive).collect();
-        let idle = self.idle.iter().filter(|worker| alive[**worker]).count();
-        let all = alive.iter().filter(|is_alive| **is_alive).count();
-        (idle, all - idle, self.waiting.len())
+        let states: Vec<_> = (0..self.size).map(state).collect();
+        let free = self.returned.iter().filter(|it| states[**it].is_free());
+        let free = free.count();
+        let alive = states.iter().filter(|it| **it != WorkerState::Dead).count();
+        (free, alive - free, self.waiting.len())
+    }
+
+    fn are_all_returned(&self) -> bool {
+        self.returned.len() == self.size
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::WorkerState::{Dead, Finishing, Idle, Restarting, Working};
     use super::*;
 
-    const ALIVE: fn(usize) -> bool = |_| true;
-    const DEAD: fn(usize) -> bool = |_| false;
+    const IDLE: fn(usize) -> WorkerState = |_| Idle;
+    const DEAD: fn(usize) -> WorkerState = |_| Dead;
 
     #[test]
     fn workers_and_callers_are_served_in_order() {
         let mut queue = WorkerQueue::new(2, 2);
-        assert_eq!(
-            [(); 3].map(|()| queue.take_idle(ALIVE)),
-            [Some(0), Some(1), None]
-        );
-        assert_eq!(queue.wait('a'), Ok(Ticket(0)));
-        assert_eq!(queue.wait('b'), Ok(Ticket(1)));
-        assert_eq!(queue.wait('c'), Err(PoolError::Busy));
-        assert_eq!(queue.counts(ALIVE), (0, 2, 2));
-        assert_eq!(queue.checkin(1, ALIVE), Checkin::Lend(1, 'a'));
-        assert_eq!(queue.checkin(0, ALIVE), Checkin::Lend(0, 'b'));
-        assert_eq!(queue.checkin(0, ALIVE), Checkin::Idle);
-        assert_eq!(queue.checkin(1, ALIVE), Checkin::Idle);
-        assert_eq!([(); 2].map(|()| queue.take_idle(ALIVE)), [Some(0), Some(1)]);
+        assert_eq!([(); 3].map(|()| queue.take(IDLE)), [Some(0), Some(1), None]);
+        assert_eq!(queue.wait('a'), Some(Ticket(0)));
+        assert_eq!(queue.wait('b'), Some(Ticket(1)));
+        assert_eq!((queue.wait('c'), queue.refusal()), (None, PoolError::Busy));
+        assert_eq!(queue.counts(IDLE), (0, 2, 2));
+        queue.checkin(1);
+        queue.checkin(0);
+        assert_eq!(queue.take(IDLE), None, "a new caller overtakes nobody");
+        assert_eq!(queue.serve(IDLE), Serve::Lend(1, 'a'));
+        assert_eq!(queue.serve(IDLE), Serve::Lend(0, 'b'));
+        queue.checkin(0);
+        queue.checkin(1);
+        assert_eq!(queue.serve(IDLE), Serve::Nothing);
+        assert_eq!([(); 2].map(|()| queue.take(IDLE)), [Some(0), Some(1)]);
     }
 
     #[test]
     fn a_caller_that_leaves_makes_room_and_gets_no_worker() {
         let mut queue = WorkerQueue::new(1, 1);
-        queue.take_idle(ALIVE);
+        queue.take(IDLE);
         let ticket = queue.wait('a').unwrap();
         assert!(queue.leave(ticket));
         assert!(!queue.leave(ticket));
-        assert!(queue.wait('b').is_ok());
-        assert_eq!(queue.checkin(0, ALIVE), Checkin::Lend(0, 'b'));
+        assert!(queue.wait('b').is_some());
+        queue.checkin(0);
+        assert_eq!(queue.serve(IDLE), Serve::Lend(0, 'b'));
+    }
+
+    #[test]
+    fn workers_that_are_not_free_come_last() {
+        let state = |worker: usize| [Restarting, Working, Finishing, Idle][worker];
+        let mut queue = WorkerQueue::new(4, 9);
+        assert_eq!(queue.counts(state), (2, 2, 0));
+        assert_eq!(
+            [(); 3].map(|()| queue.take(state)),
+            [Some(3), Some(2), None]
+        );
+        queue.wait('a');
+        assert_eq!(queue.serve(state), Serve::LookAgain);
+        assert_eq!([(); 2].map(|()| queue.take_any(state)), [Some(1), Some(0)]);
     }
 
     #[test]
     fn dead_workers_are_not_lent() {
         let mut queue = WorkerQueue::new(2, 9);
-        let first_is_dead = |worker| worker != 0;
-        assert_eq!(queue.take_idle(first_is_dead), Some(1));
-        assert_eq!(queue.take_idle(first_is_dead), None);
-        assert!(queue.wait('a').is_ok(), "the other worker will come back");
-        assert_eq!(queue.checkin(1, DEAD), Checkin::Dead(vec!['a']));
-        assert_eq!(queue.take_idle(DEAD), None);
-        assert_eq!(queue.wait('b'), Err(PoolError::Gone));
-        assert_eq!(queue.take_idle(ALIVE), Some(0), "it was started again");
+        let first_is_dead = |worker: usize| [Dead, Idle][worker];
+        assert_eq!(queue.take(first_is_dead), Some(1));
+        assert_eq!(queue.take_any(first_is_dead), None);
+        queue.wait('a');
+        assert_eq!(queue.serve(DEAD), Serve::LookAgain, "one may come back");
+        queue.checkin(1);
+        assert_eq!(queue.serve(DEAD), Serve::Dead(vec!['a']));
+        assert_eq!((queue.take(DEAD), queue.refusal()), (None, PoolError::Gone));
+        assert_eq!(queue.take(IDLE), Some(0), "it was started again");
     }
 }
