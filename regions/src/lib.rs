@@ -215,7 +215,7 @@ pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
     CertificatesError, Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents,
     ClusterSupervisor, FindError, InCluster, InGroup, JoinError, KeyedActors, MainError, Nearby,
-    ServeError, StartChildError, StopChildError, Stopping, generate_secret, guard,
+    ServeError, StartChildError, StopChildError, Stopping, WorkGuard, generate_secret, guard,
 };
 pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,

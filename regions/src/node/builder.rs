@@ -29,6 +29,7 @@ use super::options::JoinOptions;
 use super::ref_names::RefNames;
 use super::run::join_until_signal;
 use super::runtime::NodeRuntime;
+use super::stopping::StopNotice;
 use super::supervisor::ClusterSupervisor;
 use super::waiting::{warn_of_other_regions, with_warnings};
 
@@ -391,6 +392,7 @@ impl ClusterBuilder {
             exchange,
             resources,
             signals: None,
+            stop_notice: StopNotice::default(),
             hosts,
         };
         for start in local {

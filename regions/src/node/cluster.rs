@@ -26,6 +26,7 @@ use super::keyed::KeyedActors;
 use super::lookup::lookup;
 use super::run::Signals;
 use super::runtime::{Joined, NodeRuntime};
+use super::stopping::StopNotice;
 use super::supervisor::ClusterSupervisor;
 
 /// Stops the actors of all singletons when the cluster is dropped, because their leases are no
@@ -57,6 +58,7 @@ pub struct Cluster {
     pub(super) sessions: Arc<Sessions>,
     /// The signals since the join, if this is process 1.
     pub(super) signals: Option<Signals>,
+    pub(super) stop_notice: StopNotice,
     // Dropped last: by then the manager has ended and cannot start another actor.
     pub(super) hosts: ExpireOnDrop,
 }
@@ -292,7 +294,7 @@ impl Cluster {
     /// [`quorate::Error`] when the shutdown of the user's system fails. The other steps are done by
     /// then.
     pub async fn leave(mut self) -> Result<(), quorate::Error> {
-        self.joined.readiness.stop();
+        self.begin_to_stop();
         self.exchange.stop();
         self.hand_over(true).await;
         remove_will();
@@ -300,6 +302,12 @@ impl Cluster {
         let stopped = self.node.stop().await;
         self.admin.tasks.shutdown().await;
         stopped
+    }
+
+    /// Ends the readiness, and then completes each [`Stopping`](crate::Stopping).
+    pub(super) fn begin_to_stop(&self) {
+        self.joined.readiness.stop();
+        self.stop_notice.send();
     }
 }
 

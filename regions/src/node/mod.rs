@@ -19,7 +19,8 @@
 //!   cluster. `recovery` is its part when disks went back in time, and `settling` when the set of
 //!   regions changes. `known_regions` tells the other parts of such a change.
 //! - `guard`: the parent process that releases a dead node's leases.
-//! - `run`: runs a node until a signal arrives, and `serve` beside a server.
+//! - `run`: runs a node until a signal arrives, and `serve` beside a server. `stopping` tells the
+//!   program's own tasks of the end.
 //! - `main_error`: prints the errors of `main`.
 //! - `waiting`: says what a node still waits for.
 //!
@@ -62,6 +63,7 @@ mod runtime;
 mod serve;
 mod settings;
 mod settling;
+mod stopping;
 mod supervisor;
 mod waiting;
 
@@ -80,5 +82,6 @@ pub use keyed_records::Nearby;
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use options::JoinOptions;
-pub use serve::{ServeError, Stopping};
+pub use serve::ServeError;
+pub use stopping::{Stopping, WorkGuard};
 pub use supervisor::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};

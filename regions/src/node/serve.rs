@@ -1,16 +1,18 @@
 //! Runs a node beside a server of the program, and ends both in the right order.
 
 use std::fmt;
-use std::pin::{Pin, pin};
-use std::task::{Context, Poll};
+use std::pin::pin;
 use std::time::Duration;
 
-use tokio::sync::oneshot;
+use futures_util::TryFutureExt as _;
+use futures_util::future::maybe_done;
 
 use super::cluster::Cluster;
 use super::run::Signals;
+use super::stopping::Stopping;
 
-/// The longest wait for a server's requests. Kubernetes kills a process 30 s after its signal.
+/// The longest wait for a server's requests and for guarded work. Kubernetes kills a process 30 s
+/// after its signal.
 const DRAIN_MAX: Duration = Duration::from_secs(20);
 
 impl Cluster {
@@ -19,11 +21,12 @@ impl Cluster {
     ///
     /// 1. [`is_ready`](Self::is_ready) and `/ready` say no.
     /// 2. [`Stopping`] completes. The server should take no more requests, and end when it has
-    ///    answered the present ones. All actors still work. After 20 s, or at a second signal, the
-    ///    server is dropped.
+    ///    answered the present ones. All actors still work. This step lasts until the server has
+    ///    ended and all [guards](Stopping::guard) are dropped. After 20 s, or at a second signal,
+    ///    the server is dropped, and the guards are ignored.
     /// 3. The node [leaves](Self::leave). A further signal ends the wait for that.
     ///
-    /// The node also leaves when the server ends by itself.
+    /// The node takes the same steps when the server ends by itself.
     ///
     /// ```no_run
     /// # use quorate_regions::prelude::*;
@@ -53,56 +56,46 @@ impl Cluster {
         S: IntoFuture<Output = Result<T, E>>,
     {
         let mut signals = self.signals.take().unwrap_or_else(Signals::new);
-        let (stop, stopping) = oneshot::channel();
         let served = {
-            let mut server = pin!(server(Stopping(stopping)).into_future());
-            let stops = async {
-                tokio::select! {
-                    name = signals.next() => format!("received {name}"),
-                    removed = self.node.until_removed() => removed.to_string(),
-                }
+            let mut server = pin!(maybe_done(
+                server(self.stopping()).into_future().map_ok(drop)
+            ));
+            let cause = tokio::select! {
+                () = &mut server => "the server has ended".to_owned(),
+                name = signals.next() => format!("received {name}"),
+                removed = self.node.until_removed() => removed.to_string(),
             };
-            tokio::select! {
-                served = &mut server => served.map(drop),
-                cause = stops => {
-                    tracing::info!("{cause}: this node drains its server, and leaves its cluster");
-                    self.joined.readiness.stop();
-                    drop(stop);
-                    drain(server, &mut signals).await
-                }
-            }
+            tracing::info!("{cause}: this node drains its server, and leaves its cluster");
+            self.begin_to_stop();
+            self.drain_server(&mut server, &mut signals).await;
+            server.take_output().unwrap_or(Ok(()))
         };
         let left = self.leave_unless_signalled(signals).await;
         served.map_err(ServeError::Server)?;
         left.map_err(ServeError::Leave)
     }
-}
 
-async fn drain<T, E>(
-    server: impl Future<Output = Result<T, E>>,
-    signals: &mut Signals,
-) -> Result<(), E> {
-    let cause = tokio::select! {
-        served = server => return served.map(drop),
-        () = tokio::time::sleep(DRAIN_MAX) => format!("{DRAIN_MAX:?}"),
-        name = signals.again() => format!("a second signal, {name}"),
-    };
-    tracing::warn!(
-        "the server has not ended after {cause}: its open requests may fail; end long requests when `Stopping` completes"
-    );
-    Ok(())
-}
+    /// Returns the [`Stopping`] of [`serve`](Self::serve), for routes that are made before the
+    /// server.
+    pub fn stopping(&self) -> Stopping {
+        self.stop_notice.subscribe()
+    }
 
-/// Completes when the server of [`Cluster::serve`] should stop.
-#[derive(Debug)]
-#[must_use = "a server that does not wait for this is dropped with its requests"]
-pub struct Stopping(oneshot::Receiver<()>);
-
-impl Future for Stopping {
-    type Output = ();
-
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        Pin::new(&mut self.0).poll(cx).map(drop)
+    async fn drain_server(&self, server: impl Future<Output = ()>, signals: &mut Signals) {
+        // In this order, as an open request may still take a guard.
+        let drained = async {
+            server.await;
+            self.stop_notice.until_unguarded().await;
+        };
+        let cause = tokio::select! {
+            () = drained => return,
+            () = tokio::time::sleep(DRAIN_MAX) => format!("{DRAIN_MAX:?}"),
+            name = signals.again() => format!("a second signal, {name}"),
+        };
+        tracing::warn!(
+            guards = self.stop_notice.guards(),
+            "the server has not ended after {cause}: its open requests may fail; end streams, sockets and long requests when `Cluster::stopping` completes"
+        );
     }
 }
 

@@ -1,13 +1,16 @@
 //! A node beside a server: the order in which both stop.
 
 use std::future::ready;
+use std::pin::pin;
 
-use quorate_regions::ServeError;
+use quorate::testing::wait_for;
 use quorate_regions::prelude::*;
+use quorate_regions::{ServeError, Stopping};
 use tests::PATIENCE;
 use tests::test_process::{Signal, run_alone, signal};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 static TILL: Name<Till> = Name::new("till");
 
@@ -96,4 +99,55 @@ fn a_node_leaves_when_its_server_fails_or_outlasts_a_second_signal() {
         cluster.serve(stubborn).await.expect("it leaves");
         assert!(system.is_shutting_down());
     });
+}
+
+#[test]
+fn the_node_leaves_only_when_guarded_work_has_ended() {
+    if run_alone(the_node_leaves_only_when_guarded_work_has_ended) {
+        return;
+    }
+    tokio::runtime::Runtime::new().unwrap().block_on(async {
+        for is_signalled in [true, false] {
+            let dir = tempfile::tempdir().unwrap();
+            let cluster = join(&dir).await;
+            let (till, mut stopping) = (cluster.singleton(TILL), cluster.stopping());
+            till.charge().timeout(PATIENCE).await.unwrap();
+            let (guard, readiness) = (stopping.guard(), cluster.readiness());
+            let server = async |stopping: Stopping| {
+                if is_signalled {
+                    signal(std::process::id(), Signal::TERM);
+                    stopping.await;
+                }
+                Ok::<(), CallError>(())
+            };
+            let mut serving = pin!(cluster.serve(server));
+            let work = async {
+                (&mut stopping).await;
+                assert!(!readiness.is_ready());
+                // Long enough for a node that does not wait to take the actor away.
+                tokio::time::sleep(Duration::from_millis(300)).await;
+                till.charge().timeout(PATIENCE).await
+            };
+            tokio::select! {
+                served = &mut serving => panic!("the node has left under its work: {served:?}"),
+                charged = work => assert_eq!(charged, Ok(())),
+            }
+            drop(guard);
+            serving.await.expect("it leaves");
+            assert!(!ActorRef::is_alive(&till));
+            wait_for(stopping.clone()).await;
+            wait_for(stopping).await;
+        }
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn stopping_also_completes_when_the_node_leaves_without_a_server() {
+    let dir = tempfile::tempdir().unwrap();
+    let cluster = join(&dir).await;
+    let mut stopping = cluster.stopping();
+    assert!(timeout(Duration::ZERO, &mut stopping).await.is_err());
+    let _ignored = stopping.guard();
+    wait_for(cluster.leave()).await.expect("it leaves");
+    wait_for(stopping).await;
 }

@@ -1,0 +1,108 @@
+//! The notice that a node begins to stop, and the guards of work that must end before it leaves.
+
+use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use tokio::sync::watch;
+
+/// Completes when the server of [`Cluster::serve`](crate::Cluster::serve) should stop. It also
+/// completes when the node leaves in another way, or is dropped.
+///
+/// [`Cluster::stopping`](crate::Cluster::stopping) returns one before the server exists. Give a
+/// clone to each stream or socket that stays open, and end that when the clone completes. The page
+/// [`service`](crate::docs::service) has an example.
+///
+/// # Cancel safety
+///
+/// May be dropped at any time, and awaited again after it has completed.
+#[must_use = "a server that does not wait for this is dropped with its requests"]
+pub struct Stopping {
+    is_stopping: watch::Receiver<bool>,
+    guards: watch::Sender<()>,
+    waiting: Option<Pin<Box<dyn Future<Output = ()> + Send + Sync>>>,
+}
+
+impl Stopping {
+    /// Returns a guard for work that the server does not wait for, such as a WebSocket.
+    /// [`serve`](crate::Cluster::serve) lets the node leave only when all guards are dropped, or
+    /// after 20 s.
+    ///
+    /// Take the guard while the request is still open, and move it into the work. If the work took
+    /// the guard itself, the node might leave before the work begins.
+    pub fn guard(&self) -> WorkGuard {
+        WorkGuard {
+            _counted: self.guards.subscribe(),
+        }
+    }
+}
+
+impl Future for Stopping {
+    type Output = ();
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        let this = &mut *self;
+        let waiting = this.waiting.get_or_insert_with(|| {
+            let mut is_stopping = this.is_stopping.clone();
+            // An error means that the node was dropped.
+            Box::pin(async move { drop(is_stopping.wait_for(|it| *it).await) })
+        });
+        ready!(waiting.as_mut().poll(cx));
+        this.waiting = None;
+        Poll::Ready(())
+    }
+}
+
+impl Clone for Stopping {
+    fn clone(&self) -> Self {
+        Self {
+            is_stopping: self.is_stopping.clone(),
+            guards: self.guards.clone(),
+            waiting: None,
+        }
+    }
+}
+
+impl fmt::Debug for Stopping {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Stopping").finish_non_exhaustive()
+    }
+}
+
+/// Keeps [`Cluster::serve`](crate::Cluster::serve) from leaving the cluster until it is dropped,
+/// for 20 s at most. [`Stopping::guard`] returns it.
+#[derive(Clone, Debug)]
+#[must_use = "the node waits only while the guard is kept"]
+pub struct WorkGuard {
+    _counted: watch::Receiver<()>,
+}
+
+/// The node's side of all its [`Stopping`]s.
+#[derive(Default)]
+pub(super) struct StopNotice {
+    is_stopping: watch::Sender<bool>,
+    /// Each receiver is a guard.
+    guards: watch::Sender<()>,
+}
+
+impl StopNotice {
+    pub(super) fn subscribe(&self) -> Stopping {
+        Stopping {
+            is_stopping: self.is_stopping.subscribe(),
+            guards: self.guards.clone(),
+            waiting: None,
+        }
+    }
+
+    pub(super) fn send(&self) {
+        self.is_stopping.send_replace(true);
+    }
+
+    pub(super) fn guards(&self) -> usize {
+        self.guards.receiver_count()
+    }
+
+    pub(super) async fn until_unguarded(&self) {
+        self.guards.closed().await;
+    }
+}
