@@ -20,11 +20,11 @@ use crate::actor::names::Name;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::saved::{StateStore, Storage};
 use crate::actor::system::System;
-use crate::header::Header;
 use crate::header::current::{self, Current};
-use crate::header::exit::ExitReason;
+use crate::header::exit::{ExitReason, log_failure};
 use crate::header::link::{self, LinkEnd, LinkError};
 use crate::header::monitor::{Down, MonitorId, Watcher};
+use crate::header::{Header, panics};
 use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
 
@@ -159,7 +159,7 @@ impl<A: Actor> Context<A> {
     /// stopped when the actor's lease expires. It may call the actor. When the incarnation ends,
     /// the task is dropped at its next await.
     ///
-    /// A panic ends only the task. It is logged when the actor spawns its next task.
+    /// A panic ends only the task. It is logged at once, as an error.
     ///
     /// # Errors
     /// [`TooManyTasks`] when [`TASKS_MAX`] tasks run already. The future was dropped.
@@ -167,27 +167,26 @@ impl<A: Actor> Context<A> {
         &mut self,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> Result<(), TooManyTasks> {
-        let current = Current::of(&self.cell.header_ref());
+        let header = self.cell.header_ref();
+        let current = Current::of(&header);
         let tasks = self.owned().tasks.get_or_insert_with(JoinSet::new);
-        while let Some(ended) = tasks.try_join_next() {
-            if ended.is_err() {
-                tracing::error!(target: "quorate::exit", actor = A::NAME, "a task of an actor panicked");
-            }
-        }
+        while tasks.try_join_next().is_some() {}
         if tasks.len() >= TASKS_MAX {
             return Err(TooManyTasks);
         }
         tasks.spawn(async move {
             let mut task = pin!(current.scope_beside(future));
-            std::future::poll_fn(|cx| {
+            let polled = std::future::poll_fn(|cx| {
                 let _running = current.lease().and_then(Lease::begin_code);
                 if current.is_valid() {
-                    task.as_mut().poll(cx)
+                    panics::poll_caught(task.as_mut(), cx)
                 } else {
-                    Poll::Ready(())
+                    Poll::Ready(Ok(()))
                 }
-            })
-            .await;
+            });
+            if let Err(reason) = polled.await {
+                log_failure!(&header, ERROR, "a task of an actor panicked", %reason);
+            }
         });
         Ok(())
     }
@@ -206,6 +205,9 @@ impl<A: Actor> Context<A> {
     }
 
     /// Ends the actor after this message with [`ExitReason::Normal`].
+    ///
+    /// Calls that wait in its mailbox end in `Exited`. Those through a ref that follows its actor,
+    /// such as that of a keyed actor, go to the actor that takes its place.
     pub fn stop(&mut self) {
         self.stop_with(ExitReason::Normal);
     }
@@ -319,7 +321,7 @@ impl<A: Actor> Context<A> {
     }
 
     /// Monitors the present incarnation of an actor: the `#[down]` hook gets one [`Down`] when that
-    /// incarnation ends.
+    /// incarnation ends, or forgets its state after a failed [save](Self::save).
     ///
     /// The `Down` comes at once when the actor is not running, and also when the session to its
     /// node is lost. It comes after all messages that the ended actor had sent to this one. It is

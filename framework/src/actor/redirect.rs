@@ -2,9 +2,10 @@
 //!
 //! A call waits, within its deadline, until the location is known. A location may answer that it
 //! surely did not handle the message: the actor was gone, the session was closed before sending, or
-//! the message was still in the mailbox at a planned stop. Then the call waits for the next
-//! location. A message that may have been handled is never sent again. A cast goes to the present
-//! location, or fails, unless the ref [holds casts](super::request::held_casts).
+//! the message was still in the mailbox at an expected end. Then the call waits for the next
+//! location, or for the restart of an actor that has stopped itself. A message that may have been
+//! handled is never sent again. A cast goes to the present location, or fails, unless the ref
+//! [holds casts](super::request::held_casts).
 //!
 //! Casts and monitors cannot wait for a location. So they also use an instance that came with a ref
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.

@@ -100,7 +100,7 @@ pub(crate) fn run_measured<A: Actor>(
         return start(cx);
     };
     let started = start(cx);
-    time.note(begun);
+    time.note(begun.elapsed());
     started
 }
 

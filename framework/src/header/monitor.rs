@@ -3,6 +3,9 @@
 //! A `Down` lies in the watcher's mailbox behind the messages that the ended actor had sent before.
 //! When the mailbox is full, a task of its own waits for room. So a `Down` is never lost, and never
 //! delays the supervisor of the ended actor. A monitor ends with the incarnation of either side.
+//!
+//! A monitor also fires when its actor is made anew after a failed save. The incarnation goes on
+//! then, but it has forgotten its subscribers as in a restart.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -36,17 +39,21 @@ pub struct Down {
     /// The actor whose incarnation ended. For a ref from a message or a saved state, this is the
     /// [id](crate::ActorRef::id) of that ref.
     pub actor: ActorId,
-    /// The exit reason. Three reasons say something else than the end of the actor:
+    /// The exit reason. Four reasons say something else than the end of the actor:
     ///
     /// - [`ExitReason::NodeDown`]: the session to its node is lost.
     /// - [`ExitReason::Gone`]: the actor was not running when the monitor was set.
     /// - [`ExitReason::MonitorsFull`]: the session to its node can hold no further monitor.
+    /// - [`ExitReason::Error`] after a failed [save](crate::Context::save): the actor starts again
+    ///   from its last saved state, and its refs stay good.
     pub reason: ExitReason,
 }
 
 /// A callback that gets the exit reason of a monitored incarnation, once.
 pub(crate) struct Watcher {
     id: MonitorId,
+    /// Whether the callback stays when the actor is made anew.
+    awaits_end: bool,
     tell: Box<dyn FnOnce(ExitReason) + Send>,
 }
 
@@ -54,8 +61,16 @@ impl Watcher {
     pub(crate) fn new(id: MonitorId, tell: impl FnOnce(ExitReason) + Send + 'static) -> Self {
         Self {
             id,
+            awaits_end: false,
             tell: Box::new(tell),
         }
+    }
+
+    /// Lets the watcher hear of the end of the incarnation only, and of no failed save.
+    #[cfg(feature = "test-util")]
+    pub(crate) fn awaiting_end(mut self) -> Self {
+        self.awaits_end = true;
+        self
     }
 
     pub(crate) fn id(&self) -> MonitorId {
@@ -90,6 +105,21 @@ impl Header {
     pub(crate) fn demonitor(&self, id: MonitorId) {
         if let Some(rare) = self.rare.get() {
             lock(&rare.watchers).retain(|watcher| watcher.id() != id);
+        }
+    }
+
+    /// Fires the monitors of an actor that is made anew. Its links stay.
+    pub(crate) fn tell_of_lost_state(&self) {
+        let Some(rare) = self.rare.get() else {
+            return;
+        };
+        let watchers: Vec<_> = lock(&rare.watchers)
+            .extract_if(.., |watcher| !watcher.awaits_end)
+            .collect();
+        let reason =
+            ExitReason::error("its state was not saved, and it starts again from the last save");
+        for watcher in watchers {
+            watcher.fire(reason.clone());
         }
     }
 

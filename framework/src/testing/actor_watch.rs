@@ -178,9 +178,8 @@ impl IncarnationMonitor {
             let incarnation = header.incarnation();
             let (sender, exit) = watch::channel(None);
             let id = MonitorId::next();
-            header.monitor(Watcher::new(id, move |reason| {
-                drop(sender.send(Some(reason)));
-            }));
+            let watcher = Watcher::new(id, move |reason| drop(sender.send(Some(reason))));
+            header.monitor(watcher.awaiting_end());
             let header = header.clone();
             let monitor = Self { header, id, exit };
             // If the actor restarted in the meantime, the monitor may be for either incarnation.

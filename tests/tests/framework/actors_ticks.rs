@@ -74,6 +74,19 @@ fn late_ticks_and_a_backlog_of_messages_get_equal_time() {
 }
 
 #[test]
+fn a_late_tick_does_not_shift_the_later_ones() {
+    testing::run(async {
+        let (poller, log) = poller(Duration::ZERO, Duration::MAX).await;
+        advance(PERIOD / 2).await;
+        poller.work().await.unwrap();
+        advance(PERIOD / 4).await;
+        assert_eq!(log.take(), ["work", "first", "second"]);
+        advance(PERIOD / 2).await;
+        assert_eq!(log.take(), ["first", "second"]);
+    });
+}
+
+#[test]
 fn late_ticks_do_not_keep_an_idle_actor_alive() {
     testing::run(async {
         let (poller, _) = poller(PERIOD * 2, PERIOD * 10).await;

@@ -128,6 +128,55 @@ async fn a_shutdown_during_a_start_ends_that_actor() {
     }
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 3)]
+async fn a_start_that_a_shutdown_has_given_up_is_an_error() {
+    for policy in [InlinePolicy::Always, InlinePolicy::Never] {
+        let system = System::builder("test").inline_calls(policy).start();
+        // It keeps the root alive beyond the end of the start.
+        let older = system.spawn(Slow::spec()).await.unwrap();
+        let (finish, finished) = oneshot::channel();
+        let (stopping, is_stopping) = oneshot::channel();
+        older.prepare(stopping, finished).await.unwrap();
+
+        let gate = Arc::new(Barrier::new(2));
+        let (passes, spawner) = (Arc::clone(&gate), system.clone());
+        let init: Init = Arc::new(move |_| {
+            task::block_in_place(|| (passes.wait(), passes.wait()));
+            Ok(true)
+        });
+        let spec = Starter::spec(init).shutdown(Shutdown::Kill);
+        let spawned = tokio::spawn(async move { spawner.spawn(spec).await });
+        gate.wait();
+        let (stopped, started) = tokio::join!(system.shutdown(), async {
+            is_stopping.await.unwrap();
+            gate.wait();
+            let started = wait_for(spawned).await.unwrap();
+            drop(finish);
+            started
+        });
+        assert!(started.is_err(), "{policy:?}: {started:?}, {stopped:?}");
+    }
+}
+
+/// Says when it begins to stop, and waits for the test then.
+#[actor(shutdown = infinity)]
+#[derive(Default)]
+struct Slow(Option<(oneshot::Sender<()>, oneshot::Receiver<()>)>);
+
+#[actor(local)]
+impl Slow {
+    pub fn prepare(&mut self, stopping: oneshot::Sender<()>, finished: oneshot::Receiver<()>) {
+        self.0 = Some((stopping, finished));
+    }
+
+    #[stopped]
+    async fn stopped(&mut self) {
+        let (stopping, finished) = self.0.take().unwrap();
+        stopping.send(()).unwrap();
+        let _ = finished.await;
+    }
+}
+
 /// Keeps a call without an answer.
 #[actor(restart = permanent)]
 #[derive(Default)]
@@ -200,6 +249,7 @@ macro_rules! noting_threads {
 
 noting_threads!(Fast {});
 noting_threads!(Blocking {});
+noting_threads!(Varying {});
 noting_threads!(SlowWithHook {
     #[stopped]
     fn end(&mut self, _: &ExitReason) {
@@ -221,7 +271,7 @@ async fn ran_here<A: Actor>(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn main_runs_the_starts_of_a_type_once_one_was_measured_as_fast() {
+async fn main_runs_the_starts_of_a_type_that_has_often_started_fast() {
     let system = System::builder("test")
         .inline_calls(InlinePolicy::Measured)
         .start();
@@ -246,5 +296,22 @@ async fn main_runs_no_slow_start_no_hook_and_no_actor_that_forbids_it() {
     for _ in 0..100 {
         assert_eq!(ran_here(&system, slow).await, [false; 2]);
         assert_eq!(ran_here(&system, off).await, [false; 2]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn main_runs_nothing_of_a_type_that_is_new_or_has_blocked_lately() {
+    let system = System::builder("test")
+        .inline_calls(InlinePolicy::Measured)
+        .start();
+    let fast = |threads| Varying::spec(threads, Duration::ZERO);
+    let blocking = |threads| Varying::spec(threads, Duration::from_millis(30));
+    for _ in 0..3 {
+        for _ in 0..100 {
+            assert_eq!(ran_here(&system, fast).await, [false; 2]);
+        }
+        let trusted = async { while ran_here(&system, fast).await != [true; 2] {} };
+        wait_for(trusted).await;
+        ran_here(&system, blocking).await;
     }
 }

@@ -32,6 +32,12 @@ impl Holder {
         tokio::time::sleep(time).await;
         self.count()
     }
+
+    /// Ends for this reason, a second later.
+    pub async fn close(&mut self, reason: ExitReason, cx: &mut Context<Self>) {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        cx.stop_with(reason);
+    }
 }
 
 async fn holder(system: &System, epoch: u64) -> (ActorRef<Holder>, TestLease) {
@@ -136,6 +142,29 @@ fn a_call_that_may_have_been_handled_is_not_sent_to_the_new_target() {
             "the call was not sent to the new actor"
         );
     });
+}
+
+#[test]
+fn a_call_behind_a_stop_goes_to_the_next_incarnation_or_else_to_the_next_target() {
+    for reason in [ExitReason::Normal, ExitReason::shutdown_with("it is done")] {
+        for (restart, epoch) in [(Restart::Permanent, None), (Restart::Transient, Some(2))] {
+            testing::run(async {
+                let system = System::new("test");
+                let (redirector, singleton) = ActorRef::<Holder>::redirected();
+                let old = system.spawn(Holder::spec().restart(restart)).await.unwrap();
+                redirector.set(&old, 1);
+                singleton.close(reason.clone()).cast().unwrap();
+                let (behind, direct, _new) = tokio::join!(singleton.epoch(), old.epoch(), async {
+                    testing::advance(Duration::from_secs(2)).await;
+                    let (new, lease) = holder(&system, 2).await;
+                    redirector.set(&new, 2);
+                    lease
+                });
+                assert_eq!(behind, Ok(epoch), "{reason:?}, {restart:?}");
+                assert_eq!(direct, Err(CallError::Exited(reason.clone())));
+            });
+        }
+    }
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate::prelude::*;
+use quorate::testing::{self, ActorWatch};
 use quorate::{FileStore, MemoryStore, StartError, StateStore, StoredState, Storing};
 
 /// The saved part of [`Invoices`].
@@ -186,6 +187,25 @@ async fn after_a_failed_save_the_actor_goes_on_from_the_last_saved_state() {
     }
     store.is_broken.store(false, Ordering::Relaxed);
     assert_eq!(invoices.number(8).await, Ok(Ok(2)));
+}
+
+#[test]
+fn a_failed_save_fires_the_monitors_of_its_actor_and_ends_no_incarnation() {
+    testing::run(async {
+        let store = Unreliable::default();
+        let spec = invoices().store(store.clone());
+        let invoices = System::new("test").spawn(spec).await.expect("it starts");
+        let watch = ActorWatch::of(&invoices);
+        store.is_broken.store(true, Ordering::Relaxed);
+        for _ in 0..2 {
+            let exited = testing::wait_for(ActorRef::exited(&invoices));
+            let (reason, _) = tokio::join!(biased; exited, invoices.number(8));
+            assert!(reason.to_string().contains("not saved"), "{reason}");
+        }
+        assert_eq!(watch.restarts(), 0);
+        ActorRef::kill(&invoices);
+        assert_eq!(watch.ended().await, ExitReason::Killed);
+    });
 }
 
 #[tokio::test]

@@ -11,6 +11,7 @@ use std::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::once::OnceDelivery;
+use crate::actor::request::Refusal;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
 use crate::lease::fencing::FencingToken;
@@ -49,7 +50,7 @@ pub(crate) struct MessageExt<A: Actor> {
     pub(crate) incarnation: u64,
     /// Takes the envelope back when it is certain that nobody has handled it: a caller through a
     /// ref that follows a singleton then sends it elsewhere.
-    pub(crate) bounce: Option<oneshot::Sender<A::Envelope>>,
+    pub(crate) bounce: Option<oneshot::Sender<(A::Envelope, Refusal)>>,
     /// Set for a call with a key.
     pub(crate) once: Option<Arc<OnceDelivery>>,
 }
@@ -61,7 +62,7 @@ impl<A: Actor> MessageExt<A> {
         token: FencingToken,
         stamp: Option<PoolBox<Stamp>>,
         incarnation: u64,
-        bounce: Option<oneshot::Sender<A::Envelope>>,
+        bounce: Option<oneshot::Sender<(A::Envelope, Refusal)>>,
     ) -> Option<PoolBox<Self>> {
         let is_empty =
             token == FencingToken::NONE && stamp.is_none() && incarnation == 0 && bounce.is_none();
@@ -85,7 +86,7 @@ impl<A: Actor> Item<A> {
         token: FencingToken,
         stamp: Option<PoolBox<Stamp>>,
         incarnation: u64,
-        bounce: Option<oneshot::Sender<A::Envelope>>,
+        bounce: Option<oneshot::Sender<(A::Envelope, Refusal)>>,
     ) -> Self {
         let ext = MessageExt::of(token, stamp, incarnation, bounce);
         Self::Message { envelope, ext }

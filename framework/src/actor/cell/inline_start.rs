@@ -5,7 +5,8 @@
 //! the root whose `#[init]` is not async. A failure takes the usual way through the root.
 //!
 //! A worker may run any such start, as it would run the queued one while it waits. Another thread,
-//! such as that of `main`, runs only a start whose type was measured as fast.
+//! such as that of `main`, runs only the starts and ends of a type that has proved to be fast, as
+//! all that it polls beside them stands still meanwhile.
 
 use std::sync::Arc;
 use std::task::Context;
@@ -21,6 +22,7 @@ use crate::actor::system::Starting;
 use crate::runtime::inline::{self, StartTime, budget};
 use crate::runtime::mailbox::Schedule;
 use crate::runtime::scheduler::{Nesting, Runnable, Schedulable};
+use crate::runtime::stopwatch::RoughStart;
 use crate::trace;
 
 /// Nanoseconds of a spawn beside its `#[init]`, and of an end without `#[stopped]`.
@@ -55,12 +57,16 @@ impl<A: Actor> ActorCell<A> {
         let report = ReportTo::Root(Arc::clone(root)).into_report(key);
         let start = self.start_fn_below(&report);
         self.place(begun, Incarnation::new(None, report));
+        let outside = (!is_worker).then(RoughStart::now);
         // SAFETY: the holder of `Begun` has the first turn, so no other reference to the slot
         // exists. Nothing of the actor has run.
         let first_turn = unsafe {
             let incarnation = (*self.incarnation.get()).as_mut();
             incarnation.map_or(FirstTurn::Ends, |it| it.start_now(self, start))
         };
+        if let (Some(time), Some(since)) = (time, &outside) {
+            time.note_if_blocked(since);
+        }
         budget::charge(cx, time.and_then(StartTime::nanos).unwrap_or(budget::UNIT));
         let failing = if first_turn == FirstTurn::Ends {
             let (reply, answer) = oneshot::channel();
@@ -103,19 +109,32 @@ impl<A: Actor> ActorCell<A> {
     }
 
     /// Runs the queued turn of an actor that was told to end and has no `#[stopped]`. That turn
-    /// begins no handler, so the turn is not timed, and `main` may run it too. Returns whether the
-    /// actor is [gone](Self::gone).
+    /// begins no handler, but drops the state. Returns whether the actor is [gone](Self::gone).
     #[inline]
     pub(crate) fn end_inline(&self, cx: &mut Context<'_>) -> bool {
-        if !A::STOPPED
-            && self.header.signals.signal().is_some()
-            && let Some(_nesting) = self.enter_inline(cx)
+        if A::STOPPED || self.header.signals.signal().is_none() {
+            return self.is_gone_and_vacant();
+        }
+        match self.start_time().filter(|_| !self.scheduler().is_worker()) {
+            None => self.run_last_turn(cx),
+            Some(time) if time.is_fast() => {
+                let since = RoughStart::now();
+                self.run_last_turn(cx);
+                time.note_if_blocked(&since);
+            }
+            Some(_) => {}
+        }
+        self.is_gone_and_vacant()
+    }
+
+    #[inline]
+    fn run_last_turn(&self, cx: &mut Context<'_>) {
+        if let Some(_nesting) = self.enter_inline(cx)
             && budget::charge(cx, LIFE_STEP)
             && let Some(runnable) = self.scheduler().take_if_alone(self)
         {
             runnable.run();
         }
-        self.is_gone_and_vacant()
     }
 
     #[inline]

@@ -22,7 +22,7 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
     if let Some(bounce) = ext.and_then(|ext| ext.into_inner().bounce)
         && Failure::Refused(refusal.clone()).may_redirect()
     {
-        bounce.send(envelope);
+        bounce.send((envelope, refusal.clone()));
         return;
     }
     let port = A::port(&mut envelope);

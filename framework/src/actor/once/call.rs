@@ -205,7 +205,7 @@ async fn repeat<A: Actor>(
                     Err(failure) => failure,
                 };
                 if failure.may_redirect() {
-                    outdated = version;
+                    outdated = failure.outdated_version(version);
                 } else if matches!(&to.to, To::Redirected(it) if it.has_many_actors()) {
                     // Only this actor may have the key.
                     to = at;

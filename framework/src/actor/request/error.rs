@@ -468,12 +468,23 @@ impl Failure {
             Self::Refused(Refusal::Gone | Refusal::LeaseExpired) => true,
             // After any other end the supervisor restarts the actor at the same location.
             Self::Refused(Refusal::Exited(reason)) => {
-                matches!(
-                    reason,
-                    ExitReason::Shutdown | ExitReason::ShutdownWith(_) | ExitReason::LeaseExpired
-                )
+                reason.is_expected() || *reason == ExitReason::LeaseExpired
             }
             _ => false,
+        }
+    }
+
+    /// Returns the newest version of a location that is of no use any more, after the location of
+    /// version `tried` has refused a request that [may be redirected](Self::may_redirect).
+    ///
+    /// An actor that has stopped itself may be restarted in its place, and no other location comes
+    /// then. So the request goes there once more. If the actor is not restarted, it answers `Gone`.
+    pub(crate) fn outdated_version(&self, tried: u64) -> u64 {
+        match self {
+            Self::Refused(Refusal::Exited(ExitReason::Normal | ExitReason::ShutdownWith(_))) => {
+                tried.saturating_sub(1)
+            }
+            _ => tried,
         }
     }
 }

@@ -126,13 +126,20 @@ impl<'a, M: Method> Request<'a, M> {
     /// Casts the message after a delay; it is lost when the sending actor ends first, also by
     /// idleness, while [`cx.remind`](crate::Context::remind) outlives that.
     ///
-    /// The delay is rounded up to milliseconds. A lost cast is counted at its time, and logged at
-    /// `debug`.
+    /// The delay is rounded up to milliseconds. The delayed casts of one sender to one actor arrive
+    /// in the order in which they are due, and those with equal delays in the order of their calls.
+    ///
+    /// A cast that is due waits for room in the mailbox, for as long as its sender lives. It holds
+    /// up no cast to another actor. It also waits up to 30 s for the location of a singleton. When
+    /// 16,384 casts of one sender wait for one actor, and the first has waited for 5 s, further
+    /// ones are lost.
+    ///
+    /// A lost cast is counted and logged: at `debug` if its sender has ended, else as a warning.
     ///
     /// # Panics
     /// Outside of a tokio runtime, or on one without timers.
     pub fn after(self, delay: Duration) -> Delayed {
-        delayed::cast_after(self.to.clone(), self.method, delay)
+        delayed::cast_after(self.to, self.method, delay)
     }
 
     pub(crate) fn into_parts(self) -> (&'a RawRef<M::Actor>, M, Duration) {

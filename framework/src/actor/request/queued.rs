@@ -69,7 +69,7 @@ enum State<M: Method> {
     Local {
         reply: oneshot::Receiver<LocalReply<M::Reply>>,
         /// Returns the envelope when it was not handled: only for a redirected ref.
-        bounced: Option<oneshot::Receiver<Envelope<M>>>,
+        bounced: Option<oneshot::Receiver<(Envelope<M>, Refusal)>>,
     },
     /// Sent to an actor on another node.
     Remote {
@@ -357,8 +357,10 @@ impl<'a, M: Method> Queued<'a, M> {
         if let Some(back) = bounced
             && let Poll::Ready(back) = back.poll(cx)
         {
-            match back.map(M::from_envelope) {
-                Some(method) => return self.refused(method, Failure::Refused(Refusal::Gone)),
+            match back {
+                Some((envelope, refusal)) => {
+                    return self.refused(M::from_envelope(envelope), Failure::Refused(refusal));
+                }
                 // The actor handles the message: from now on only the reply counts.
                 None => *bounced = None,
             }
@@ -410,7 +412,7 @@ impl<'a, M: Method> Queued<'a, M> {
         if let (To::Redirected(target), Some(method), true) =
             (&self.to.to, method, failure.may_redirect())
         {
-            self.target = None;
+            (self.target, self.version) = (None, failure.outdated_version(self.version));
             return self.next(locate(target, self.version, method));
         }
         Step::Done(Err(failure.into_error(<M::Actor as Actor>::NAME, M::NAME)))

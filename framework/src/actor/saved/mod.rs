@@ -176,7 +176,7 @@ impl<A: Actor> Context<A> {
     /// The state may be saved or not. Return the error to the caller. Before its next message, the
     /// actor is made anew by its `#[init]`, from the last saved state. This is no restart for its
     /// supervisor: the messages in its mailbox, its links and its delayed casts stay. Its tasks,
-    /// monitors and registrations end.
+    /// monitors and registrations end. Those who [monitor](Self::monitor) it get a `Down`.
     ///
     /// # Cancel safety
     /// Do not drop this future before its end. An actor with a lease loses it then, so that it

@@ -18,19 +18,21 @@ use std::cell::Cell;
 /// actor then runs its `#[init]` on the thread of that task, if it belongs to the actor's runtime.
 ///
 /// The future of `main` runs on no worker. It runs an `#[init]` that is not async only if the last
-/// measured start of that type took at most 20 µs. In `gone`, it may drop the state of an actor
-/// without `#[stopped]`.
+/// measured start of that type took at most 20 µs, and the type has started 256 times since it last
+/// blocked a thread for 10 ms. Under the same condition, `gone` may drop the state of an actor
+/// without `#[stopped]` there.
 ///
 /// # What an inline call changes
 ///
 /// - **Deadlines:** a caller cannot leave a handler that it runs itself. A call with a timeout of
-///   10 ms lasts 100 ms when its handler blocks the thread for 100 ms, and returns the reply.
+///   10 ms lasts 100 ms when its handler blocks the thread for 100 ms, and returns the reply. A
+///   timeout around `spawn` does not end an `#[init]` that runs inline either.
 /// - **`tokio::task::block_in_place`** panics when the caller runs in a `tokio::task::LocalSet`.
 /// - Task-locals, thread-locals and a runtime that was entered by hand are those of the caller.
 /// - The caller also handles the messages that arrive meanwhile, for up to four turns.
 /// - Calls that one task polls side by side, with `join!`, run one after another.
 ///
-/// Declare an actor `inline_calls = off` when its handlers block their thread.
+/// Declare an actor `inline_calls = off` when its handlers or its `#[init]` block their thread.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum InlineCalls {
     /// While the actor is fast. At least one message in 64 is measured; after one that took more

@@ -73,6 +73,18 @@ impl Intent {
 }
 
 impl<T> Mailbox<T> {
+    /// Whether the loop waits for a message, and has none. A hint for other threads.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.word().is_idle()
+    }
+
+    /// Whether a handler waits, or messages have come that the loop has not taken. A hint for other
+    /// threads.
+    pub(crate) fn has_work_left(&self) -> bool {
+        let word = self.word();
+        word.is_suspended() || word.newest() != 0
+    }
+
     /// Begins a turn of the loop.
     #[inline]
     pub(crate) fn begin_turn(&self) {

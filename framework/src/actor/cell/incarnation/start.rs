@@ -95,6 +95,8 @@ fn install<A: Actor>(
 ) -> Result<bool, (Exit, Box<Context<A>>)> {
     let exit = match started {
         Ok(Start::Ready(_)) if cx.starts_anew() => Exit::NotStarted(not_saved()),
+        // The supervisor has given this start up as stuck, so all refs answer `Gone`.
+        Ok(Start::Ready(_)) if cx.header().is_gone() => Exit::NotStarted(ExitReason::Killed),
         Ok(Start::Ready(actor)) => {
             turn.notes.span = span;
             if let Some(timers) = Timers::new::<A>(cx.cell().idle_times()) {
@@ -118,6 +120,8 @@ pub(super) async fn start_anew<A: Actor>(
     cx: &mut Context<A>,
 ) {
     cx.begin_anew().await;
+    // After the end of the tasks, so that each `Down` follows all messages of the old state.
+    cx.header().tell_of_lost_state();
     let started = match &start {
         Some(start) => start.run(cx).await,
         None => Err(ExitReason::error(

@@ -168,7 +168,8 @@ impl Idle {
     }
 }
 
-/// The timers of the `#[tick]` methods. A late tick is not made up for.
+/// The timers of the `#[tick]` methods. A late tick does not shift the later ones, and a missed one
+/// is not made up for.
 #[derive(Default)]
 struct Ticks {
     intervals: Box<[Interval]>,
@@ -195,7 +196,7 @@ impl Ticks {
     fn new(periods: &[Duration]) -> Self {
         let interval = |period| {
             let mut interval = interval_at(Instant::now() + period, period);
-            interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            interval.set_missed_tick_behavior(MissedTickBehavior::Skip);
             interval
         };
         Self {

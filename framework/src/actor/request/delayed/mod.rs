@@ -1,0 +1,216 @@
+//! Delayed casts. Each is a tokio task that sleeps, waits for the earlier casts of its sender to
+//! the same actor, and then waits for room. The module `lane` keeps that order.
+//!
+//! The sender cannot react to an error, so a cast is given up only when waiting cannot help.
+//!
+//! ```text
+//!              poll             the cast is accepted
+//!   Planned <------> Sending ----------------------> Sent
+//!      |     pending
+//!      +--> Cancelled
+//! ```
+
+mod lane;
+
+use std::fmt;
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
+use std::task::Poll;
+use std::time::Duration;
+
+use tokio::task::AbortHandle;
+use tokio::time::{Instant, sleep, timeout};
+
+use self::lane::LanePlace;
+use super::{CastError, LONGEST, Method, Request};
+use crate::actor::Actor;
+use crate::actor::raw_ref::{RawRef, To, method_of};
+use crate::header::current::{self, Current};
+use crate::metrics;
+use crate::runtime::log_limiter::LogLimiter;
+
+/// The time between two looks whether the sender of a waiting cast has ended.
+const SENDER_CHECK: Duration = Duration::from_secs(1);
+/// The pause after a refusal whose end nothing announces, such as that of a full session.
+const RETRY_PAUSE: Duration = Duration::from_millis(10);
+/// The longest wait of a due cast for the location of a redirected ref. It outlasts a fail-over.
+const LOCATION_WAIT_MAX: Duration = Duration::from_secs(30);
+
+/// A cast that is sent after a delay, from [`Request::after`](crate::Request::after). Dropping this
+/// does not cancel the cast.
+#[derive(Clone, Debug)]
+pub struct Delayed {
+    task: AbortHandle,
+    progress: Arc<Progress>,
+}
+
+impl Delayed {
+    /// Cancels the cast, also while it waits for room.
+    ///
+    /// Returns true if the cast was not sent, and never will be. Returns false if it is too late:
+    /// the cast has been sent, or is being sent at this moment.
+    #[allow(clippy::must_use_candidate)]
+    pub fn cancel(&self) -> bool {
+        let is_cancelled = self.progress.cancel();
+        if is_cancelled {
+            self.task.abort();
+        }
+        is_cancelled
+    }
+}
+
+/// The state of one cast; see the [module](self). It guards no other memory, so all steps are
+/// relaxed.
+///
+/// A lock would not do: a poll may run the receiver inline, whose handler may cancel the cast.
+#[derive(Debug)]
+struct Progress(AtomicU8);
+
+impl Progress {
+    const PLANNED: u8 = 0;
+    /// `Sending` or `Sent`.
+    const TOO_LATE: u8 = 1;
+    const CANCELLED: u8 = 2;
+
+    fn cancel(&self) -> bool {
+        self.leave_planned(Self::CANCELLED) != Self::TOO_LATE
+    }
+
+    /// Polls a cast, unless it is cancelled. The task of a cancelled cast is about to be aborted.
+    fn poll<E>(&self, cast: impl FnOnce() -> Poll<Result<(), E>>) -> Poll<Result<(), E>> {
+        if self.leave_planned(Self::TOO_LATE) == Self::CANCELLED {
+            return Poll::Pending;
+        }
+        let polled = cast();
+        if !matches!(polled, Poll::Ready(Ok(()))) {
+            self.0.store(Self::PLANNED, Ordering::Relaxed);
+        }
+        polled
+    }
+
+    /// Enters `next` if the cast is planned. Returns the state as it was.
+    fn leave_planned(&self, next: u8) -> u8 {
+        let relaxed = Ordering::Relaxed;
+        let (Ok(before) | Err(before)) =
+            (self.0).compare_exchange(Self::PLANNED, next, relaxed, relaxed);
+        before
+    }
+}
+
+/// The reason why a delayed cast is not sent.
+enum Loss {
+    SenderEnded,
+    LaneFull,
+    Refused(CastError<()>),
+}
+
+/// Casts after a delay. Casts nothing when the actor that asks for it has ended by then, or its
+/// lease has expired.
+pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Duration) -> Delayed {
+    let (delay, sender) = (sleep(delay), current::get());
+    let due = delay.deadline();
+    let mut place = LanePlace::join(to, due);
+    let progress = Arc::new(Progress(AtomicU8::new(Progress::PLANNED)));
+    // The end of an incarnation makes room in its mailbox. Its own timer must not take that room,
+    // or the next incarnation would have two timers.
+    let is_own = matches!(&to.to, To::Local(cell) if Some(cell.header.id) == current::id());
+    let cast = DueCast {
+        to: if is_own { to.pin() } else { to.clone() },
+        sender,
+        due,
+        progress: Arc::clone(&progress),
+    };
+    let deliver = async move {
+        delay.await;
+        if !place.until_first().await {
+            return report::<M>(&Loss::LaneFull);
+        }
+        // Boxed, so that a task is small while it sleeps.
+        if let Err(loss) = Box::pin(cast.send_as_sender(method)).await {
+            report::<M>(&loss);
+        }
+    };
+    let task = tokio::spawn(deliver).abort_handle();
+    Delayed { task, progress }
+}
+
+/// A delayed cast without its message.
+struct DueCast<A: Actor> {
+    to: RawRef<A>,
+    sender: Option<Current>,
+    due: Instant,
+    progress: Arc<Progress>,
+}
+
+impl<A: Actor> DueCast<A> {
+    /// Sends the cast on behalf of its sender, for as long as the sender may act.
+    async fn send_as_sender<M: Method<Actor = A>>(&self, method: M) -> Result<(), Loss> {
+        let Some(sender) = &self.sender else {
+            return self.send(method).await.map_err(Loss::Refused);
+        };
+        let sending = async {
+            match self.send(method).await {
+                Err(_) if current::ending().is_some() => Err(Loss::SenderEnded),
+                sent => sent.map_err(Loss::Refused),
+            }
+        };
+        let mut sending = pin!(sender.scope_beside(sending));
+        loop {
+            let while_alive = poll_fn(|cx| {
+                if sender.may_act() {
+                    sending.as_mut().poll(cx)
+                } else {
+                    Poll::Ready(Err(Loss::SenderEnded))
+                }
+            });
+            if let Ok(sent) = timeout(SENDER_CHECK, while_alive).await {
+                return sent;
+            }
+        }
+    }
+
+    async fn send<M: Method<Actor = A>>(&self, mut method: M) -> Result<(), CastError<()>> {
+        loop {
+            let request = Request::new(&self.to, method).timeout(LONGEST);
+            let mut cast = pin!(request.cast_when_room());
+            method = match poll_fn(|cx| self.progress.poll(|| cast.as_mut().poll(cx))).await {
+                Err(error) if self.may_pass(&error) => method_of(error.into_message()),
+                sent => return sent.map_err(|error| error.map(drop)),
+            };
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Returns whether a later attempt may succeed after this error.
+    fn may_pass(&self, error: &CastError<A::Message>) -> bool {
+        match error {
+            CastError::Full(_) | CastError::Overloaded(_) => true,
+            CastError::Gone(_) | CastError::NodeDown(_) => {
+                matches!(self.to.to, To::Redirected(_)) && self.due.elapsed() < LOCATION_WAIT_MAX
+            }
+            _ => false,
+        }
+    }
+}
+
+fn report<M: Method>(loss: &Loss) {
+    static LIMITER: LogLimiter = LogLimiter::new();
+    let (actor, method) = (<M::Actor as Actor>::NAME, M::NAME);
+    let error: &dyn fmt::Display = match loss {
+        Loss::SenderEnded => {
+            metrics::lost(actor, "sender_ended");
+            return tracing::debug!(
+                target: "quorate::dead_letter", actor, method,
+                "a delayed cast is lost: the actor that planned it has ended, or has lost its lease"
+            );
+        }
+        Loss::LaneFull => &"too many delayed casts wait for this actor; check why it is so slow",
+        Loss::Refused(error) => error,
+    };
+    metrics::lost(actor, "delayed");
+    if let Some(last_10s) = LIMITER.count() {
+        tracing::warn!(target: "quorate::dead_letter", last_10s, actor, method, %error, "a delayed cast was not sent");
+    }
+}

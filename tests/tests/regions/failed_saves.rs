@@ -1,0 +1,121 @@
+//! Subscribers learn by a monitor that a failed save has made their publisher forget them.
+
+use quorate_regions::prelude::*;
+use quorate_regions::testing::TestCluster;
+use tests::PATIENCE;
+use tests::three_regions::until;
+
+static ROOMS: Name<Room> = Name::new("rooms");
+static LOBBY: Name<Room> = Name::new("lobby");
+static PLAIN: GroupName<Room> = GroupName::new("plain");
+
+/// Keeps its listeners outside of its saved state.
+#[actor]
+struct Room(Vec<ActorRef<Listener>>);
+
+#[actor]
+impl Room {
+    #[init]
+    fn open(#[saved] _history: Option<Vec<u8>>) -> Self {
+        Self(Vec::new())
+    }
+
+    pub fn subscribe(&mut self, listener: ActorRef<Listener>) {
+        if !self.0.contains(&listener) {
+            self.0.push(listener);
+        }
+    }
+
+    pub fn listeners(&self) -> u64 {
+        self.0.len() as u64
+    }
+
+    pub async fn overflow(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.save(&vec![0_u8; 2 << 20]).await
+    }
+}
+
+/// Subscribes as the page `saved_state` says, and counts the failed saves that it hears of.
+#[actor]
+struct Listener {
+    room: ActorRef<Room>,
+    failed_saves: u64,
+}
+
+#[actor]
+impl Listener {
+    #[init]
+    fn new(room: ActorRef<Room>) -> Self {
+        let failed_saves = 0;
+        Self { room, failed_saves }
+    }
+
+    pub async fn subscribe(&mut self, cx: &mut Context<Self>) {
+        cx.monitor(&self.room);
+        let subscribed = self.room.subscribe(cx.me()).timeout(PATIENCE).await;
+        subscribed.expect("the room answers");
+    }
+
+    pub fn failed_saves(&self) -> u64 {
+        self.failed_saves
+    }
+
+    #[down]
+    async fn forgotten(&mut self, down: Down, cx: &mut Context<Self>) {
+        self.failed_saves += u64::from(down.reason.to_string().contains("not saved"));
+        self.subscribe(cx).await;
+    }
+}
+
+/// A store whose saves fail.
+struct Broken;
+
+impl quorate::StateStore for Broken {
+    fn load(&self) -> quorate::Storing<Option<quorate::StoredState>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    fn save(&self, _: Option<quorate::StoredState>) -> quorate::Storing<()> {
+        Box::pin(async { Err(SaveError::InDoubt) })
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_actor() {
+    let program = |node: ClusterBuilder| {
+        if node.config().node.name.as_str() != "n0" {
+            return node.follow(LOBBY).follow_keyed(ROOMS);
+        }
+        node.singleton(LOBBY, Room::spec())
+            .keyed(ROOMS, |_| Room::spec())
+    };
+    let site = TestCluster::start(&[("solo", 2)], program).await.unwrap();
+    site.settle().await.unwrap();
+    let first = site.node("solo", 0);
+    let system = first.cluster().system().clone();
+    let plain = Room::spec().store(Broken).group(PLAIN);
+    let plain = system.spawn(plain).await.unwrap();
+
+    let mut listeners = Vec::new();
+    for node in site.nodes() {
+        let member = until("the member", async || node.group(PLAIN).each().pop()).await;
+        for room in [member, node.singleton(LOBBY), node.keyed(ROOMS).get("a")] {
+            let system = node.cluster().system().clone();
+            let listener = system.spawn(Listener::spec(room)).await.unwrap();
+            listener.subscribe().timeout(PATIENCE).await.unwrap();
+            listeners.push(listener);
+        }
+    }
+    let rooms = [plain, first.singleton(LOBBY), first.keyed(ROOMS).get("a")];
+    for failed_saves in 0..=2 {
+        for listener in &listeners {
+            let has_heard =
+                async || (listener.failed_saves().await == Ok(failed_saves)).then_some(());
+            until("a Down for each failed save", has_heard).await;
+        }
+        for room in &rooms {
+            assert_eq!(room.listeners().timeout(PATIENCE).await, Ok(2));
+            assert!(room.overflow().timeout(PATIENCE).await.unwrap().is_err());
+        }
+    }
+}
