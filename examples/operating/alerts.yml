@@ -16,6 +16,31 @@ groups:
         annotations:
           summary: No node runs {{ $labels.name }}, or {{ $value }} of its shards.
           action: "`quorate status` says what keeps it from starting."
+      - alert: QuorateActorBlocked
+        expr: sum by (name) (quorate_actor_problems{kind="blocked"}) > 0
+        for: 1m
+        annotations:
+          summary: A handler of {{ $labels.name }} does not yield, and its shard cannot move.
+          action: "`quorate status` names the key and the node. Kill that node if the handler never returns."
+      - alert: QuorateActorsFail
+        # One failure counts for a minute, so a single one is over before `for` is.
+        expr: sum by (name, kind) (quorate_actor_problems{kind=~"unknown_state|start_fails|crashes"}) > 0
+        for: 3m
+        annotations:
+          summary: Actors of {{ $labels.name }} do not start or keep failing ({{ $labels.kind }}).
+          action: "`quorate status` names a key and the cause. After a deploy, consider the way back."
+      - alert: QuorateRemindersStuck
+        expr: sum by (name, kind) (quorate_actor_problems{kind=~"reminder_.*"}) > 0
+        for: 5m
+        annotations:
+          summary: Reminders of {{ $labels.name }} hang or keep failing ({{ $labels.kind }}).
+          action: "`quorate status` names a key. Mend the cause, or use `quorate cancel-reminder`."
+      - alert: QuorateProgramsDisagree
+        expr: sum by (name, kind) (quorate_actor_problems{kind=~"schema_mismatch|unknown_message"}) > 0
+        for: 3m
+        annotations:
+          summary: Callers of {{ $labels.name }} have other methods or types than its nodes ({{ $labels.kind }}).
+          action: "`quorate status` names the method. Finish the deploy, or take it back."
       - alert: QuorateMailboxFull
         # A rate needs two samples in its range. One burst is over before `for` is.
         expr: sum by (actor, instance) (rate(quorate_mailbox_full_total[4m])) > 0

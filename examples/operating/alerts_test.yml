@@ -17,6 +17,17 @@ tests:
       # One burst, and later a mailbox that stays full.
       - series: quorate_mailbox_full_total{actor="shop::Cart", instance="a"}
         values: 0x5 3x14 3+10x50
+      - series: quorate_actor_problems{name="global/carts", kind="blocked", instance="a"}
+        values: 0x20 1x20
+      # One failed start, and later a deploy after which no key starts.
+      - series: quorate_actor_problems{name="global/carts", kind="start_fails", instance="a"}
+        values: 0 1 1 0x40
+      - series: quorate_actor_problems{name="global/carts", kind="unknown_state", instance="b"}
+        values: 0x20 64x20
+      - series: quorate_actor_problems{name="global/carts", kind="reminder_late", instance="b"}
+        values: 0x20 1x20
+      - series: quorate_actor_problems{name="shop::Cart", kind="schema_mismatch", instance="a"}
+        values: 0x20 1x20
       - series: quorate_replica_stopped{instance="c"}
         values: 0x50 1x20
       - series: quorate_replica_disk_used_ratio{instance="c"}
@@ -42,6 +53,42 @@ tests:
             exp_annotations:
               summary: No node runs global/billing, or 1 of its shards.
               action: "`quorate status` says what keeps it from starting."
+      - eval_time: 2m
+        alertname: QuorateActorBlocked
+      - eval_time: 30m
+        alertname: QuorateActorBlocked
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: A handler of global/carts does not yield, and its shard cannot move.
+              action: "`quorate status` names the key and the node. Kill that node if the handler never returns."
+      - eval_time: 2m
+        alertname: QuorateActorsFail
+      - eval_time: 30m
+        alertname: QuorateActorsFail
+        exp_alerts:
+          - exp_labels: { name: global/carts, kind: unknown_state }
+            exp_annotations:
+              summary: Actors of global/carts do not start or keep failing (unknown_state).
+              action: "`quorate status` names a key and the cause. After a deploy, consider the way back."
+      - eval_time: 2m
+        alertname: QuorateRemindersStuck
+      - eval_time: 30m
+        alertname: QuorateRemindersStuck
+        exp_alerts:
+          - exp_labels: { name: global/carts, kind: reminder_late }
+            exp_annotations:
+              summary: Reminders of global/carts hang or keep failing (reminder_late).
+              action: "`quorate status` names a key. Mend the cause, or use `quorate cancel-reminder`."
+      - eval_time: 2m
+        alertname: QuorateProgramsDisagree
+      - eval_time: 30m
+        alertname: QuorateProgramsDisagree
+        exp_alerts:
+          - exp_labels: { name: "shop::Cart", kind: schema_mismatch }
+            exp_annotations:
+              summary: Callers of shop::Cart have other methods or types than its nodes (schema_mismatch).
+              action: "`quorate status` names the method. Finish the deploy, or take it back."
       - eval_time: 8m
         alertname: QuorateMailboxFull
       - eval_time: 40m

@@ -140,7 +140,7 @@ impl<A: Actor> Context<A> {
 
     /// Returns the key of a keyed actor, or of a child of a cluster supervisor. `None` for others.
     pub fn key(&self) -> Option<&str> {
-        self.cell.header.lease()?.log.as_deref()?.key.as_deref()
+        self.cell.header.lease()?.key()
     }
 
     /// Returns the system of this actor.

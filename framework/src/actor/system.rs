@@ -4,10 +4,11 @@
 //! [`crate::remote`] connects it.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::task::Poll;
 
 use tokio::sync::oneshot;
@@ -33,6 +34,10 @@ tokio::task_local! {
     static RECEIVER: System;
 }
 
+/// A type of actor, and its method that another node has sent with other types. The method is
+/// `None` if the type has no such method.
+type RefusedMethod = (&'static str, Option<&'static str>);
+
 /// The actors of one node, under one root supervisor.
 ///
 /// A clone is cheap and stands for the same system. Dropping all clones stops no actor: call
@@ -52,6 +57,8 @@ struct Inner {
     /// The `NodeTable`, a type that only `remote` knows.
     node_table: Box<dyn Any + Send + Sync>,
     has_peers: AtomicBool,
+    /// Has at most an entry for each method of the program, and one for each type of actor.
+    refused_methods: Mutex<BTreeSet<RefusedMethod>>,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
 }
@@ -76,6 +83,7 @@ impl System {
             root,
             node_table,
             has_peers: AtomicBool::new(false),
+            refused_methods: Mutex::default(),
             owner: OnceLock::new(),
         }))
     }
@@ -166,6 +174,23 @@ impl System {
     #[doc(hidden)]
     pub fn owning_cluster<T: Any + Send + Sync>(&self) -> Option<Arc<T>> {
         self.0.owner.get()?.upgrade()?.downcast().ok()
+    }
+
+    /// Returns the methods that this system has refused since the last call, because the program of
+    /// another node has other methods or types.
+    #[doc(hidden)]
+    pub fn take_refused_methods(&self) -> BTreeSet<RefusedMethod> {
+        std::mem::take(&mut self.refused_methods())
+    }
+
+    #[cold]
+    pub(crate) fn note_refused(&self, method: RefusedMethod) {
+        self.refused_methods().insert(method);
+    }
+
+    fn refused_methods(&self) -> MutexGuard<'_, BTreeSet<RefusedMethod>> {
+        let methods = self.0.refused_methods.lock();
+        methods.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are

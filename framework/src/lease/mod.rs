@@ -171,6 +171,11 @@ impl Lease {
         Some(Running(&self.running))
     }
 
+    /// Returns the key of an actor that [shares](Self::shared) this lease with others.
+    pub(crate) fn key(&self) -> Option<&str> {
+        self.log.as_deref()?.key.as_deref()
+    }
+
     pub(crate) fn is_valid(&self) -> bool {
         self.validity.is_valid()
     }

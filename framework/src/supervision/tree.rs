@@ -10,6 +10,7 @@ use std::sync::Arc;
 use super::client::SupervisorClient;
 use crate::actor::child::ChildKind;
 use crate::header::exit::ExitReason;
+use crate::lease::Lease;
 use crate::supervision::child_info::{ChildInfo, ChildStatus, ListedChild};
 use crate::supervision::request::SupervisorRequest;
 use crate::supervision::root::Root;
@@ -31,6 +32,8 @@ pub struct Tree {
 pub struct TreeNode {
     /// Its id, type and status, as its supervisor sees them.
     pub info: ChildInfo,
+    /// Its [key](crate::Context::key), if it is one of many actors with one name.
+    pub key: Option<Arc<str>>,
     /// The number of its starts after the first.
     pub restarts: u64,
     /// The exit reason of its last incarnation, if one has ended.
@@ -81,6 +84,7 @@ fn nodes_of(listed: Vec<ListedChild>) -> Pin<Box<dyn Future<Output = Vec<TreeNod
             let starts = life.incarnation() - u64::from(life.is_dormant());
             nodes.push(TreeNode {
                 info,
+                key: header.lease().and_then(Lease::key).map(Arc::from),
                 restarts: starts.saturating_sub(1),
                 last_exit: header.last_exit(),
                 mailbox: child
@@ -139,6 +143,9 @@ impl fmt::Display for TreeNode {
             ChildStatus::Dormant => "dormant",
         };
         write!(f, "{id} [{actor}] {status}")?;
+        if let Some(key) = &self.key {
+            write!(f, ", key {key:?}")?;
+        }
         if *kind == ChildKind::Supervisor {
             f.write_str(", a supervisor")?;
         }

@@ -2,6 +2,7 @@
 
 use quorate::prelude::*;
 
+use crate::hosting::KeyAction;
 use crate::id::SingletonScope;
 
 use super::node::{AdminNode, AdminReply, json, metrics};
@@ -148,6 +149,19 @@ impl Inspector {
             reply,
             |node| async move { node.set_scope(&name, scope).await },
         );
+    }
+
+    /// Carries out an action on one key. Returns the name with its scope.
+    pub(crate) fn act_on_key(
+        &mut self,
+        name: String,
+        key: String,
+        action: KeyAction,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        self.answer(reply, |node| async move {
+            node.act_on_key(&name, &key, action).await
+        });
     }
 
     /// Answers from a task, so that no question waits for another one.

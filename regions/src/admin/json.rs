@@ -105,6 +105,8 @@ pub(crate) struct JsonTree {
 pub(crate) struct JsonActor {
     pub(crate) id: String,
     pub(crate) actor: String,
+    /// The key of a keyed actor, or the id of a cluster supervisor's child.
+    pub(crate) key: Option<String>,
     pub(crate) supervises: bool,
     pub(crate) status: String,
     pub(crate) restarts: u64,

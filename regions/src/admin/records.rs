@@ -5,13 +5,14 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::hosting::{KeyCursor, NameUsage, NamedRecords, ReadError, stored};
+use crate::hosting::{KeyAction, KeyCursor, NameUsage, NamedRecords, ReadError, stored};
 use crate::id::name_of;
 use crate::records::WallTime;
+use crate::report::printable;
 use crate::store::DiskRoom;
 
 use super::names;
-use super::node::{AdminNode, AdminReply, NO_ANSWER, NOT_FOUND, json};
+use super::node::{AdminNode, AdminReply, CONFLICT, NO_ANSWER, NOT_FOUND, json};
 
 /// Time limit for each question behind the amounts. A silent node must not delay the status.
 const USAGE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -156,6 +157,14 @@ impl AdminNode {
             }
         });
         json(&found)
+    }
+
+    /// Carries out an action on one key. Returns the name with its scope.
+    pub(super) async fn act_on_key(&self, name: &str, key: &str, action: KeyAction) -> AdminReply {
+        let records = self.records_of(name)?;
+        let acted = records.act(key, action).await;
+        acted.map_err(|why| (CONFLICT, printable(&why)))?;
+        Ok(full_name(records))
     }
 
     /// Finds the keyed actors or the cluster supervisor that an operator has named.

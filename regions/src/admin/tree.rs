@@ -3,12 +3,14 @@
 use std::cmp::Reverse;
 
 use quorate::supervision::{ChildKind, ChildStatus};
-use quorate::{Tree, TreeNode};
+use quorate::{Actor as _, Tree, TreeNode};
+
+use crate::hosting::Shard;
 
 use super::json::{JsonActor, JsonMailbox, JsonTree};
 
 /// The most children of one supervisor that are shown: those with the fullest mailboxes and the
-/// most restarts.
+/// most restarts. The many actors of shards come last, or they would leave no room for keys.
 const CHILDREN_MAX: usize = 100;
 
 pub(super) fn json(tree: Tree) -> JsonTree {
@@ -21,7 +23,8 @@ fn shown(mut nodes: Vec<TreeNode>) -> (Vec<JsonActor>, usize) {
     let more = nodes.len().saturating_sub(CHILDREN_MAX);
     if more > 0 {
         let waiting = |node: &TreeNode| node.mailbox.map_or(0, |mailbox| mailbox.waiting);
-        nodes.sort_by_key(|node| Reverse((waiting(node), node.restarts)));
+        let is_shard = |node: &TreeNode| node.info.actor == Shard::NAME;
+        nodes.sort_by_key(|node| (Reverse((waiting(node), node.restarts)), is_shard(node)));
         nodes.truncate(CHILDREN_MAX);
     }
     (nodes.into_iter().map(json_actor).collect(), more)
@@ -40,6 +43,7 @@ fn json_actor(node: TreeNode) -> JsonActor {
     JsonActor {
         id: node.info.id.to_string(),
         actor: node.info.actor.to_owned(),
+        key: node.key.as_deref().map(str::to_owned),
         supervises: node.info.kind == ChildKind::Supervisor,
         status: status.to_owned(),
         restarts: node.restarts,

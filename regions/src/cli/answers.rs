@@ -7,6 +7,7 @@ use super::Exit;
 use super::print::Printer;
 use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
 use crate::id::SHARD_SUFFIX;
+use crate::report::printable;
 
 pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     let wanted = status.singletons.iter().filter(|it| !it.home.is_empty());
@@ -98,6 +99,7 @@ pub(super) fn tree(printer: &mut Printer<'_>, tree: &JsonTree) -> Exit {
 fn branch(printer: &mut Printer<'_>, actors: &[JsonActor], more: usize, indent: &str) {
     for actor in actors {
         let mut facts = vec![actor.status.clone()];
+        facts.extend(actor.key.as_ref().map(|key| format!("key {key:?}")));
         if let Some(mailbox) = actor.mailbox.as_ref().filter(|it| it.waiting > 0) {
             facts.push(format!("mailbox {}/{}", mailbox.waiting, mailbox.bound));
         }
@@ -106,7 +108,7 @@ fn branch(printer: &mut Printer<'_>, actors: &[JsonActor], more: usize, indent: 
         }
         let exit = actor.last_exit.as_ref();
         facts.extend(exit.map(|exit| format!("last incarnation {exit}")));
-        let (id, kind, facts) = (&actor.id, &actor.actor, facts.join(", "));
+        let (id, kind, facts) = (&actor.id, &actor.actor, printable(&facts.join(", ")));
         printer.line(format_args!("{indent}{id} [{kind}] {facts}"));
         branch(printer, &actor.children, actor.more, &format!("{indent}  "));
     }

@@ -103,6 +103,32 @@ pub(super) enum Question {
         /// The key, or the id of a child
         key: String,
     },
+    /// Stop the actor of one key, and start it from its saved state
+    Restart {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The key, or the id of a child
+        key: String,
+    },
+    /// Remove a reminder of one key; a running actor is stopped for that
+    CancelReminder {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The key, or the id of a child
+        key: String,
+        /// The name of the reminder, as `quorate state` shows it
+        reminder: String,
+    },
+    /// End the actor of one key, and delete all that it has saved; asks first
+    Forget {
+        /// The name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The key, or the id of a child
+        key: String,
+        /// Do not ask
+        #[arg(long)]
+        yes: bool,
+    },
     /// Move the records of a name to another store, while calls go on
     MoveRecords {
         /// The name of keyed actors or of a cluster supervisor

@@ -11,12 +11,13 @@ use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::move_records;
 use super::print::Printer;
-use super::{records, regions};
+use super::{keys, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful,
     no_answer,
 };
+use crate::hosting::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
 
@@ -92,6 +93,23 @@ async fn answer(
             });
             records::state(printer, read(&record.await?)?)
         }
+        Question::Restart { name, key } => {
+            act_on_key(client, region, printer, (&name, &key), KeyAction::Restart).await?
+        }
+        Question::CancelReminder {
+            name,
+            key,
+            reminder,
+        } => {
+            let action = KeyAction::CancelReminder(reminder);
+            act_on_key(client, region, printer, (&name, &key), action).await?
+        }
+        Question::Forget { name, key, yes } => {
+            if !yes {
+                keys::confirm_deletion(printer, &name, &key)?;
+            }
+            act_on_key(client, region, printer, (&name, &key), KeyAction::Forget).await?
+        }
         Question::Tree { node } => {
             let node = inspector_of(client, &node).await?;
             tree(printer, &read(&text(node.tree().await)?)?)
@@ -166,6 +184,26 @@ async fn answer(
             history(printer, &read::<Vec<_>>(&moves.await?)?)
         }
     })
+}
+
+async fn act_on_key(
+    client: &Client,
+    region: &str,
+    printer: &mut Printer<'_>,
+    (name, key): (&str, &str),
+    action: KeyAction,
+) -> Result<Exit, String> {
+    let first = any_inspector(client, region).await?;
+    let acted = ask_about_name(client, first, |node| {
+        let (name, key, action) = (name.to_owned(), key.to_owned(), action.clone());
+        async move {
+            node.act_on_key(name, key, action)
+                .timeout(SLOW_ANSWER_TIMEOUT)
+                .await
+        }
+    });
+    let name = with_progress(printer, acted).await?;
+    Ok(done(printer, keys::outcome(&name, key, &action)))
 }
 
 /// Follows a change. Looks for a node each time, and prefers one whose region stays as it is.

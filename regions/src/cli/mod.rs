@@ -8,6 +8,7 @@
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
+//! - `keys`: the commands that act on one key.
 //! - `regions`: follows the addition and the removal of regions.
 //! - `print`: tables and colours, on a terminal.
 
@@ -16,6 +17,7 @@ mod arguments;
 mod check;
 mod cluster;
 mod discover;
+mod keys;
 mod move_records;
 mod print;
 mod records;

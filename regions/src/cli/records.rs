@@ -7,6 +7,7 @@ use super::Exit;
 use super::print::Printer;
 use crate::admin::{JsonRecord, JsonRecords};
 use crate::records::WallTime;
+use crate::report::printable;
 
 /// The bytes in one line of a dump.
 const LINE_BYTES: usize = 16;
@@ -123,18 +124,6 @@ fn dump(printer: &mut Printer<'_>, label: &str, bytes: &[u8]) {
         let (offset, width) = (number * LINE_BYTES, 3 * LINE_BYTES);
         printer.line(format_args!("{offset:08x}  {hex:width$} |{text}|"));
     }
-}
-
-/// Escapes control characters. Keys come from the program's users, and must not steer a terminal.
-fn printable(text: &str) -> String {
-    let escape = |it: char| {
-        if it.is_control() {
-            it.escape_default().to_string()
-        } else {
-            it.to_string()
-        }
-    };
-    text.chars().map(escape).collect()
 }
 
 fn time(millis: u64) -> String {

@@ -1,10 +1,10 @@
 //! `quorate add-region` and `quorate remove-region`: repeats the request until the change is over.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead as _};
 use std::time::{Duration, Instant};
 
 use super::Exit;
+use super::keys::typed_line;
 use super::print::Printer;
 use crate::Config;
 use crate::admin::{ChangeOrder, ChangeProgress, ChangeStage};
@@ -73,8 +73,7 @@ fn confirm_loss(printer: &mut Printer<'_>, region: &RegionName) -> Result<(), St
     printer.line(format_args!(
         "If {region} still runs, and is told the same of this side, there will be two clusters. Type its name to confirm that it is lost for good:"
     ));
-    let typed = io::stdin().lock().lines().next().and_then(Result::ok);
-    let is_confirmed = typed.is_some_and(|it| it.trim() == region.as_str());
+    let is_confirmed = typed_line().is_some_and(|it| it == region.as_str());
     is_confirmed
         .then_some(())
         .ok_or_else(|| format!("refused: the loss of {region} was not confirmed; nothing changed"))

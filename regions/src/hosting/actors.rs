@@ -200,6 +200,7 @@ impl<A: Actor> ShardActors<A> {
             Entry::Occupied(running) => return Ok(running.get().clone()),
             Entry::Vacant(entry) => entry,
         };
+        let is_restarted = spec.policy().restart != Restart::Temporary;
         let stop = StopState::new(spec.policy().shutdown);
         let (actor, starting) = self.system.begin_spawn(spec)?;
         let (report, started) = watch::channel(None);
@@ -222,9 +223,19 @@ impl<A: Actor> ShardActors<A> {
                 result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
             let has_started = result.is_ok();
             actors.data.count_start(has_started);
+            let problems = &actors.data.store.problems;
+            problems.note_start(&key, &result);
             report.send_replace(Some(result));
-            ActorRef::gone(&actor).await;
-            actors.known().actors.remove(&key);
+            let reason = ActorRef::gone(&actor).await;
+            if has_started && is_restarted {
+                problems.note_crash(&key, &reason);
+            }
+            {
+                // Under the lock, or this could undo the notes of the key's next actor.
+                let mut known = actors.known();
+                problems.table().note_end(&key);
+                known.actors.remove(&key);
+            }
             store.release();
             // A start that always fails must not cause the next one at once.
             if let Some(due) = store.due().borrow().filter(|_| has_started) {

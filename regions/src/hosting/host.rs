@@ -242,6 +242,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
 
     fn stop_for_move(self: Arc<Self>, _: bool) -> Task<Result<(), Obstacle>> {
         let local = self.local();
+        self.stops.send_replace(());
         self.redirector.clear();
         Box::pin(async move {
             match local {

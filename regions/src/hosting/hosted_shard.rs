@@ -145,7 +145,11 @@ impl SingletonHost for HostedShard {
             // The shard's own actor answers until the actors of the keys have ended.
             let stopped = Arc::clone(&held).wind_down(may_stay).await;
             if stopped.is_err() {
-                let (name, shard, keys) = (self.name.name, self.number, held.blocking_keys());
+                let (name, shard, keys) = (
+                    self.name.name,
+                    self.number,
+                    held.data().gate.blocking_keys(),
+                );
                 tracing::debug!(name, shard, ?keys, "actors keep their shard from moving");
             }
             // The lock keeps a later lease from starting, whose actor must not be stopped.

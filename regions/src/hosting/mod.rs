@@ -9,6 +9,7 @@
 //! - `saved`: the records of a shard, and their moves between stores.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `start_notes`: delays a singleton or a child whose start has taken the process down.
+//! - `problems`: the keys that hang or fail, for the status; `key_action` mends one.
 //! - `readers`: keeps shards on nodes that can read them; `shapes` tells which nodes can.
 
 mod actors;
@@ -18,10 +19,12 @@ mod client;
 mod gate;
 mod host;
 mod hosted_shard;
+mod key_action;
 mod keyed;
 mod lease;
 mod limits;
 mod name;
+mod problems;
 mod readers;
 mod saved;
 mod shapes;
@@ -36,8 +39,10 @@ pub use client::{ForgetError, KeyCursor, ReadError};
 pub(crate) use client::{NamedRecords, ask};
 pub(crate) use host::{HostedSingleton, Obstacle, START_MAX, SingletonHost};
 pub(crate) use hosted_shard::HostedShard;
+pub(crate) use key_action::KeyAction;
 pub(crate) use keyed::{KeyedFactory, MakeSpec, too_long};
 pub(crate) use name::{HostedName, NodeStores};
+pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub(crate) use saved::{ShapedBytes, stored};
 pub use shapes::Shapes;
 pub(crate) use shard::{KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory};

@@ -17,6 +17,7 @@ use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
 
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
+use super::problems::LeaseProblems;
 use super::saved::{Marker, MoveStage, ShardBackend, ShardRecords, first_end};
 use super::shapes::Shapes;
 use super::shard::ShardFactory;
@@ -48,7 +49,7 @@ pub(crate) struct HostedName {
     /// The records of the last lease of each shard.
     held: Mutex<BTreeMap<usize, Weak<ShardRecords>>>,
     /// Whether the log has the present problem of each kind.
-    logged: [AtomicBool; 4],
+    logged: [AtomicBool; 2],
 }
 
 impl HostedName {
@@ -90,6 +91,7 @@ impl HostedName {
             name: Arc::clone(self),
             shard: self.shards[number].clone(),
             clock: store.clock.clone(),
+            problems: Arc::clone(&store.problems),
             lease,
             actors,
         });
@@ -146,13 +148,9 @@ impl HostedName {
         };
         let mut hosted = self.shards.iter().filter(|_| self.can_host);
         let failure = held.iter().find_map(|it| it.failure());
-        let stuck = held.iter().find_map(|it| it.stuck_reminder());
-        let large = held.iter().find_map(|it| it.large_key());
         let problems = [
             hosted.find_map(|shard| self.refusal(&self.marker(shard)?)),
             failure.map(|why| format!("the records of {name} cannot be opened or moved, and this node tries again: {why}")),
-            stuck.map(|(key, why)| format!("{name} cannot deliver a reminder, which is kept: {why} (key {key:?})")),
-            large.map(|key| format!("a key of {name} has saved more than 80 % of 1 MiB, and saves beyond that are refused; save less (key {key:?})")),
         ];
         for (problem, logged) in problems.iter().zip(&self.logged) {
             if !logged.swap(problem.is_some(), Ordering::Relaxed)
@@ -199,6 +197,7 @@ struct NodeBackend {
     name: Arc<HostedName>,
     shard: ResourceId,
     clock: RegionsClock,
+    problems: Arc<LeaseProblems>,
     lease: ShardLease,
     actors: Arc<dyn ShardFactory>,
 }
@@ -273,6 +272,10 @@ impl ShardBackend for NodeBackend {
 
     fn view(&self, key: &str, record: &Record) -> Option<String> {
         self.actors.view(key, record)
+    }
+
+    fn problems(&self) -> &LeaseProblems {
+        &self.problems
     }
 
     fn is_lease_valid(&self) -> bool {

@@ -19,6 +19,8 @@ use quorate::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
+use crate::report::ActorProblem;
+
 use super::gate::Gate;
 use super::saved::ShardRecords;
 use super::shapes::Shapes;
@@ -134,8 +136,14 @@ impl ShardData {
         if let Ok(Some(record)) = self.records.load(key).await.map(|it| it.record) {
             wanted = Shapes::of_record(&record);
         }
+        let is_unknown = !self.readable.contains(&wanted);
         wanted.arguments.extend(arguments);
-        !self.readable.contains(&wanted) && self.move_to_reader(wanted).await
+        let moves = !self.readable.contains(&wanted) && self.move_to_reader(wanted).await;
+        if is_unknown && !moves {
+            let problems = &mut self.store.problems.table();
+            problems.set(ActorProblem::UnknownState, key, Some(String::new()));
+        }
+        moves
     }
 
     /// Counts the start of an actor. While all starts fail, tells the manager ever more seldom.

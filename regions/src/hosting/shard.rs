@@ -22,6 +22,7 @@ use crate::records::Record;
 use super::children::ChildEntry;
 use super::gate::Caller;
 use super::host::Obstacle;
+use super::key_action::KeyAction;
 use super::lease::ShardLease;
 use super::name::HostedName;
 use super::readers::ShardData;
@@ -128,6 +129,9 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
         Box::pin(async move { Err(Refused::NotStarted(why.to_owned())) })
     }
 
+    /// Carries out an operator's action on a key.
+    fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>>;
+
     /// Adds a child to the list, and starts it.
     fn start_child(
         self: Arc<Self>,
@@ -161,12 +165,6 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
 
     /// Ends all actors at once, because their lease has ended.
     fn expire_lease(&self);
-
-    /// Returns the keys, or the ids of children, whose actor was told to stop, has overrun its
-    /// time, and has not ended. It never waits.
-    fn blocking_keys(&self) -> Vec<String> {
-        self.data().gate.blocking_keys()
-    }
 
     /// Stops all actors for a planned move, and serves calls meanwhile. See
     /// [`ShardActors::wind_down`](super::actors::ShardActors::wind_down).
@@ -296,6 +294,16 @@ impl Shard {
     /// See [`HeldShard::forget`].
     pub(crate) fn forget(&mut self, key: String, reply: ReplyPort<Result<(), Refused>>) {
         self.answer(Arc::clone(&self.held).forget(key), reply);
+    }
+
+    /// See [`HeldShard::act`].
+    pub(crate) fn act(
+        &mut self,
+        key: String,
+        action: KeyAction,
+        reply: ReplyPort<Result<(), Refused>>,
+    ) {
+        self.answer(Arc::clone(&self.held).act(key, action), reply);
     }
 
     /// Returns the record of a key, if it has one.

@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 use crate::os::clock::ValidityCell;
 use crate::storage::RegionsClock;
 
+use super::problems::LeaseProblems;
 use super::shapes::Shapes;
 use super::start_notes::StartNotes;
 
@@ -33,6 +34,7 @@ pub(crate) struct LeaseStore {
     pub(super) starts: Arc<StartNotes>,
     /// The time at which the lease began.
     began: SystemTime,
+    pub(super) problems: Arc<LeaseProblems>,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -41,6 +43,7 @@ impl LeaseStore {
         cell: Arc<ValidityCell>,
         clock: RegionsClock,
         starts: Arc<StartNotes>,
+        problems: Arc<LeaseProblems>,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -48,6 +51,7 @@ impl LeaseStore {
             began: clock.guess().into(),
             clock,
             starts,
+            problems,
             send: Box::new(send),
         }
     }
@@ -77,10 +81,17 @@ impl LeaseStore {
 
 impl StateStore for LeaseStore {
     fn load(&self) -> Storing<Option<StoredState>> {
-        self.ask(StoreRequest::Load, Err(SaveError::InDoubt))
+        let loaded = self.ask(StoreRequest::Load, Err(SaveError::InDoubt));
+        let problems = Arc::clone(&self.problems);
+        Box::pin(async move {
+            let state = loaded.await?;
+            problems.note_singleton(state.as_ref());
+            Ok(state)
+        })
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        self.problems.note_singleton(state.as_ref());
         let save = |done| StoreRequest::Save(state, done);
         self.ask(save, Err(SaveError::InDoubt))
     }

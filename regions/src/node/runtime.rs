@@ -292,8 +292,9 @@ impl NodeRuntime {
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
         let sessions = Arc::clone(&self.app_sessions);
-        let starts = Arc::clone(&self.starts);
-        let mut actors = HostedActors::new(sessions, self.clock.clone(), starts, sender.clone());
+        let (app, starts) = (self.app.clone(), Arc::clone(&self.starts));
+        let mut actors =
+            HostedActors::new(app, sessions, self.clock.clone(), starts, sender.clone());
         let own = NodeFacts {
             process: self.process,
             name: MemberName {

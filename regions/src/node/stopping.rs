@@ -18,7 +18,7 @@ use tokio::sync::watch;
 /// May be dropped at any time, and awaited again after it has completed.
 #[must_use = "a server that does not wait for this is dropped with its requests"]
 pub struct Stopping {
-    is_stopping: watch::Receiver<bool>,
+    has_begun: watch::Receiver<bool>,
     guards: watch::Sender<()>,
     waiting: Option<Pin<Box<dyn Future<Output = ()> + Send + Sync>>>,
 }
@@ -43,9 +43,9 @@ impl Future for Stopping {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let this = &mut *self;
         let waiting = this.waiting.get_or_insert_with(|| {
-            let mut is_stopping = this.is_stopping.clone();
+            let mut has_begun = this.has_begun.clone();
             // An error means that the node was dropped.
-            Box::pin(async move { drop(is_stopping.wait_for(|it| *it).await) })
+            Box::pin(async move { drop(has_begun.wait_for(|it| *it).await) })
         });
         ready!(waiting.as_mut().poll(cx));
         this.waiting = None;
@@ -56,7 +56,7 @@ impl Future for Stopping {
 impl Clone for Stopping {
     fn clone(&self) -> Self {
         Self {
-            is_stopping: self.is_stopping.clone(),
+            has_begun: self.has_begun.clone(),
             guards: self.guards.clone(),
             waiting: None,
         }
@@ -80,7 +80,7 @@ pub struct WorkGuard {
 /// The node's side of all its [`Stopping`]s.
 #[derive(Default)]
 pub(super) struct StopNotice {
-    is_stopping: watch::Sender<bool>,
+    has_begun: watch::Sender<bool>,
     /// Each receiver is a guard.
     guards: watch::Sender<()>,
 }
@@ -88,14 +88,14 @@ pub(super) struct StopNotice {
 impl StopNotice {
     pub(super) fn subscribe(&self) -> Stopping {
         Stopping {
-            is_stopping: self.is_stopping.subscribe(),
+            has_begun: self.has_begun.subscribe(),
             guards: self.guards.clone(),
             waiting: None,
         }
     }
 
     pub(super) fn send(&self) {
-        self.is_stopping.send_replace(true);
+        self.has_begun.send_replace(true);
     }
 
     pub(super) fn guards(&self) -> usize {

@@ -8,6 +8,7 @@ use ::metrics::{counter, describe_counter, describe_gauge, describe_histogram, g
 
 use crate::id::{RegionName, ResourceId, name_of};
 
+use super::actor_problems::ActorProblem;
 use super::history::MoveCause;
 
 const REQUEST: &str = "quorate_region_request_seconds";
@@ -15,6 +16,7 @@ const SILENCE: &str = "quorate_region_silence_total";
 const EXPIRED: &str = "quorate_leases_expired_total";
 const MOVES: &str = "quorate_moves_total";
 const CERTIFICATE: &str = "quorate_certificate_valid_seconds";
+const ACTOR_PROBLEMS: &str = "quorate_actor_problems";
 
 /// Gives the recorder a text for each metric.
 fn describe() {
@@ -27,6 +29,10 @@ fn describe() {
         "Requests about leases that a region did not answer in time."
     );
     describe_gauge!(CERTIFICATE, "Time until this node's certificate expires.");
+    describe_gauge!(
+        ACTOR_PROBLEMS,
+        "Keys or methods of this name that have this kind of problem on this node."
+    );
     describe_counter!(EXPIRED, "Leases that this node did not renew in time.");
     describe_counter!(
         MOVES,
@@ -53,6 +59,11 @@ pub(crate) fn register<'a>(
 
 pub(crate) fn certificate_is_valid_for(time: Duration) {
     gauge!(CERTIFICATE).set(time);
+}
+
+/// Sets the number of a name's keys, or of a type's methods, that have one kind of problem.
+pub(super) fn actor_problems(name: &str, kind: ActorProblem, count: usize) {
+    gauge!(ACTOR_PROBLEMS, "name" => name.to_owned(), "kind" => kind.label()).set(count as f64);
 }
 
 /// Records the time after which a region has answered; `None` for no answer in time.

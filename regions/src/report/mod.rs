@@ -1,11 +1,13 @@
 //! Tells operators and programs how the cluster is. Pure code: nothing here changes the cluster.
 //!
 //! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
+//! - `actor_problems`: the keys that need an operator; `problem_report` words and logs them.
 //! - `view`: the events between two views; `trust`: problems with certificates.
 //! - `history`: the moves of each singleton, and why it moved; `hand_off` has the result of one.
 //! - `loss`, `may_stop`: the harm of losing a region, another node, or this node.
 //! - `metrics`, `shard_log`, `lateness`: numbers for the program's recorder, and lines for its log.
 
+mod actor_problems;
 mod hand_off;
 mod history;
 mod lateness;
@@ -15,6 +17,7 @@ mod loss;
 mod may_stop;
 pub(crate) mod metrics;
 mod note;
+mod problem_report;
 mod problems;
 mod regions;
 mod shard_log;
@@ -22,6 +25,7 @@ mod status;
 mod trust;
 mod view;
 
+pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
 pub use hand_off::{HandOffError, HandOffTarget, HandedOff};
 pub(crate) use history::{History, NewHolder};
 pub use history::{MOVES_MAX, Move, MoveCause};
@@ -32,6 +36,9 @@ pub(crate) use loss::{parse_loss, problems_after};
 #[cfg(feature = "admin")]
 pub(crate) use may_stop::{last_home, losses_by_a_stop};
 pub(crate) use note::{MemberNote, other_settings};
+#[cfg(feature = "admin")]
+pub(crate) use problem_report::printable;
+pub(crate) use problem_report::{ProblemReport, Subject};
 pub(crate) use regions::{RegionTable, RegionTables};
 pub(crate) use shard_log::{ShardEvent, ShardLog};
 pub use status::{HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};

@@ -14,9 +14,9 @@ const NAMED_MAX: usize = 3;
 
 impl Status {
     /// Returns a sentence for each thing that needs an operator: regions that do not answer, wrong
-    /// DNS names, full disks, a node with another file, singletons without a holder, and a cluster
-    /// that would not [survive](crate::config::ClusterConfig::survive) what it must. Empty for a
-    /// healthy cluster.
+    /// DNS names, full disks, a node with another file, singletons without a holder, keys that
+    /// hang or fail, and a cluster that would not [survive](crate::config::ClusterConfig::survive)
+    /// what it must. Empty for a healthy cluster.
     pub fn problems(&self) -> Vec<String> {
         let regions = self.regions.iter().flat_map(region_problems);
         // Several nodes often have the same one, such as a wrong DNS name.

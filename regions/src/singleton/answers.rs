@@ -171,8 +171,7 @@ impl<'a> Answers<'a> {
             });
         }
         let full = self.saves.nearly_full(self.around);
-        let stuck = self.saves.stuck_reminders();
-        overdue.into_values().chain(full).chain(stuck).collect()
+        overdue.into_values().chain(full).collect()
     }
 
     /// Returns a search for each singleton that this node can run and that is not retired. If the

@@ -52,7 +52,6 @@ struct Summary {
     /// The shape of the actor's own state, and that of the packed form if there are reminders.
     shapes: BTreeSet<u64>,
     bytes: usize,
-    stuck_reminder: Option<String>,
 }
 
 /// The progress of the next instance's start state.
@@ -261,17 +260,6 @@ impl Saves {
         sentences.collect()
     }
 
-    /// Returns a sentence for each singleton that cannot read one of its reminders.
-    pub(super) fn stuck_reminders(&self) -> impl Iterator<Item = String> {
-        self.states.iter().filter_map(|(resource, state)| {
-            let (name, reminder) = (name_of(resource), state.last.stuck_reminder.as_ref()?);
-            Some(format!(
-                "{name} cannot read {reminder}, and keeps it; bring the method back, or give it \
-                 `#[reminded(from = OldArguments)]`"
-            ))
-        })
-    }
-
     fn is_unsaved(&self, resource: &ResourceId, epoch: Epoch) -> bool {
         self.unsaved
             .get(resource)
@@ -318,7 +306,6 @@ impl Summary {
                 .chain([state.shape])
                 .collect(),
             bytes: state.bytes.len(),
-            stuck_reminder: state.stuck_reminders().pop(),
         })
     }
 }

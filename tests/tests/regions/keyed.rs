@@ -257,7 +257,7 @@ async fn a_record_is_a_problem_while_it_is_nearly_full() {
         .await;
         until("the status follows the size of the record", async || {
             let problems = node.cluster().status().await?.problems().join("\n");
-            (problems.contains("a key of carts has saved") == is_problem).then_some(())
+            (problems.contains("\"a\" of global/carts saved more") == is_problem).then_some(())
         })
         .await;
     }

@@ -2,6 +2,7 @@
 
 mod certificates;
 mod changes;
+mod keys;
 mod records;
 mod regions;
 mod reports;

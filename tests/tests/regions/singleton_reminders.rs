@@ -103,9 +103,9 @@ async fn an_unreadable_reminder_is_in_the_status_until_a_program_reads_it() {
     node.restart_with(mute).await.unwrap();
     let is_listed = async || {
         let problems = node.cluster().status().await.unwrap().problems();
-        problems
-            .iter()
-            .any(|it| it.contains("global cannot read the reminder \"24\""))
+        problems.iter().any(|it| {
+            it.contains("global cannot deliver a reminder, which is kept: the reminder \"24\"")
+        })
     };
     until("the problem", async || is_listed().await.then_some(())).await;
 

@@ -23,8 +23,12 @@ impl<A: Actor> ActorCell<A> {
         has_room: bool,
     ) -> Result<&'static IncomingMethod<A>, Refusal> {
         let wire = A::WIRE.ok_or(Refusal::UnknownMessage)?;
-        let method = wire.method(head.id).ok_or(Refusal::UnknownMessage)?;
+        let Some(method) = wire.method(head.id) else {
+            self.system().note_refused((A::NAME, None));
+            return Err(Refusal::UnknownMessage);
+        };
         if method.shape != head.shape {
+            self.system().note_refused((A::NAME, Some(method.name)));
             return Err(Refusal::SchemaMismatch);
         }
         match self.room() {

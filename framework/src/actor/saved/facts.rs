@@ -8,7 +8,6 @@ use super::packed::{Contents, Reminder};
 
 /// The facts about one saved reminder.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ReminderFacts {
     /// The name that the actor has given the reminder.
     pub name: String,

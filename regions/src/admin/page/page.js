@@ -192,6 +192,7 @@ function choose(name) {
 function treeList(actors, more) {
   const items = actors.map((actor) => {
     const facts = [actor.status === "running" ? null : actor.status,
+      actor.key == null ? null : `key ${JSON.stringify(actor.key)}`,
       actor.restarts ? `restarted ${plural(actor.restarts, "time", "times")}` : null,
       actor.last_exit ? `last incarnation ${actor.last_exit}` : null,
       actor.mailbox?.waiting ? `mailbox ${actor.mailbox.waiting} of ${actor.mailbox.bound}` : null].filter(Boolean);

@@ -22,12 +22,17 @@ use tokio::time::{sleep, timeout};
 use crate::hosting::gate::{Gate, Phase};
 use crate::hosting::host::Obstacle;
 use crate::hosting::shard::{Opened, Refused};
+use crate::report::ActorProblem;
 
 use super::{Running, ShardActors};
 
 /// The time after which a request or a move no longer waits for an actor without a time limit. It
 /// is shorter than the 30 s for which callers of `forget` wait.
 const STOP_PATIENCE: Duration = Duration::from_secs(20);
+/// The longest time that an operator's command gives an actor to stop, whatever its policy.
+const KILL_AFTER: Duration = Duration::from_secs(10);
+/// The time within which a killed actor ends, unless its code does not yield.
+const KILL_WAIT: Duration = Duration::from_secs(1);
 
 /// The rounds of a move. Each lists the phases that follow `Holding` while the round lasts, with
 /// the milliseconds before each.
@@ -128,6 +133,29 @@ impl<A: Actor> ShardActors<A> {
         }
     }
 
+    /// As [`stop`](Self::stop), but kills an actor whose policy would let it wait for long.
+    ///
+    /// # Errors
+    ///
+    /// A handler or a hook of the actor does not yield.
+    pub(in crate::hosting) async fn force_stop(
+        self: &Arc<Self>,
+        key: &str,
+    ) -> Result<(), NotStopped> {
+        let Some(running) = self.known().actors.get(key).cloned() else {
+            return Ok(());
+        };
+        if let Ok(Ok(())) = timeout(KILL_AFTER, self.stop(key)).await {
+            return Ok(());
+        }
+        let id = ActorRef::id(&running.actor);
+        ActorRef::kill(&running.actor);
+        timeout(KILL_WAIT, running.removed()).await.map_err(|_| {
+            self.note_blocking(key, id);
+            NotStopped
+        })
+    }
+
     /// Waits until the present actor of a key has ended, however long that takes.
     pub(in crate::hosting) async fn until_ended(&self, key: &str) {
         let found = self.known().actors.get(key).cloned();
@@ -209,6 +237,8 @@ impl<A: Actor> ShardActors<A> {
         {
             running.stop.is_blocking.store(true, Ordering::Release);
             self.gate().note_blocking(key, running.started.clone());
+            let problems = &mut self.data.store.problems.table();
+            problems.set(ActorProblem::Blocked, key, Some(String::new()));
         }
     }
 

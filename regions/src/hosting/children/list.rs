@@ -130,6 +130,7 @@ impl<A: Actor> ShardChildren<A> {
             tokio::time::sleep(pause).await;
             pause = RETRY_MAX.min(pause * 2);
         }
+        self.data().store.problems.table().note_deletion(id);
         if let Some(child) = self.children().remove(id) {
             self.data().arguments().remove(child.shape);
         }

@@ -3,7 +3,7 @@
 //! Each child has a record with its arguments and its state; `list` reads and writes these. The
 //! holder of the shard starts every child in the list. A child that fails is restarted by the rules
 //! of its spec. When it fails too often, it is started again after a pause; `pauses` has that one,
-//! and the one after a start that has taken the process down.
+//! and the one after a start that has taken the process down. `actions` has those of operators.
 //!
 //! ```text
 //!   start --> saved in the list --> runs <--> restarts in place
@@ -14,6 +14,7 @@
 //!   stopped, or ended for good --> removed from the list
 //! ```
 
+mod actions;
 mod list;
 mod pauses;
 
@@ -35,6 +36,7 @@ use crate::records::Record;
 use self::list::{ListResult, Removal};
 use super::actors::{ShardActors, interrupted};
 use super::host::Obstacle;
+use super::key_action::KeyAction;
 use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
 use super::name::HostedName;
@@ -224,7 +226,10 @@ impl<A: Actor> ShardChildren<A> {
                 .as_ref()
                 .map_or(Restart::Permanent, |it| it.policy().restart);
             let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
+            // An operator's action has the turn while it changes the record of a stopped child.
+            let turn = self.turns.lock(&id).await;
             let started = spec.map(|spec| self.actors.start(&id, spec));
+            drop(turn);
             if starter.is_some() {
                 let opened = match &started {
                     Ok(started) => self.actors.start_result(started.clone()).await,
@@ -453,6 +458,10 @@ impl<A: Actor> HeldShard for ShardChildren<A> {
         arguments: Option<u64>,
     ) -> Task<Result<(), Refused>> {
         Box::pin(async move { self.stop(&id, arguments).await })
+    }
+
+    fn act(self: Arc<Self>, id: String, action: KeyAction) -> Task<Result<(), Refused>> {
+        Box::pin(async move { self.carry_out(&id, action).await })
     }
 
     fn list(self: Arc<Self>) -> Task<Result<Vec<ChildEntry>, Refused>> {

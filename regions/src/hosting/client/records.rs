@@ -12,6 +12,7 @@ use crate::format;
 use crate::hosting::name::HostedName;
 use crate::hosting::saved::{ShardStorage, ViewedRecord};
 use crate::hosting::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
+use crate::hosting::{KeyAction, too_long};
 use crate::id::{ResourceId, shard_of};
 use crate::records::Record;
 use crate::storage::KeyPage;
@@ -88,6 +89,27 @@ impl NamedRecords {
             (Err(CallError::UnknownMessage { .. }), false) => Err(ForgetError::OldRelease),
             (Err(error), _) => Err(ForgetError::InDoubt(error)),
         }
+    }
+
+    /// Carries out an operator's action on a key. The error is a sentence for the operator.
+    pub(crate) async fn act(&self, key: &str, action: KeyAction) -> Result<(), String> {
+        if key.len() > KEY_BYTES_MAX {
+            return Err(too_long(key));
+        }
+        let holder = &self.holders[shard_of(key)];
+        let act = |timeout| holder.act(key.to_owned(), action.clone()).timeout(timeout);
+        let why = match ask(act).await {
+            (Ok(Ok(())), _) => return Ok(()),
+            (Ok(Err(refused)), false) => return Err(refused.reason()),
+            (Err(CallError::UnknownMessage { .. }), false) => {
+                return Err(ReadError::OldRelease.to_string());
+            }
+            (Ok(Err(refused)), true) => refused.reason(),
+            (Err(error), _) => error.to_string(),
+        };
+        Err(format!(
+            "the command may or may not have had its effect; check with `quorate state`: {why}"
+        ))
     }
 
     pub(super) async fn page(

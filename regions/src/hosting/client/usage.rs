@@ -9,11 +9,9 @@ use serde::{Deserialize, Serialize};
 use crate::config::StoreKind;
 use crate::hosting::saved::ShardStorage;
 use crate::records::ShardUsage;
+use crate::report::LATE_AFTER;
 
 use super::records::NamedRecords;
-
-/// A reminder counts as late when it has been due for so long.
-const LATE_AFTER: Duration = Duration::from_mins(1);
 
 /// The records of one name.
 #[derive(Default, Serialize, Deserialize)]

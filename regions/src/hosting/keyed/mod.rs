@@ -15,11 +15,13 @@ use quorate::prelude::*;
 use quorate::{ActorId, StartError, System};
 
 use crate::records::{Agenda, Record, WallTime};
+use crate::report::ActorProblem;
 
 use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
 use super::gate::Caller;
 use super::host::Obstacle;
+use super::key_action::KeyAction;
 use super::lease::ShardLease;
 use super::limits::AgendaTurn;
 use super::name::HostedName;
@@ -111,6 +113,14 @@ impl<A: Actor> KeyedShard<A> {
         if key.len() > KEY_BYTES_MAX {
             return Err(too_long(key));
         }
+        let spec = self.checked_spec(key);
+        spec.inspect_err(|why| {
+            let problems = &self.data().store.problems;
+            problems.note_failure(ActorProblem::StartFails, key, why.clone());
+        })
+    }
+
+    fn checked_spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
         let spec = caught(|| (self.spec)(key))?.restart(Restart::Transient);
         if spec.has_store() && spec.lifetime().is_some() {
             return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
@@ -145,7 +155,7 @@ impl<A: Actor> KeyedShard<A> {
                 .next_attempt()
                 .is_some_and(|at| WallTime::from(at) > now)
         {
-            self.data().records.note_reminders(&key, Some(&state));
+            self.data().store.problems.note_asleep(&key, Some(&state));
             return false;
         }
         let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
@@ -226,6 +236,31 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
             let _turn = self.turns.lock(&key).await;
             self.actors.stop(&key).await?;
             Ok(self.data().records.delete(&key).await?)
+        })
+    }
+
+    fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>> {
+        Box::pin(async move {
+            let turn = self.turns.lock(&key).await;
+            self.data().check_action(&key, &action).await?;
+            self.actors.force_stop(&key).await?;
+            match action {
+                KeyAction::Restart => {
+                    drop(turn);
+                    match self.open(key).await {
+                        Opened::Running(_) => Ok(()),
+                        Opened::Failed(why) => Err(Refused::NotStarted(why)),
+                        Opened::Moving => Err(Refused::Moving),
+                    }
+                }
+                KeyAction::CancelReminder(name) => {
+                    let lifetime = self.spec(&key).ok().and_then(|it| it.lifetime());
+                    let due = self.data().cancel_reminder(&key, &name, lifetime).await?;
+                    self.actors.note_asleep(due);
+                    Ok(())
+                }
+                KeyAction::Forget => Ok(self.data().records.delete(&key).await?),
+            }
         })
     }
 

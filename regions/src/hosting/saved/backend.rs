@@ -7,6 +7,7 @@ use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
 use crate::config::StoreKind;
+use crate::hosting::LeaseProblems;
 use crate::hosting::store::Task;
 use crate::records::{Record, WallTime};
 use crate::storage::{ShardStore, StoreIdentity};
@@ -47,6 +48,9 @@ pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
 
     /// Returns the JSON that the spec of a key makes of its state.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
+
+    /// Returns the problems of the shard's keys.
+    fn problems(&self) -> &LeaseProblems;
 
     fn is_lease_valid(&self) -> bool;
 

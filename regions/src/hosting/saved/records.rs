@@ -3,7 +3,6 @@
 //! Requests for one key take turns. All requests wait while the marker is saved, so none of them
 //! uses a store that the saved marker does not name.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -15,6 +14,7 @@ use crate::config::StoreKind;
 use crate::hosting::shapes::Shapes;
 use crate::lease::{Mutation, Mutations, STATE_BYTES_MAX};
 use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
+use crate::report::{ActorProblem, ProblemTable};
 use crate::storage::{KeyPage, LoadedRecord};
 
 use super::backend::ShardBackend;
@@ -28,8 +28,6 @@ use super::mover::{MoveRequest, Mover};
 
 /// A record is a problem in the status above this size.
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
-/// The most keys with one kind of problem that a shard remembers.
-const TROUBLED_KEYS_MAX: usize = 64;
 /// The longest wait for the first marker of a move. The move may still begin later.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -45,7 +43,8 @@ pub(in crate::hosting) struct ShardRecords {
     pub(super) locks: KeyLocks,
     running: RunningKeys,
     moves: mpsc::Sender<MoveRequest>,
-    troubles: Mutex<Troubles>,
+    /// The reason why the last step of the mover failed.
+    failure: Mutex<Option<String>>,
     faults: Mutations,
 }
 
@@ -61,16 +60,6 @@ pub(super) enum StoreAccess {
     Closed,
 }
 
-#[derive(Default)]
-struct Troubles {
-    /// The reason why the last step of the mover failed.
-    mover: Option<String>,
-    /// One undeliverable reminder of each key.
-    stuck: BTreeMap<String, String>,
-    /// The keys whose last save was near the limit.
-    large: BTreeSet<String>,
-}
-
 /// The place of a shard's records, as its holder reports it to operators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ShardStorage {
@@ -81,7 +70,7 @@ pub(crate) struct ShardStorage {
     pub(crate) is_moving: bool,
     /// The contents of the map, until all of them are imported.
     pub(crate) map: Option<ShardTotals>,
-    /// The keys with a reminder that the program cannot read, up to [`TROUBLED_KEYS_MAX`].
+    /// The keys with a reminder that the program cannot read, as far as they are noted.
     pub(crate) undeliverable: u64,
     /// The reason why the move does not advance.
     pub(crate) problem: Option<String>,
@@ -108,7 +97,7 @@ impl ShardRecords {
             locks: KeyLocks::default(),
             running: RunningKeys::default(),
             moves,
-            troubles: Mutex::default(),
+            failure: Mutex::default(),
             faults,
         });
         records.spawn(Mover::new(Arc::clone(&records), state, requests).run());
@@ -130,7 +119,7 @@ impl ShardRecords {
     /// Ends all requests with `InDoubt`, and all work in the background.
     pub(crate) fn close(&self) {
         self.publish(StoreAccess::Closed);
-        *self.troubles() = Troubles::default();
+        self.set_failure(None);
     }
 
     /// Loads a record that cannot be lost any more. Unless the key's actor runs, an expired state
@@ -226,14 +215,14 @@ impl ShardRecords {
     pub(crate) async fn storage(&self) -> Result<ShardStorage, SaveError> {
         let (_gate, layout) = self.enter().await?;
         let map = layout.map.as_ref().map(MapStore::totals);
-        let troubles = self.troubles();
+        let undeliverable = self.problems().count(ActorProblem::ReminderUnreadable);
         Ok(ShardStorage {
             store: layout.marker.map(|it| it.store),
             source: layout.marker.and_then(|it| it.source()),
             is_moving: layout.is_moving(),
             map,
-            undeliverable: troubles.stuck.len() as u64,
-            problem: troubles.mover.clone(),
+            undeliverable: undeliverable as u64,
+            problem: self.failure(),
         })
     }
 
@@ -260,40 +249,16 @@ impl ShardRecords {
 
     /// Returns the reason why the stores do not open, or a move does not advance.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.troubles().mover.clone()
-    }
-
-    /// Returns a key with an undeliverable reminder, and a phrase about that reminder.
-    pub(crate) fn stuck_reminder(&self) -> Option<(String, String)> {
-        let troubles = self.troubles();
-        let (key, why) = troubles.stuck.first_key_value()?;
-        Some((key.clone(), why.clone()))
-    }
-
-    /// Returns a key whose saves may soon be refused for their size.
-    pub(crate) fn large_key(&self) -> Option<String> {
-        self.troubles().large.first().cloned()
-    }
-
-    fn note_size(&self, key: &str, bytes: usize) {
-        let large = &mut self.troubles().large;
-        large.remove(key);
-        if bytes > LARGE_BYTES && large.len() < TROUBLED_KEYS_MAX {
-            large.insert(key.to_owned());
-        }
-    }
-
-    pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
-        let why = state.and_then(|it| it.stuck_reminders().pop());
-        let stuck = &mut self.troubles().stuck;
-        stuck.remove(key);
-        if let Some(why) = why.filter(|_| stuck.len() < TROUBLED_KEYS_MAX) {
-            stuck.insert(key.to_owned(), why);
-        }
+        let failure = self.failure.lock();
+        failure.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     pub(super) fn set_failure(&self, failure: Option<String>) {
-        self.troubles().mover = failure;
+        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+    }
+
+    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+        self.backend.problems().note_reminders(key, state);
     }
 
     /// Loads a key from the store, and copies it from the source if it is missing.
@@ -360,13 +325,14 @@ impl ShardRecords {
         if size > STATE_BYTES_MAX {
             return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
         }
-        self.note_size(key, size);
+        let large = (size > LARGE_BYTES).then(String::new);
+        self.problems().set(ActorProblem::LargeState, key, large);
         if record.is_some() {
             return layout.store.save(key, record).await;
         }
         let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
         layout.store.save(key, hides.then(blank)).await?;
-        self.note_reminders(key, None);
+        self.problems().note_deletion(key);
         Ok(())
     }
 
@@ -405,7 +371,7 @@ impl ShardRecords {
         is_valid.then_some(result).ok_or(SaveError::InDoubt)
     }
 
-    fn troubles(&self) -> MutexGuard<'_, Troubles> {
-        self.troubles.lock().unwrap_or_else(PoisonError::into_inner)
+    fn problems(&self) -> MutexGuard<'_, ProblemTable> {
+        self.backend.problems().table()
     }
 }

@@ -7,14 +7,16 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use quorate::{SaveError, StateStore, StoredState, Storing};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::config::StoreKind::{self, Postgres, Regions};
+use crate::hosting::LeaseProblems;
 use crate::hosting::store::Task;
 use crate::lease::{Mutation, Mutations};
 use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, SavedShapes, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
+use crate::report::Subject;
+use crate::storage::{KeyPage, LoadedRecord, RegionsClock, ShardStore, StoreIdentity};
 
 use super::map::SavedStates;
 use super::{Marker, MoveStage, ShardBackend, ShardRecords, ShardStorage, record_of};
@@ -54,6 +56,12 @@ struct Holder {
     /// The time that this holder knows to have passed.
     passed: WallTime,
     permits: Arc<Semaphore>,
+    problems: Arc<LeaseProblems>,
+}
+
+fn no_problems() -> Arc<LeaseProblems> {
+    let clock = RegionsClock::new([], watch::Sender::default());
+    Arc::new(LeaseProblems::new(Subject::Keys("carts".into()), clock))
 }
 
 impl Holder {
@@ -190,6 +198,10 @@ impl ShardBackend for Holder {
         None
     }
 
+    fn problems(&self) -> &LeaseProblems {
+        &self.problems
+    }
+
     fn is_lease_valid(&self) -> bool {
         self.world().epoch == self.epoch
     }
@@ -238,6 +250,7 @@ impl Run {
             })),
             epoch: 0,
             store: Regions,
+            problems: no_problems(),
             ready_at: Instant::now() + Duration::from_millis(15),
             passed: IMPORT_TIME,
             permits: Arc::new(Semaphore::new(2)),

@@ -4,13 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::Lease;
+use quorate::{Lease, System};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
-use crate::hosting::{LeaseStore, Obstacle, START_MAX, SingletonHost, StartNotes, StoreRequest};
+use crate::hosting::{
+    LeaseProblems, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
+    StoreRequest,
+};
 use crate::id::{Epoch, ResourceId, unsharded};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
@@ -35,6 +38,7 @@ pub(crate) struct HostedActors {
     clock: RegionsClock,
     starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
+    pub(super) problems: NodeProblems,
 }
 
 struct Hosted {
@@ -54,6 +58,7 @@ impl HostedActors {
     ///
     /// Outside of a tokio runtime. That runtime later runs the actors.
     pub(crate) fn new(
+        system: System,
         sessions: Arc<Sessions>,
         clock: RegionsClock,
         starts: Arc<StartNotes>,
@@ -62,6 +67,7 @@ impl HostedActors {
         Self {
             singletons: BTreeMap::new(),
             user: Handle::current(),
+            problems: NodeProblems::new(system, clock.clone()),
             sessions,
             clock,
             starts,
@@ -115,12 +121,14 @@ impl HostedActors {
                 let lease = Lease::new(&resource.to_string(), epoch.0, Arc::clone(&cell) as _);
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
                 let clock = self.clock.of(&resource);
+                let problems = self.problems.begin_lease(&resource, host.is_shard());
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
                 // The pause begins here, so that it hears the next command.
                 let (pause, starts) = (host.pause(&self.starts), Arc::clone(&self.starts));
                 self.user.spawn(async move {
                     if pause.await {
-                        return run_actor(host, lease, cell, clock, starts, reporter).await;
+                        return run_actor(host, lease, cell, clock, starts, problems, reporter)
+                            .await;
                     }
                     let reason = "the actor was stopped before its start".to_owned();
                     let was_valid = cell.is_valid();
@@ -153,6 +161,7 @@ impl HostedActors {
                 if let Some((_, cell)) = hosted.lease.take() {
                     cell.end();
                 }
+                self.problems.end_lease(&resource);
                 host.clear_location();
             }
             HostCommand::Redirect(epoch, at) => {
@@ -209,10 +218,11 @@ async fn run_actor(
     cell: Arc<ValidityCell>,
     clock: RegionsClock,
     starts: Arc<StartNotes>,
+    problems: Arc<LeaseProblems>,
     reporter: Reporter,
 ) {
     let requests = reporter.clone();
-    let store = LeaseStore::new(Arc::clone(&cell), clock, starts, move |request| {
+    let store = LeaseStore::new(Arc::clone(&cell), clock, starts, problems, move |request| {
         Box::pin(requests.send(match request {
             StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
             StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),

@@ -102,7 +102,8 @@ impl ManagerDriver {
                 }
                 ManagerCommand::Inspect => {
                     let answers = self.manager.answers(now);
-                    let problems = self.inspection.problems(now, &answers, calls);
+                    let mut problems = self.inspection.problems(now, &answers, calls);
+                    problems.extend(actors.problems.review());
                     self.manager.handle(now, ManagerInput::Inspected(problems));
                     self.pass_region_set(now);
                 }

@@ -12,6 +12,7 @@ fn take_over(world: &Arc<Mutex<World>>, passed: WallTime) -> (Holder, Arc<ShardR
         store: Regions,
         ready_at: Instant::now(),
         passed,
+        problems: no_problems(),
         permits: Arc::new(Semaphore::new(2)),
     };
     let epoch = holder.world().epoch + 1;

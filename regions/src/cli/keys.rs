@@ -1,0 +1,37 @@
+//! `quorate restart`, `quorate cancel-reminder` and `quorate forget`: what they ask and print.
+
+use std::io::{self, BufRead as _};
+
+use super::print::Printer;
+use crate::hosting::KeyAction;
+
+/// Lets the operator confirm that a key is deleted.
+pub(super) fn confirm_deletion(
+    printer: &mut Printer<'_>,
+    name: &str,
+    key: &str,
+) -> Result<(), String> {
+    printer.line(format_args!(
+        "This ends the actor of the key {key:?} of {name}, and deletes its state, its reminders and its idempotency keys in all regions. It cannot be undone. Type yes to go on:"
+    ));
+    let is_confirmed = typed_line().is_some_and(|it| it == "yes");
+    let refusal = "refused: the deletion was not confirmed, and nothing changed; --yes confirms it in advance";
+    is_confirmed.then_some(()).ok_or_else(|| refusal.to_owned())
+}
+
+/// Reads the operator's answer to a question. `None` if the input has ended.
+pub(super) fn typed_line() -> Option<String> {
+    let line = io::stdin().lock().lines().next()?;
+    Some(line.ok()?.trim().to_owned())
+}
+
+/// Describes an action that was carried out.
+pub(super) fn outcome(name: &str, key: &str, action: &KeyAction) -> String {
+    match action {
+        KeyAction::Restart => format!("the key {key:?} of {name} was restarted"),
+        KeyAction::CancelReminder(reminder) => {
+            format!("the reminder {reminder:?} of the key {key:?} of {name} was cancelled")
+        }
+        KeyAction::Forget => format!("the key {key:?} of {name} was deleted"),
+    }
+}

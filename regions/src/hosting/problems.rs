@@ -1,0 +1,160 @@
+//! Collects the problems of the actors on this node, for the status.
+//!
+//! The code that runs actors notes what happens in the [`LeaseProblems`] of their lease. The
+//! manager's driver reviews all of them about once a second, on the thread that renews leases.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use quorate::{ExitReason, StartError, StoredState, System};
+
+use crate::id::{ResourceId, name_of};
+use crate::report::{ActorProblem, Finding, ProblemReport, ProblemTable, Subject};
+use crate::storage::RegionsClock;
+
+/// The problems of the actors under one lease.
+pub(crate) struct LeaseProblems {
+    subject: Subject,
+    table: Mutex<ProblemTable>,
+    clock: RegionsClock,
+}
+
+/// The problems of all actors on this node.
+pub(crate) struct NodeProblems {
+    system: System,
+    clock: RegionsClock,
+    leases: BTreeMap<ResourceId, Arc<LeaseProblems>>,
+    /// The methods that this node has refused, by the type of their actor.
+    refused: BTreeMap<&'static str, LeaseProblems>,
+    report: ProblemReport,
+}
+
+impl LeaseProblems {
+    pub(super) fn new(subject: Subject, clock: RegionsClock) -> Self {
+        Self {
+            subject,
+            table: Mutex::default(),
+            clock,
+        }
+    }
+
+    pub(super) fn table(&self) -> MutexGuard<'_, ProblemTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// See [`ProblemTable::note_failure`].
+    pub(super) fn note_failure(&self, kind: ActorProblem, key: &str, why: String) {
+        let now = self.clock.guess();
+        self.table().note_failure(now, kind, key, why);
+    }
+
+    /// Notes the reminders in a state that the actor of a key has loaded or saves.
+    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+        let reminders = state.map(StoredState::reminder_facts).unwrap_or_default();
+        // Most saves have no reminder, and need not take the lock of the node's clock.
+        let now = (!reminders.is_empty()).then(|| self.clock.guess());
+        self.table()
+            .note_reminders(now.unwrap_or_default(), key, &reminders);
+    }
+
+    /// Notes the reminders of a key whose actor does not run, and so cannot be late.
+    pub(super) fn note_asleep(&self, key: &str, state: Option<&StoredState>) {
+        self.note_reminders(key, state);
+        self.table().note_end(key);
+    }
+
+    /// Notes the result of a start. An `#[init]` that does not want the actor has not failed.
+    pub(super) fn note_start(&self, key: &str, result: &Result<(), StartError>) {
+        let why = match result {
+            Ok(()) | Err(StartError::Ignored) => return self.table().note_start(key),
+            Err(StartError::Failed(reason)) if is_own_failure(reason) => format!("it {reason}"),
+            Err(StartError::Failed(_) | StartError::SystemDown | StartError::LeaseExpired) => {
+                return;
+            }
+            Err(error) => error.to_string(),
+        };
+        self.note_failure(ActorProblem::StartFails, key, why);
+    }
+
+    /// Notes the end of an actor that its supervisor has given up, if a failure was the reason.
+    pub(super) fn note_crash(&self, key: &str, reason: &ExitReason) {
+        if is_own_failure(reason) {
+            self.note_failure(ActorProblem::Crashes, key, reason.to_string());
+        }
+    }
+
+    /// Notes the reminders in the state of the lease itself. That of a shard has none, and must not
+    /// be taken for the state of the empty key.
+    pub(super) fn note_singleton(&self, state: Option<&StoredState>) {
+        if matches!(self.subject, Subject::Singleton(_)) {
+            self.note_reminders("", state);
+        }
+    }
+
+    fn review(&self) -> Vec<(Subject, Finding)> {
+        let mut table = self.table();
+        if table.is_empty() {
+            return Vec::new();
+        }
+        let findings = table.review(self.clock.guess()).into_iter();
+        findings.map(|it| (self.subject.clone(), it)).collect()
+    }
+}
+
+impl NodeProblems {
+    /// Creates the list for the actors of the application's system.
+    pub(crate) fn new(system: System, clock: RegionsClock) -> Self {
+        Self {
+            system,
+            clock,
+            leases: BTreeMap::new(),
+            refused: BTreeMap::new(),
+            report: ProblemReport::default(),
+        }
+    }
+
+    /// Returns the table for a lease that this node has won.
+    pub(crate) fn begin_lease(&mut self, of: &ResourceId, is_shard: bool) -> Arc<LeaseProblems> {
+        let subject = if is_shard {
+            Subject::Keys(name_of(of))
+        } else {
+            Subject::Singleton(of.to_string())
+        };
+        let problems = Arc::new(LeaseProblems::new(subject, self.clock.of(of)));
+        self.leases.insert(of.clone(), Arc::clone(&problems));
+        problems
+    }
+
+    /// Forgets the problems of a lease. The next holder finds those that remain.
+    pub(crate) fn end_lease(&mut self, of: &ResourceId) {
+        self.leases.remove(of);
+    }
+
+    /// Returns a sentence for each name and kind of problem, and logs those that are new.
+    pub(crate) fn review(&mut self) -> Vec<String> {
+        self.note_refused_methods();
+        let all = self.leases.values().map(Arc::as_ref);
+        let all = all.chain(self.refused.values());
+        let findings = all.flat_map(LeaseProblems::review).collect();
+        self.report.update(findings)
+    }
+
+    fn note_refused_methods(&mut self) {
+        for (actor, method) in self.system.take_refused_methods() {
+            let kind = match method {
+                Some(_) => ActorProblem::SchemaMismatch,
+                // A later release tries its new messages on our own actors, and then does without.
+                None if actor.starts_with("quorate-regions::") => continue,
+                None => ActorProblem::UnknownMessage,
+            };
+            let new = || LeaseProblems::new(Subject::Methods(actor.into()), self.clock.clone());
+            let problems = self.refused.entry(actor).or_insert_with(new);
+            problems.note_failure(kind, method.unwrap_or_default(), String::new());
+        }
+    }
+}
+
+/// Returns whether the actor itself has failed, and was not stopped for a move or by a command.
+fn is_own_failure(reason: &ExitReason) -> bool {
+    matches!(reason, ExitReason::Panic { .. } | ExitReason::Error(_))
+}

@@ -1,0 +1,300 @@
+//! The problems of single actors: which keys have one, and for how long it counts. Pure code.
+//!
+//! A table belongs to one lease, so it knows only the keys that this holder has loaded. The only
+//! key of a singleton is the empty one. The times are those of the regions' clock.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use quorate::__private::ReminderFacts;
+
+use crate::records::WallTime;
+
+/// A reminder counts as late when it has been due for so long.
+pub(crate) const LATE_AFTER: Duration = Duration::from_mins(1);
+/// A reminder is a problem from this number of failures on, which take about half a minute.
+pub(crate) const FAILURES_MIN: u32 = 5;
+/// How long a failure counts whose end no later event may show, because its key is not used again.
+const FAILURE_LASTS: Duration = Duration::from_mins(1);
+/// The most keys that a table remembers for one kind of problem.
+const KEYS_MAX: usize = 64;
+
+/// The kinds of problems, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ActorProblem {
+    /// A handler does not yield, although its actor was told to stop.
+    Blocked,
+    /// No node's program reads the saved state, or the arguments of a child.
+    UnknownState,
+    /// Another node has sent a method with other types. The key is the method.
+    SchemaMismatch,
+    /// Another node has sent a method that this program lacks.
+    UnknownMessage,
+    /// The last attempt of a reminder has never ended, and may have taken its process down.
+    ReminderCrashes,
+    StartFails,
+    /// The actor has failed more often than its supervisor restarts it.
+    Crashes,
+    ReminderLate,
+    ReminderFails,
+    /// This program lacks the method of a reminder, or cannot read its arguments.
+    ReminderUnreadable,
+    /// The last save was near the limit of a record.
+    LargeState,
+}
+
+impl ActorProblem {
+    /// Returns the name of this kind in metrics.
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::Blocked => "blocked",
+            Self::UnknownState => "unknown_state",
+            Self::SchemaMismatch => "schema_mismatch",
+            Self::UnknownMessage => "unknown_message",
+            Self::ReminderCrashes => "reminder_crashes",
+            Self::StartFails => "start_fails",
+            Self::Crashes => "crashes",
+            Self::ReminderLate => "reminder_late",
+            Self::ReminderFails => "reminder_fails",
+            Self::ReminderUnreadable => "reminder_unreadable",
+            Self::LargeState => "large_state",
+        }
+    }
+}
+
+/// The keys with one kind of problem.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Finding {
+    pub(crate) kind: ActorProblem,
+    /// One of the keys, and what is known about its problem.
+    pub(crate) key: String,
+    pub(crate) detail: String,
+    pub(crate) count: usize,
+}
+
+/// The problems of the actors under one lease.
+#[derive(Default)]
+pub(crate) struct ProblemTable {
+    noted: BTreeMap<ActorProblem, BTreeMap<String, Noted>>,
+    /// For each running actor with a reminder: the time of the next one, and when that is late.
+    next_reminders: HashMap<String, (WallTime, WallTime)>,
+    /// The same reminders by the time at which they are late, with their texts.
+    by_lateness: BTreeMap<(WallTime, String), String>,
+}
+
+struct Noted {
+    detail: String,
+    until: Option<WallTime>,
+}
+
+impl ProblemTable {
+    /// Notes a problem that lasts until it is noted again with `None`, or its key is deleted.
+    pub(crate) fn set(&mut self, kind: ActorProblem, key: &str, detail: Option<String>) {
+        match detail {
+            Some(detail) => self.insert(kind, key, detail, None),
+            None => self.remove(kind, key),
+        }
+    }
+
+    /// Notes a failure, which counts for [`FAILURE_LASTS`].
+    pub(crate) fn note_failure(
+        &mut self,
+        now: WallTime,
+        kind: ActorProblem,
+        key: &str,
+        why: String,
+    ) {
+        self.insert(kind, key, why, Some(now.after(FAILURE_LASTS)));
+    }
+
+    /// Notes the reminders that the actor of a key has loaded or saved.
+    pub(crate) fn note_reminders(&mut self, now: WallTime, key: &str, reminders: &[ReminderFacts]) {
+        use ActorProblem::{ReminderCrashes, ReminderFails, ReminderUnreadable};
+        for kind in [ReminderCrashes, ReminderFails, ReminderUnreadable] {
+            let found = reminders.iter().find(|it| problem_of(it) == Some(kind));
+            self.set(kind, key, found.map(phrase));
+        }
+        let next = reminders.iter().min_by_key(|it| it.due);
+        let due = next.map(|it| WallTime::from(it.due));
+        // A save that leaves the next reminder as it is must not give that reminder more time.
+        if self.next_reminders.get(key).map(|(due, _)| *due) == due {
+            return;
+        }
+        self.unwatch(key);
+        if let Some((next, due)) = next.zip(due) {
+            // After an outage, a reminder is overdue through no fault of its actor.
+            let late_at = due.max(now).after(LATE_AFTER);
+            self.next_reminders.insert(key.to_owned(), (due, late_at));
+            self.by_lateness.insert((late_at, key.into()), phrase(next));
+        }
+    }
+
+    /// Notes that the actor of a key has started.
+    pub(crate) fn note_start(&mut self, key: &str) {
+        self.remove(ActorProblem::StartFails, key);
+        self.remove(ActorProblem::UnknownState, key);
+    }
+
+    /// Notes that the actor of a key does not run any more. Its saved data keeps its problems.
+    pub(crate) fn note_end(&mut self, key: &str) {
+        self.remove(ActorProblem::Blocked, key);
+        self.unwatch(key);
+    }
+
+    /// Forgets all problems of a key whose record was deleted.
+    pub(crate) fn note_deletion(&mut self, key: &str) {
+        self.note_end(key);
+        self.noted.retain(|_, keys| {
+            keys.remove(key);
+            !keys.is_empty()
+        });
+    }
+
+    /// Returns whether [`review`](Self::review) finds nothing at any time.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.noted.is_empty() && self.by_lateness.is_empty()
+    }
+
+    /// Returns the number of keys that are noted with a kind of problem.
+    pub(crate) fn count(&self, kind: ActorProblem) -> usize {
+        self.noted.get(&kind).map_or(0, BTreeMap::len)
+    }
+
+    /// Returns the problems at this time. The cost does not grow with the number of actors.
+    pub(crate) fn review(&mut self, now: WallTime) -> Vec<Finding> {
+        self.noted.retain(|_, keys| {
+            keys.retain(|_, noted| noted.until.is_none_or(|until| until > now));
+            !keys.is_empty()
+        });
+        let unknown = self.noted.get(&ActorProblem::UnknownState);
+        let noted = self.noted.iter().filter_map(|(&kind, keys)| {
+            // The unknown state is the cause of such a start's failure, and has the better remedy.
+            let is_explained = |key: &str| {
+                kind == ActorProblem::StartFails && unknown.is_some_and(|it| it.contains_key(key))
+            };
+            let keys = keys.iter().filter(|(key, _)| !is_explained(key));
+            Finding::of(kind, keys.map(|(key, noted)| (key, &noted.detail)))
+        });
+        let late = self
+            .by_lateness
+            .iter()
+            .take_while(|((at, _), _)| *at <= now);
+        let late = late.take(KEYS_MAX).map(|((_, key), text)| (key, text));
+        let late = Finding::of(ActorProblem::ReminderLate, late);
+        noted.chain(late).collect()
+    }
+
+    fn unwatch(&mut self, key: &str) {
+        if let Some((key, (_, late_at))) = self.next_reminders.remove_entry(key) {
+            self.by_lateness.remove(&(late_at, key));
+        }
+    }
+
+    fn insert(&mut self, kind: ActorProblem, key: &str, detail: String, until: Option<WallTime>) {
+        let keys = self.noted.entry(kind).or_default();
+        if keys.len() < KEYS_MAX || keys.contains_key(key) {
+            keys.insert(key.to_owned(), Noted { detail, until });
+        }
+    }
+
+    fn remove(&mut self, kind: ActorProblem, key: &str) {
+        if let Some(keys) = self.noted.get_mut(&kind)
+            && keys.remove(key).is_some()
+            && keys.is_empty()
+        {
+            self.noted.remove(&kind);
+        }
+    }
+}
+
+/// Returns the problem that the earlier attempts of a reminder show.
+fn problem_of(reminder: &ReminderFacts) -> Option<ActorProblem> {
+    if reminder.is_suspect {
+        Some(ActorProblem::ReminderCrashes)
+    } else if reminder.is_unreadable {
+        Some(ActorProblem::ReminderUnreadable)
+    } else {
+        (reminder.failures >= FAILURES_MIN).then_some(ActorProblem::ReminderFails)
+    }
+}
+
+fn phrase(ReminderFacts { name, method, .. }: &ReminderFacts) -> String {
+    format!("the reminder {name:?} for the method `{method}`")
+}
+
+impl Finding {
+    fn of<'a>(
+        kind: ActorProblem,
+        mut keys: impl Iterator<Item = (&'a String, &'a String)>,
+    ) -> Option<Self> {
+        let (key, detail) = keys.next()?;
+        Some(Self {
+            kind,
+            key: key.clone(),
+            detail: detail.clone(),
+            count: 1 + keys.count(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MINUTE: u64 = 60_000;
+
+    fn reminder(due: u64, failures: u32) -> [ReminderFacts; 1] {
+        [ReminderFacts {
+            name: "abandoned".to_owned(),
+            method: "nudge".to_owned(),
+            due: WallTime(due).into(),
+            failures,
+            is_unreadable: false,
+            is_suspect: false,
+        }]
+    }
+
+    fn found(table: &mut ProblemTable, now: u64) -> Vec<(ActorProblem, usize)> {
+        let findings = table.review(WallTime(now)).into_iter();
+        findings.map(|it| (it.kind, it.count)).collect()
+    }
+
+    #[test]
+    fn an_overdue_reminder_gets_a_minute_from_its_load_and_no_more_from_later_saves() {
+        let mut table = ProblemTable::default();
+        table.note_reminders(WallTime(10 * MINUTE), "ann", &reminder(0, 0));
+        assert_eq!(found(&mut table, 11 * MINUTE - 1), []);
+        table.note_reminders(WallTime(11 * MINUTE - 1), "ann", &reminder(0, 0));
+        let late = [(ActorProblem::ReminderLate, 1)];
+        assert_eq!(found(&mut table, 11 * MINUTE), late);
+        table.note_reminders(WallTime(11 * MINUTE), "ann", &[]);
+        assert!(table.is_empty());
+    }
+
+    #[test]
+    fn a_failing_reminder_stays_a_problem_while_its_actor_sleeps() {
+        let mut table = ProblemTable::default();
+        table.note_reminders(WallTime(0), "ann", &reminder(MINUTE, FAILURES_MIN - 1));
+        assert_eq!(found(&mut table, 0), []);
+        table.note_reminders(WallTime(0), "ann", &reminder(MINUTE, FAILURES_MIN));
+        table.note_end("ann");
+        let fails = [(ActorProblem::ReminderFails, 1)];
+        assert_eq!(found(&mut table, 100 * MINUTE), fails);
+        table.note_deletion("ann");
+        assert!(table.is_empty());
+    }
+
+    #[test]
+    fn failures_are_bounded_and_end_by_themselves_but_an_unknown_state_stays() {
+        let (mut table, kind) = (ProblemTable::default(), ActorProblem::StartFails);
+        for key in 0..1_000 {
+            table.note_failure(WallTime(0), kind, &key.to_string(), String::new());
+        }
+        table.set(ActorProblem::UnknownState, "0", Some(String::new()));
+        let unknown = (ActorProblem::UnknownState, 1);
+        assert_eq!(found(&mut table, 1), [unknown, (kind, KEYS_MAX - 1)]);
+        assert_eq!(found(&mut table, MINUTE), [unknown]);
+        table.note_start("0");
+        assert!(table.is_empty());
+    }
+}

@@ -1,0 +1,159 @@
+//! Tells the operator of the problems of single actors: in the status, in the log and in a gauge.
+//!
+//! All keys of a name that have the same kind of problem share one sentence, which names one key.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::actor_problems::{ActorProblem, FAILURES_MIN, Finding};
+use super::metrics;
+
+/// The most characters of a key, and of an error's text, in a sentence. With more, the sentence
+/// would lose its remedy in the node's [note](super::MemberNote).
+const KEY_CHARS_MAX: usize = 80;
+const DETAIL_CHARS_MAX: usize = 130;
+
+/// The name that a problem belongs to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject {
+    Singleton(String),
+    /// Keyed actors, or the children of a cluster supervisor.
+    Keys(String),
+    /// A type of actors, whose methods stand in the place of keys.
+    Methods(String),
+}
+
+/// Remembers the problems that the log and the gauge have.
+#[derive(Default)]
+pub(crate) struct ProblemReport {
+    reported: BTreeSet<(ActorProblem, Subject)>,
+}
+
+impl ProblemReport {
+    /// Returns the sentences about these findings, the worst first. Logs those that are new.
+    pub(crate) fn update(&mut self, findings: Vec<(Subject, Finding)>) -> Vec<String> {
+        let mut joined: BTreeMap<_, Finding> = BTreeMap::new();
+        for (subject, finding) in findings {
+            let entry = joined.entry((finding.kind, subject));
+            entry
+                .and_modify(|first| first.count += finding.count)
+                .or_insert(finding);
+        }
+        let before = std::mem::replace(&mut self.reported, joined.keys().cloned().collect());
+        for (kind, subject) in before.difference(&self.reported) {
+            metrics::actor_problems(subject.name(), *kind, 0);
+        }
+        let report = |(id, finding): (&(ActorProblem, Subject), &Finding)| {
+            metrics::actor_problems(id.1.name(), finding.kind, finding.count);
+            let sentence = sentence(&id.1, finding);
+            if !before.contains(id) {
+                tracing::warn!("{sentence}");
+            }
+            sentence
+        };
+        joined.iter().map(report).collect()
+    }
+}
+
+impl Subject {
+    fn name(&self) -> &str {
+        let (Self::Singleton(name) | Self::Keys(name) | Self::Methods(name)) = self;
+        name
+    }
+}
+
+/// Words a finding. The sentence has no count, because each change of a note is a write.
+fn sentence(subject: &Subject, finding: &Finding) -> String {
+    let (name, key) = (subject.name(), shortened(&finding.key, KEY_CHARS_MAX));
+    let detail = printable(&shortened(&finding.detail, DETAIL_CHARS_MAX));
+    let commands = |text| match subject {
+        Subject::Keys(_) => text,
+        Subject::Singleton(_) | Subject::Methods(_) => "",
+    };
+    let others = if finding.count > 1 { " and others" } else { "" };
+    let actor = match subject {
+        Subject::Keys(_) => format!("the key {key:?}{others} of {name}"),
+        Subject::Singleton(_) | Subject::Methods(_) => name.to_owned(),
+    };
+    match finding.kind {
+        ActorProblem::Blocked => format!(
+            "{actor} cannot be stopped or moved, because a handler does not end; if the handler never returns, kill this node's process"
+        ),
+        ActorProblem::UnknownState => format!(
+            "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the earlier program"
+        ),
+        ActorProblem::SchemaMismatch => format!(
+            "calls of `{name}::{key}`{others} fail with SchemaMismatch, because the caller's program has other types for the method; give callers and nodes the same types, or add a new method beside the old one"
+        ),
+        ActorProblem::UnknownMessage => format!(
+            "calls of `{name}` fail with UnknownMessage, because this node's program lacks the method; deploy a new method to all nodes before it is called"
+        ),
+        ActorProblem::ReminderCrashes => format!(
+            "{actor} may have taken a process down in {detail}, which comes later each time; look for a stack overflow, an abort or a lack of memory{}",
+            commands(", or use `quorate cancel-reminder`")
+        ),
+        ActorProblem::StartFails => {
+            format!("{actor} cannot start: {detail}; check its `#[init]` and its spec")
+        }
+        ActorProblem::Crashes => {
+            format!("{actor} failed too often to be restarted at once: it {detail}; see the log")
+        }
+        ActorProblem::ReminderLate => format!(
+            "{actor} did not finish {detail} within a minute of its time, so a handler may hang{}",
+            commands("; see `quorate restart` and `quorate cancel-reminder`")
+        ),
+        ActorProblem::ReminderFails => format!(
+            "{actor} failed {FAILURES_MIN} times or more in {detail}, which is tried again; the log has the error{}",
+            commands(", and `quorate cancel-reminder` removes the reminder")
+        ),
+        ActorProblem::ReminderUnreadable => format!(
+            "{actor} cannot deliver a reminder, which is kept: {detail}; bring the method back, or give it `#[reminded(from = OldArguments)]`"
+        ),
+        ActorProblem::LargeState => format!(
+            "{actor} saved more than 80 % of 1 MiB, and saves beyond that are refused; save less"
+        ),
+    }
+}
+
+fn shortened(text: &str, chars_max: usize) -> String {
+    match text.char_indices().nth(chars_max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Escapes control characters. Keys come from the program's users, and must not steer a terminal.
+pub(crate) fn printable(text: &str) -> String {
+    let escape = |it: char| {
+        if it.is_control() {
+            it.escape_default().to_string()
+        } else {
+            it.to_string()
+        }
+    };
+    text.chars().map(escape).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_shards_of_a_name_share_a_sentence_that_is_plain_text_and_keeps_its_remedy() {
+        let in_shard = |key: &str| {
+            let finding = Finding {
+                kind: ActorProblem::StartFails,
+                key: key.repeat(300),
+                detail: format!("\x1b[2J{}", "e".repeat(1_000)),
+                count: 1,
+            };
+            (Subject::Keys("global/carts".to_owned()), finding)
+        };
+        let sentences = ProblemReport::default().update(vec![in_shard("a\n"), in_shard("b")]);
+        let [sentence] = &sentences[..] else {
+            panic!("{sentences:?}");
+        };
+        assert!(sentence.starts_with("the key \"a\\na\\n"), "{sentence}");
+        assert!(sentence.contains("…\" and others of global/carts cannot start: \\u{1b}[2Je"));
+        assert!(sentence.len() <= 400 && !sentence.contains(char::is_control));
+    }
+}
