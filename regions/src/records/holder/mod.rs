@@ -23,6 +23,7 @@ use self::keys::KeyEntry;
 pub use self::lists::ListedKey;
 pub use self::rounds::OpTag;
 use self::rounds::{Round, RoundPurpose};
+use self::sweeps::SWEEP_ROUND;
 use super::message::{DuePage, LogPosition, OpAnswer, RecordOp, RecordReply};
 use super::record::{BUCKETS, BucketSet, Record, SavedShapes};
 
@@ -198,6 +199,9 @@ impl ShardHolder {
         }
         let has_opened = region.is_open && !was_open;
         let reply = answer.map(|it| it.reply);
+        if tag.round == SWEEP_ROUND && reply != Some(RecordReply::Done) {
+            self.note_lost_sweep(now, tag.region);
+        }
         if self.note_reply(now, tag, reply) {
             self.advance_round(now, tag.round);
         }

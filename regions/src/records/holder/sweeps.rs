@@ -10,8 +10,8 @@ use crate::records::record::{BUCKETS, BucketSet, bucket_of};
 
 use super::ShardHolder;
 
-/// The round of an operation whose answer does not matter. The next sweep makes up for a lost one.
-const NO_ROUND: u64 = 0;
+/// The round in the tag of each sweep. No other round has this number.
+pub(super) const SWEEP_ROUND: u64 = 0;
 
 impl ShardHolder {
     pub(super) fn sweep(&mut self, now: Time) {
@@ -47,8 +47,14 @@ impl ShardHolder {
                     version,
                     generation: position.generation,
                 });
-                self.send(index, NO_ROUND, op);
+                self.send(index, SWEEP_ROUND, op);
             }
         }
+    }
+
+    /// Lets a comparison count the tombstones of a region again. They have the text of their keys,
+    /// which must not stay until the next delete.
+    pub(super) fn note_lost_sweep(&mut self, now: Time, region: usize) {
+        (0..BUCKETS).for_each(|bucket| self.note_missed_save(now, region, bucket));
     }
 }

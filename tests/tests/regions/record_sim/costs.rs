@@ -93,6 +93,24 @@ fn repairs_imports_and_sweeps_go_through_all_pages() {
 }
 
 #[test]
+fn a_tombstone_goes_also_if_its_sweep_is_lost() {
+    let mut world = filled(1, ALL);
+    world.delete("0");
+    world.run(ALL);
+    world.pass(TICK);
+    let sweeps = world.take(|_| true);
+    assert_eq!(sweeps.len(), 3);
+    for packet in sweeps {
+        world.answer(&packet, None);
+    }
+    world.settle();
+    for &region in ALL {
+        let buckets = world.summary(region).buckets.into_values();
+        assert_eq!(buckets.map(|it| it.tombstones).sum::<u64>(), 0);
+    }
+}
+
+#[test]
 fn records_stop_growing_when_no_majority_has_room_and_go_on_when_there_is() {
     let mut world = filled(2, ALL);
     let succeeds = |world: &mut World, act: fn(&mut World, &str), key: &str| {
