@@ -84,6 +84,8 @@ pub(super) struct GroupSettings {
     pub(super) is_dual_stack: bool,
     pub(super) cluster: ClusterSettings,
     pub(super) raft: RaftTiming,
+    /// The time that a test has skipped.
+    pub(super) skipped: watch::Receiver<Duration>,
 }
 
 /// The state of the group's task.
@@ -359,8 +361,9 @@ impl RaftGroup {
         };
         let clock = self.clock.clone();
         let clock = Arc::new(move || clock.now());
+        let (raft, skipped) = (self.settings.raft, self.settings.skipped.clone());
         let replica =
-            RegionStore::start(dir, self.settings.raft, Arc::new(transport), clock).await?;
+            RegionStore::start_with(dir, raft, Arc::new(transport), clock, skipped).await?;
         tracing::info!(group = %formed.group, id = %formed.id, "this node has started its replica of the region");
         if let Some(voters) = formed.bootstrap_voters()
             && let Err(error) = replica.bootstrap(voters).await

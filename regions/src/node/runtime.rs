@@ -186,7 +186,7 @@ impl NodeRuntime {
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
         let regions = RegionClients::new(known.clone(), Arc::clone(&actors));
         let group = RaftGroup::new(GroupParts {
-            settings: group_settings(config, own, &own_node, process, drift, join.poll_interval),
+            settings: group_settings(config, own, &own_node, process, drift, join),
             clock: HostClock::start(ClockRole::Region, drift),
             dir,
             replica: replica_sender,

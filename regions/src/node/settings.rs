@@ -1,7 +1,5 @@
 //! The settings of a node's parts, as they follow from its configuration.
 
-use std::time::Duration;
-
 use crate::config::{Config, DiscoveryConfig, RegionConfig};
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::id::{ProcessId, RaftNode};
@@ -10,6 +8,7 @@ use crate::rpc::OwnNode;
 use crate::store::RaftTiming;
 
 use super::group::GroupSettings;
+use super::options::JoinOptions;
 
 pub(super) fn timing(config: &Config) -> Timing {
     Timing {
@@ -24,8 +23,9 @@ pub(super) fn group_settings(
     node: &OwnNode,
     process: ProcessId,
     drift: Drift,
-    poll_interval: Duration,
+    join: &JoinOptions,
 ) -> GroupSettings {
+    let poll_interval = join.poll_interval;
     let automatic = FormationSettings::automatic(usize::from(own.voters));
     let formation = match &own.initial_voters {
         Some(names) => FormationSettings::literal(names.iter().cloned()),
@@ -66,5 +66,6 @@ pub(super) fn group_settings(
             replace_after: config.formation.replace_after,
             ..RaftTiming::default()
         },
+        skipped: join.skipped.subscribe(),
     }
 }

@@ -176,6 +176,10 @@ impl ShardRows {
         old: &Versioned,
         mut new: Versioned,
     ) -> io::Result<()> {
+        let has_state = |row: &Versioned| row.record.iter().any(|it| it.shape.is_some());
+        if new.record.is_none() || (has_state(old) && !has_state(&new)) {
+            table.note_deletion();
+        }
         let bucket = bucket_of(key);
         let mut summary = self.bucket(table, bucket)?;
         self.count(table, &mut summary, key, old, false)?;

@@ -21,6 +21,8 @@ pub trait RowTable {
 pub trait RowTableMut: RowTable {
     /// Sets the value of a key; `None` removes the row.
     fn set(&mut self, key: Bytes, value: Option<Bytes>) -> io::Result<()>;
+    /// Notes that a key, its state or its tombstone is deleted, and must leave the disk.
+    fn note_deletion(&mut self) {}
 }
 
 /// A table in memory.

@@ -22,6 +22,7 @@ use super::error::{GroupError, OpenError, ProposeError, StartError, StopCause};
 use super::heartbeats;
 use super::proposals::ProposalQueue;
 use super::raft::compaction::Compaction;
+use super::raft::erasure::Erasure;
 use super::raft::learners::LearnerPace;
 use super::raft::log::Log;
 use super::raft::rpc_client::RpcNetwork;
@@ -68,8 +69,8 @@ pub(super) struct StoreInner {
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
-    /// Sends heartbeats, submits record requests, shortens the log and ends changes of the voters.
-    /// Ends when this is dropped.
+    /// Sends heartbeats, submits record requests, shortens the log, erases deleted keys and ends
+    /// changes of the voters. Ends when this is dropped.
     _tasks: JoinSet<()>,
 }
 
@@ -85,6 +86,18 @@ impl RegionStore {
         transport: Arc<dyn RaftTransport>,
         clock: RegionClock,
     ) -> Result<Self, StartError> {
+        let (_, skipped) = watch::channel(Duration::ZERO);
+        Self::start_with(dir, timing, transport, clock, skipped).await
+    }
+
+    /// As [`start`](Self::start). The time that a test has `skipped` counts for erasures.
+    pub(crate) async fn start_with(
+        dir: DataDir,
+        timing: RaftTiming,
+        transport: Arc<dyn RaftTransport>,
+        clock: RegionClock,
+        skipped: watch::Receiver<Duration>,
+    ) -> Result<Self, StartError> {
         let doubts = Arc::new(Doubts::new(dir.doubted_start()));
         let (path, owner) = (dir.path().to_owned(), dir.owner().clone());
         let process = dir.process();
@@ -97,8 +110,14 @@ impl RegionStore {
             .map_err(StartError::Timing)?;
         let disk_failed =
             |error: std::io::Error| StartError::Stopped(StopCause::Disk(error.to_string().into()));
-        let state = StateMachine::load(stored.snapshot, clock, writer.clone(), Arc::clone(&doubts))
-            .map_err(disk_failed)?;
+        let state = StateMachine::load(
+            stored.snapshot,
+            stored.has_deletions,
+            clock,
+            writer.clone(),
+            Arc::clone(&doubts),
+        )
+        .map_err(disk_failed)?;
         // Leaders of the lost time may have used the next terms, so their entries would pass for
         // newer ones.
         let vote = stored.vote.map(|vote| match doubts.own() {
@@ -138,6 +157,14 @@ impl RegionStore {
         let rpc_server = RpcServer::new(&network, raft.clone(), log.clone(), Arc::clone(&records));
         let rpc_server = Arc::new(rpc_server);
         let mut tasks = JoinSet::new();
+        let erasure = Erasure {
+            raft: raft.clone(),
+            log: log.clone(),
+            state: state.clone(),
+            writer: writer.clone(),
+            purge: watch::Sender::default(),
+            skipped,
+        };
         let compaction = Compaction {
             raft: raft.clone(),
             log,
@@ -147,7 +174,9 @@ impl RegionStore {
             entries_kept: timing.entries_kept(),
             applied: state.watch(),
             overdue,
+            erased: erasure.purge.subscribe(),
         };
+        tasks.spawn(quietly(erasure.run()));
         tasks.spawn(quietly(compaction.run()));
         tasks.spawn(quietly(heartbeats::run(
             raft.clone(),

@@ -167,8 +167,9 @@ impl TestCluster {
 
     /// Moves the clock of the regions forward, also for nodes that are down or cut off.
     ///
-    /// Reminders, lifetimes and the keys of `once` follow this clock. Leases, timeouts and idle
-    /// times do not. Due reminders run soon after this returns: wait by [`until`](Self::until).
+    /// Reminders, lifetimes, the keys of `once` and the erasure of deleted keys follow this clock.
+    /// Leases, timeouts and idle times do not. Due reminders run soon after this returns: wait by
+    /// [`until`](Self::until).
     pub async fn pass(&self, time: Duration) {
         self.skipped.send_modify(|it| *it = it.saturating_add(time));
         tokio::task::yield_now().await;

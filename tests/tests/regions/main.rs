@@ -11,6 +11,7 @@ pub mod cluster_supervisor;
 pub mod config;
 pub mod discovery;
 pub mod dual_stack;
+pub mod erasure;
 pub mod failed_saves;
 mod fatal_work;
 pub mod formation;

@@ -46,9 +46,7 @@ pub(super) fn open(path: &Path) -> Result<Database, OpenError> {
 fn open_file(path: &Path) -> Result<Database, OpenError> {
     let file = path.join(FILE);
     let open = || {
-        let opened = Database::builder()
-            .set_cache_size(CACHE_BYTES)
-            .create(&file);
+        let opened = builder().create(&file);
         opened.map_err(|error| open_error(path, error))
     };
     match open() {
@@ -59,6 +57,12 @@ fn open_file(path: &Path) -> Result<Database, OpenError> {
         }
         opened => opened,
     }
+}
+
+pub(super) fn builder() -> redb::Builder {
+    let mut builder = Database::builder();
+    builder.set_cache_size(CACHE_BYTES);
+    builder
 }
 
 /// Whether the file has only zeros, except for a header without the magic number.

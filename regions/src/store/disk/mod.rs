@@ -4,15 +4,21 @@
 //!
 //! One process at a time can open the directory. All writes to `quorate.redb` go through one
 //! thread (`writer`), in order, and a write is on disk before it is confirmed
-//! ([L25](crate::docs::lease_protocol)).
+//! ([L25](crate::docs::lease_protocol)). `deletions` notes that the files have the bytes of deleted
+//! keys, and `rewrite` replaces `quorate.redb` by a copy without them.
 
 mod commit_mark;
 mod database;
+mod deletions;
+mod new_file;
 pub(crate) mod private_file;
+mod rewrite;
 mod tables;
 mod writer;
 
 pub(super) use database::FILE;
+pub(super) use deletions::Deletions;
+pub(super) use new_file::{TemporaryPath, sync_dir};
 pub(super) use tables::{DiskKey, StoredRaftState};
 pub(super) use writer::{Write, Writer, closed, io_error};
 
@@ -81,6 +87,7 @@ impl DataDir {
     ) -> Result<Self, OpenError> {
         let path = path.as_ref();
         let database = database::open(path)?;
+        drop(TemporaryPath(path.join(rewrite::NEW_FILE)));
         Self::open_database(path, owner, database, process)
     }
 
@@ -217,7 +224,7 @@ impl DataDir {
                 format::encode(oldest, &writer.records().disk()),
             ),
         ];
-        let mut writes = vec![Write::RemoveRaftState];
+        let mut writes = vec![Write::RemoveRaftState, Deletions::mark()];
         for (key, value) in values {
             writes.push(Write::Put(key, value.map_err(io::Error::other)?));
         }

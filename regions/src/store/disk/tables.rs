@@ -43,6 +43,8 @@ pub(in super::super) enum DiskKey {
     Commits,
     /// The [`DiskId`] of a replica that was discarded. The next start removes its `records.redb`.
     Discarded,
+    /// An empty value, while the files have the bytes of deleted keys. Earlier releases ignore it.
+    Deletions,
 }
 
 impl DiskKey {
@@ -57,6 +59,7 @@ impl DiskKey {
             Self::Snapshot => "snapshot",
             Self::Commits => "commits",
             Self::Discarded => "discarded",
+            Self::Deletions => "deletions",
         }
     }
 }
@@ -71,6 +74,7 @@ pub(in super::super) struct StoredRaftState {
     /// The id and the size of each log entry, in order.
     pub(in super::super) entries: Vec<(LogId, usize)>,
     pub(in super::super) snapshot: Option<Checkpoint>,
+    pub(in super::super) has_deletions: bool,
     /// The number of commits to the file.
     pub(super) commits: u64,
     pub(super) discarded: Option<DiskId>,
@@ -143,6 +147,7 @@ pub(super) fn load(
                 acceptor: bytes.into(),
                 rows: None,
             }),
+        has_deletions: values.map.contains_key(DiskKey::Deletions.name()),
         discarded: values.get(DiskKey::Discarded)?,
         commits: values.get(DiskKey::Commits)?.unwrap_or(0),
     };

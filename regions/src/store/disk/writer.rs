@@ -20,6 +20,8 @@ use super::super::formats::Formats;
 use super::super::raft::LogEntry;
 use super::super::rows::RecordsFile;
 use super::commit_mark::CommitMark;
+use super::new_file::sync_dir;
+use super::rewrite::replace_by_copy;
 use super::tables::{DiskKey, LOG, VALUES, open_log};
 
 /// The most jobs that wait for the disk. When the queue is full, callers wait.
@@ -67,6 +69,8 @@ enum Job {
         RangeInclusive<u64>,
         oneshot::Sender<io::Result<Vec<LogEntry>>>,
     ),
+    /// Replaces the file by a copy. The answer is the old file, whose close would delay writes.
+    Rewrite(oneshot::Sender<io::Result<Database>>),
     Close(oneshot::Sender<()>),
 }
 
@@ -138,6 +142,16 @@ impl Writer {
         read.await.unwrap_or_else(|_| Err(closed()))
     }
 
+    /// Replaces the file by a copy without the bytes of removed entries, after all writes that are
+    /// queued. Later writes wait meanwhile.
+    pub(in super::super) async fn rewrite(&self) -> io::Result<()> {
+        let (done, rewritten) = oneshot::channel();
+        let sent = self.jobs.send(Job::Rewrite(done)).await;
+        sent.map_err(|_| closed())?;
+        let old = rewritten.await.unwrap_or_else(|_| Err(closed()))?;
+        Ok(tokio::task::spawn_blocking(move || drop(old)).await?)
+    }
+
     /// Returns a write that sets a single value to the encoding of `value`.
     pub(in super::super) fn put<T: Serialize>(&self, key: DiskKey, value: &T) -> io::Result<Write> {
         Ok(Write::Put(key, self.encode(value)?))
@@ -205,7 +219,7 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
         };
         let mut writes = Vec::new();
         let mut dones = Vec::new();
-        let mut reading = None;
+        let (mut reading, mut rewriting) = (None, None);
         let mut next = Some(first);
         while let Some(job) = next {
             match job {
@@ -215,6 +229,10 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
                 }
                 Job::Read(indexes, done) => {
                     reading = Some((indexes, done));
+                    break;
+                }
+                Job::Rewrite(done) => {
+                    rewriting = Some(done);
                     break;
                 }
                 Job::Close(done) => {
@@ -232,8 +250,7 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
             && !dones.is_empty()
             && let Err(error) = file.commit(writes)
         {
-            tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
-            failure = Some((error.kind(), error.to_string()));
+            failure = Some(report(&error));
         }
         let result = || match &failure {
             Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
@@ -245,12 +262,30 @@ fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
         if let Some((indexes, done)) = reading {
             drop(done.send(result().and_then(|()| file.read(indexes))));
         }
+        if let Some(done) = rewriting {
+            let dir = file.records.dir();
+            let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
+            // Until the new name is durable, a crash may bring the old file back without the next
+            // writes.
+            if copy.is_ok()
+                && let Err(error) = sync_dir(dir)
+            {
+                failure = Some(report(&error));
+            }
+            drop(done.send(copy.map(|it| std::mem::replace(&mut file.database, it))));
+        }
     }
     file.close();
     if let Some(done) = closing {
         // The caller may have stopped waiting.
         done.send(()).unwrap_or(());
     }
+}
+
+/// Logs a failure after which nothing is written any more, and returns its kind and its text.
+fn report(error: &io::Error) -> (io::ErrorKind, String) {
+    tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
+    (error.kind(), error.to_string())
 }
 
 impl DataFile {
@@ -324,7 +359,10 @@ fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb:
 /// redb copies a whole leaf to change one value. Beside a large snapshot, small values would delay
 /// renewals by seconds. redb adds nothing to a leaf with a single large value, so the table is
 /// built again around a placeholder, which is cheaper to pass than the snapshot.
-fn put_snapshot(values: &mut Table<'_, &str, &[u8]>, snapshot: &[u8]) -> Result<(), redb::Error> {
+pub(super) fn put_snapshot(
+    values: &mut Table<'_, &str, &[u8]>,
+    snapshot: &[u8],
+) -> Result<(), redb::Error> {
     let name = DiskKey::Snapshot.name();
     values.remove(name)?;
     let mut others = Vec::new();

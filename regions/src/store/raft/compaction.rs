@@ -1,5 +1,5 @@
-//! Asks for snapshots, and shortens the log: after a number of entries, and when it has too many
-//! bytes.
+//! Asks for snapshots, and shortens the log: after a number of entries, when it has too many bytes,
+//! and for an [erasure](super::erasure).
 //!
 //! With records, a snapshot is expensive to send. So the log then keeps more entries, and all that
 //! a replica needs which is catching up. Otherwise that replica would need snapshot after snapshot.
@@ -47,6 +47,8 @@ pub(in super::super) struct Compaction {
     pub(in super::super) applied: watch::Receiver<u64>,
     /// Gets the index of the last entry that must not be sent any more.
     pub(in super::super) overdue: watch::Sender<Option<u64>>,
+    /// The index of the last entry that an erasure waits to be purged.
+    pub(in super::super) erased: watch::Receiver<Option<u64>>,
 }
 
 impl Compaction {
@@ -65,23 +67,36 @@ impl Compaction {
                 drop(self.raft.trigger().snapshot().await);
             }
             let is_new = std::mem::replace(&mut seen, snapshot) != snapshot;
+            let erased = self.last_to_erase();
             let last = self.last_to_purge(snapshot.filter(|_| is_new), requested);
+            let last = last.max(erased);
             if let Some(last) = last.filter(|_| last > requested) {
                 requested = Some(last);
                 if self.purge(last).await.is_none() {
                     return;
                 }
             }
-            if self.log.bytes() > LOG_BYTES_OVERDUE && self.log.first_index() <= requested {
+            let is_urgent = erased.is_some() || self.log.bytes() > LOG_BYTES_OVERDUE;
+            if is_urgent && self.log.first_index() <= requested {
                 self.overdue.send_replace(requested);
                 // The engine keeps the entries during its pauses between calls too. An empty list
                 // means all replicas. The request fails only if this replica has stopped.
                 drop(self.raft.trigger().reset_backoff([]).await);
             }
-            if self.applied.changed().await.is_err() {
-                return;
+            tokio::select! {
+                Ok(()) = self.erased.changed() => {}
+                changed = self.applied.changed() => if changed.is_err() {
+                    return;
+                }
             }
         }
+    }
+
+    /// Returns the last entry of an erasure, once no replica that makes progress needs it.
+    fn last_to_erase(&self) -> Option<u64> {
+        let last = (*self.erased.borrow())?;
+        let slowest = self.followers.slowest();
+        slowest.is_none_or(|it| it >= last).then_some(last)
     }
 
     /// Returns the number of entries between two snapshots.

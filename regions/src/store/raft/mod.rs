@@ -1,6 +1,7 @@
 //! The region's Raft group on openraft. Only this folder and the store's own types know that crate.
 //!
 //! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
+//! - `erasure`: removes the bytes of deleted keys from the files.
 //! - `state`: applies the entries, and writes checkpoints.
 //! - `rpc_client`, `rpc_server`: the two ends of a call between replicas.
 //! - `incoming`, `followers`: a snapshot on its way, and the leader's news of the other replicas.
@@ -9,6 +10,7 @@
 
 mod batch;
 pub(super) mod compaction;
+pub(super) mod erasure;
 mod followers;
 #[cfg(test)]
 mod format_tests;

@@ -32,6 +32,7 @@ impl StoreBuilder<Types, Log, StateMachine, TempDir> for EmptyStore {
         );
         let state = StateMachine::load(
             stored.snapshot,
+            stored.has_deletions,
             std::sync::Arc::new(|| Time(1)),
             writer,
             std::sync::Arc::new(super::super::doubts::Doubts::new(None)),

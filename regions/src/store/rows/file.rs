@@ -1,7 +1,7 @@
 //! The file `records.redb`: the whole applied state of a replica that has records.
 //!
 //! The file always has one complete checkpoint. A later checkpoint is one transaction. The first
-//! checkpoint, and a snapshot from the leader, are written under another name and then renamed.
+//! checkpoint, a snapshot from the leader and a copy are written under another name, and renamed.
 //! Each commit saves redb's allocator, so a start after a crash does not read the rows.
 //!
 //! Opening, writing and closing block on the disk.
@@ -16,13 +16,15 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::formation::DiskId;
 
-use super::super::disk::{closed, io_error};
+use super::super::disk::{TemporaryPath, closed, io_error, sync_dir};
 use super::super::error::OpenError;
 use super::super::raft::SnapshotMeta;
+use super::copy::RowCopy;
 use super::room::DiskRoom;
 use super::stored::{Row, StoredRows, with_checksum};
 use super::view::{ChangedRow, RowView};
@@ -39,10 +41,10 @@ const UNSYNCED_ROWS_MAX: usize = 2_048;
 /// How long a measure of the disk's room is used.
 const ROOM_AGE_MAX: Duration = Duration::from_millis(100);
 
-type BytesTable = TableDefinition<'static, &'static [u8], &'static [u8]>;
+pub(super) type BytesTable = TableDefinition<'static, &'static [u8], &'static [u8]>;
 
 /// The rows of [`crate::records`].
-const ROWS: BytesTable = TableDefinition::new("rows");
+pub(super) const ROWS: BytesTable = TableDefinition::new("rows");
 /// The table of the following two values.
 const VALUES: BytesTable = TableDefinition::new("values");
 const HEADER: &[u8] = b"header";
@@ -80,15 +82,15 @@ pub(in super::super) struct RecordsFile {
     dir: PathBuf,
     disk: DiskId,
     /// Locked during a write.
-    state: Mutex<FileState>,
+    pub(super) state: Mutex<FileState>,
     /// A copy of the file's sizes that can be read during a write.
     sizes: Mutex<RowSizes>,
     room: Mutex<Option<(Instant, DiskRoom)>>,
 }
 
-enum FileState {
+pub(super) enum FileState {
     Absent,
-    Open(RowDatabase),
+    Open(RowDatabase, Option<Box<RowCopy>>),
     Closed,
 }
 
@@ -114,7 +116,7 @@ impl RecordsFile {
             let (database, owner, found) = opened.map_err(failed)?;
             if owner == disk {
                 (sizes, checkpoint) = (database.sizes, Some(found));
-                state = FileState::Open(database);
+                state = FileState::Open(database, None);
             } else if Some(owner) == discarded {
                 fs::remove_file(&path).map_err(failed)?;
                 sync_dir(dir).map_err(failed)?;
@@ -130,6 +132,11 @@ impl RecordsFile {
             room: Mutex::default(),
         };
         Ok((file, checkpoint))
+    }
+
+    /// Returns the data directory.
+    pub(in super::super) fn dir(&self) -> &Path {
+        &self.dir
     }
 
     /// Returns the id of the data directory.
@@ -161,13 +168,18 @@ impl RecordsFile {
         meta: &SnapshotMeta,
         acceptor: &[u8],
     ) -> io::Result<StoredRows> {
-        if let FileState::Open(database) = &mut *lock(&self.state) {
+        if let FileState::Open(database, copy) = &mut *lock(&self.state) {
             // The pages that the last checkpoint has replaced were still read at its commit. An
             // empty commit frees them, so that this checkpoint need not grow the file.
             database.begin()?.commit().map_err(io_error)?;
             let transaction = database.begin()?;
             database.change(&transaction, ROWS, rows.changes())?;
-            return self.commit(database, transaction, meta, acceptor);
+            let stored = self.commit(database, transaction, meta, acceptor)?;
+            // A copy that fails is dropped, and begins again.
+            *copy = copy
+                .take()
+                .and_then(|it| it.follow(rows).ok().map(Box::new));
+            return Ok(stored);
         }
         let mut new = self.create()?;
         new.add(rows.changes())?;
@@ -179,17 +191,13 @@ impl RecordsFile {
         if matches!(*lock(&self.state), FileState::Closed) {
             return Err(closed());
         }
-        let path = TemporaryPath(self.dir.join(format!("{NEW_FILE}{:x}", getrandom::u64()?)));
-        let file = File::create_new(&path.0)?;
-        // An operator may have restricted the other file. Some file systems have no modes.
-        if let Ok(other) = self.dir.join(super::super::disk::FILE).metadata() {
-            drop(file.set_permissions(other.permissions()));
-        }
-        let database = RowDatabase {
-            database: builder().create(&path.0).map_err(io_error)?,
-            file,
-            sizes: RowSizes::default(),
-        };
+        self.create_new()
+    }
+
+    pub(super) fn create_new(&self) -> io::Result<NewRecordsFile> {
+        let name = format!("{NEW_FILE}{:x}", getrandom::u64()?);
+        let (path, file) = TemporaryPath::create(&self.dir, &name)?;
+        let database = RowDatabase::new(builder().create(&path.0).map_err(io_error)?, file);
         Ok(NewRecordsFile { database, path })
     }
 
@@ -208,7 +216,7 @@ impl RecordsFile {
     /// Completes `new`, and puts it in the place of this file. Reads of the old file then fail.
     pub(in super::super) fn replace(
         &self,
-        mut new: NewRecordsFile,
+        new: NewRecordsFile,
         meta: &SnapshotMeta,
         acceptor: &[u8],
     ) -> io::Result<StoredRows> {
@@ -216,13 +224,24 @@ impl RecordsFile {
         if matches!(*state, FileState::Closed) {
             return Err(closed());
         }
+        let (database, rows) = self.complete(new, meta, acceptor)?;
+        *state = FileState::Open(database, None);
+        Ok(rows)
+    }
+
+    /// Completes `new`, and gives it the name of this file. The caller has locked the state.
+    pub(super) fn complete(
+        &self,
+        mut new: NewRecordsFile,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<(RowDatabase, StoredRows)> {
         let transaction = new.database.begin()?;
         transaction.open_table(ROWS).map_err(io_error)?;
         let rows = self.commit(&mut new.database, transaction, meta, acceptor)?;
         fs::rename(&new.path.0, self.dir.join(FILE))?;
         sync_dir(&self.dir)?;
-        *state = FileState::Open(new.database);
-        Ok(rows)
+        Ok((new.database, rows))
     }
 
     /// Waits for a write that is under way, and closes the file. Later reads and writes fail.
@@ -251,7 +270,7 @@ impl RecordsFile {
         drop(values);
         transaction.commit().map_err(io_error)?;
         *lock(&self.sizes) = database.sizes;
-        read(&database.database, ROWS)
+        database.read(ROWS)
     }
 }
 
@@ -262,35 +281,45 @@ pub(in super::super) struct NewRecordsFile {
 }
 
 impl NewRecordsFile {
-    fn add(&mut self, rows: impl Iterator<Item = io::Result<ChangedRow>>) -> io::Result<()> {
+    /// Returns the size of the rows.
+    pub(super) fn bytes(&self) -> u64 {
+        self.database.sizes.bytes
+    }
+
+    pub(super) fn add(
+        &mut self,
+        rows: impl Iterator<Item = io::Result<ChangedRow>>,
+    ) -> io::Result<()> {
         let transaction = self.database.database.begin_write().map_err(io_error)?;
         self.database.change(&transaction, ROWS, rows)?;
         transaction.commit().map_err(io_error)
     }
 }
 
-/// Removes its file when it is dropped.
-struct TemporaryPath(PathBuf);
-
-impl Drop for TemporaryPath {
-    fn drop(&mut self) {
-        // The file may have been renamed. If it stays, the next start tries again.
-        drop(fs::remove_file(&self.0));
-    }
-}
-
 /// An open file.
-struct RowDatabase {
+pub(super) struct RowDatabase {
     database: Database,
     /// A second handle, for syncs within a transaction.
     file: File,
     sizes: RowSizes,
+    /// Has a receiver in each [`StoredRows`] of this file.
+    pub(super) readers: watch::Sender<()>,
 }
 
 impl RowDatabase {
+    fn new(database: Database, file: File) -> Self {
+        Self {
+            database,
+            file,
+            sizes: RowSizes::default(),
+            readers: watch::Sender::default(),
+        }
+    }
+
     fn open(path: &Path) -> io::Result<(Self, DiskId, Checkpoint)> {
         let database = builder().open(path).map_err(io_error)?;
-        let values = read(&database, VALUES)?;
+        let mut database = Self::new(database, File::options().write(true).open(path)?);
+        let values = database.read(VALUES)?;
         let value = |key| {
             values
                 .get(key)?
@@ -301,18 +330,18 @@ impl RowDatabase {
         let checkpoint = Checkpoint {
             meta,
             acceptor: value(ACCEPTOR)?,
-            rows: Some(read(&database, ROWS)?),
+            rows: Some(database.read(ROWS)?),
         };
-        let file = File::options().write(true).open(path)?;
-        Ok((
-            Self {
-                database,
-                file,
-                sizes,
-            },
-            disk,
-            checkpoint,
-        ))
+        database.sizes = sizes;
+        Ok((database, disk, checkpoint))
+    }
+
+    pub(super) fn read(&self, table: BytesTable) -> io::Result<StoredRows> {
+        let transaction = self.database.begin_read().map_err(io_error)?;
+        Ok(StoredRows {
+            table: Arc::new(transaction.open_table(table).map_err(io_error)?),
+            _reader: self.readers.subscribe(),
+        })
     }
 
     fn begin(&self) -> io::Result<WriteTransaction> {
@@ -355,21 +384,6 @@ fn builder() -> redb::Builder {
     builder
 }
 
-fn read(database: &Database, table: BytesTable) -> io::Result<StoredRows> {
-    let table = database.begin_read().map_err(io_error)?.open_table(table);
-    Ok(StoredRows(Arc::new(table.map_err(io_error)?)))
-}
-
-/// Makes the names in a directory durable. Some network file systems have no such call.
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?
-        .sync_all()
-        .or_else(|error| match error.kind() {
-            io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => Ok(()),
-            _ => Err(error),
-        })
-}
-
 fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }
@@ -391,6 +405,6 @@ fn open_error(dir: &Path, source: io::Error) -> OpenError {
 }
 
 /// Locks a mutex even after a panic. That has stopped the replica, and the file must still close.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,13 +6,16 @@
 //! - `view`: the table at one position of the log.
 //! - `stored`: the rows of one checkpoint, and their checksums.
 //! - `file`: opens, writes and replaces `records.redb`.
+//! - `copy`: writes that file anew, while checkpoints go on.
 //! - `room`: how full the disk is.
 
+mod copy;
 mod file;
 mod room;
 mod stored;
 mod view;
 
+pub(super) use copy::ReplacedFile;
 #[cfg(test)]
 pub(super) use file::CheckpointHeader;
 pub(super) use file::{Checkpoint, NewRecordsFile, RecordsFile};

@@ -108,6 +108,11 @@ impl DiskRoom {
         self.free < self.reserve
     }
 
+    /// Returns whether a new file of this size leaves the reserve alone.
+    pub(super) fn has_free(&self, bytes: u64) -> bool {
+        self.reserve == 0 || self.free >= self.reserve.saturating_add(bytes)
+    }
+
     /// Returns whether only the log may still grow. It cannot use room inside of `records.redb`.
     pub(super) fn is_exhausted(&self) -> bool {
         self.free < self.reserve / 4

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use redb::{ReadOnlyTable, ReadableTable};
+use tokio::sync::watch;
 
 use crate::id::mix;
 use crate::records::RowIter;
@@ -20,16 +21,20 @@ pub(in super::super) type Row = (Bytes, Bytes);
 
 /// The rows of one checkpoint. While a clone exists, the file reuses no page that is freed later.
 #[derive(Clone)]
-pub(in super::super) struct StoredRows(pub(super) Arc<ReadOnlyTable<&'static [u8], &'static [u8]>>);
+pub(in super::super) struct StoredRows {
+    pub(super) table: Arc<ReadOnlyTable<&'static [u8], &'static [u8]>>,
+    /// Keeps the file open after a copy has replaced it.
+    pub(super) _reader: watch::Receiver<()>,
+}
 
 impl StoredRows {
     pub(super) fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>> {
-        let found = ReadableTable::get(&*self.0, key).map_err(io_error)?;
+        let found = ReadableTable::get(&*self.table, key).map_err(io_error)?;
         found.map(|it| verified(key, it.value())).transpose()
     }
 
     pub(super) fn range(&self, keys: (Bound<&[u8]>, Bound<&[u8]>)) -> io::Result<RowIter<'_>> {
-        let rows = ReadableTable::range::<&[u8]>(&*self.0, keys).map_err(io_error)?;
+        let rows = ReadableTable::range::<&[u8]>(&*self.table, keys).map_err(io_error)?;
         Ok(Box::new(rows.map(|row| {
             let (key, value) = row.map_err(io_error)?;
             let value = verified(key.value(), value.value())?;

@@ -141,6 +141,8 @@ impl RowTable for RowView {
 pub(in super::super) struct RowChanges {
     rows: BTreeMap<Bytes, Option<Bytes>>,
     weight: usize,
+    /// Whether the log entry that has made these changes has deleted a key or a state.
+    pub(in super::super) has_deletion: bool,
 }
 
 impl RowChanges {
@@ -178,6 +180,10 @@ impl RowTableMut for EditedRows {
     fn set(&mut self, key: Bytes, value: Option<Bytes>) -> io::Result<()> {
         self.changes.set(key, value);
         Ok(())
+    }
+
+    fn note_deletion(&mut self) {
+        self.changes.has_deletion = true;
     }
 }
 

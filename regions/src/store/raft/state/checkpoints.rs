@@ -6,6 +6,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::RaftSnapshotBuilder;
@@ -16,7 +17,7 @@ use tokio::task::spawn_blocking;
 
 use crate::store::disk::{DiskKey, Write};
 use crate::store::region_state::RegionState;
-use crate::store::rows::{Checkpoint, NewRecordsFile, RowView, StoredRows};
+use crate::store::rows::{Checkpoint, NewRecordsFile, ReplacedFile, RowView, StoredRows};
 
 use super::super::{SnapshotMeta, Types};
 use super::StateMachine;
@@ -28,6 +29,8 @@ const CHECKPOINT_WEIGHT_TIGHT: usize = 2 << 20;
 /// The weight at which no entry is applied until a checkpoint has ended. That would delay leases,
 /// so the leader holds record requests back long before.
 const CHANGES_WEIGHT_MAX: usize = 4 * CHECKPOINT_WEIGHT;
+/// The pause after each page of a copy, which leaves the disk to the log.
+const COPY_PAUSE: Duration = Duration::from_millis(20);
 
 /// A snapshot as the engine passes it on.
 pub(in crate::store) struct SnapshotState {
@@ -163,6 +166,43 @@ impl StateMachine {
         applied.membership = checkpoint.meta.last_membership.clone();
         applied.checkpoint = Some(checkpoint);
         Ok(())
+    }
+
+    /// Replaces `records.redb` by a copy that has only the rows of its last checkpoint.
+    pub(in super::super) async fn rewrite_rows(&self) -> io::Result<()> {
+        while self.has_stored_rows() {
+            let file = Arc::clone(self.writer.records());
+            let is_complete = self.checkpoint_thread.run(move || file.copy_page());
+            if is_complete.await??
+                && let Some(replaced) = self.finish_copy().await?
+            {
+                replaced.unused().await;
+                return Ok(spawn_blocking(move || drop(replaced)).await?);
+            }
+            tokio::time::sleep(COPY_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Changes to the copy. Returns `None` if a snapshot or a failure has removed it meanwhile.
+    async fn finish_copy(&self) -> io::Result<Option<ReplacedFile>> {
+        let _saving = self.saving.lock().await;
+        self.check()?;
+        let Some(mut last) = self.applied().checkpoint.clone() else {
+            return Ok(None);
+        };
+        let (file, same) = (Arc::clone(self.writer.records()), last.clone());
+        let finished = self.checkpoint_thread.run(move || file.finish_copy(&same));
+        let finished = finished.await.unwrap_or_else(|error| Err(error.into()));
+        let failed = |error: &_| self.fail(format!("records.redb cannot be replaced: {error}"));
+        let Some((rows, replaced)) = finished.inspect_err(failed)? else {
+            return Ok(None);
+        };
+        last.rows = Some(rows);
+        let mut applied = self.applied();
+        applied.rows.rebase(last.rows.clone());
+        applied.checkpoint = Some(last);
+        Ok(Some(replaced))
     }
 
     /// Writes a checkpoint without rows to `quorate.redb`. The first one with rows removes it.

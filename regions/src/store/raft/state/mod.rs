@@ -26,7 +26,7 @@ use crate::id::{ProcessId, ResourceId};
 use crate::lease::{Op, OpKind, Outcome, Time};
 
 use self::row_threads::RowThreads;
-use super::super::disk::Writer;
+use super::super::disk::{Deletions, Writer};
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::super::region_store::RegionClock;
@@ -52,6 +52,7 @@ pub(in super::super) struct StateMachine {
     checkpoint_thread: Arc<RowThreads>,
     read_threads: Arc<RowThreads>,
     writer: Writer,
+    deletions: Arc<Deletions>,
     doubts: Arc<Doubts>,
 }
 
@@ -76,6 +77,7 @@ impl StateMachine {
     /// Restores the state from `checkpoint`, or creates an empty one.
     pub(in super::super) fn load(
         checkpoint: Option<Checkpoint>,
+        has_deletions: bool,
         clock: RegionClock,
         writer: Writer,
         doubts: Arc<Doubts>,
@@ -106,6 +108,7 @@ impl StateMachine {
             apply_thread: Arc::new(RowThreads::new("quorate-apply", 1)?),
             checkpoint_thread: Arc::new(RowThreads::new("quorate-write", 1)?),
             read_threads: Arc::new(RowThreads::new("quorate-read", READ_THREADS)?),
+            deletions: Arc::new(Deletions::new(writer.clone(), has_deletions)),
             writer,
             doubts,
         })
@@ -159,6 +162,10 @@ impl StateMachine {
                 }
             }
         });
+    }
+
+    pub(super) fn deletions(&self) -> &Deletions {
+        &self.deletions
     }
 
     /// Returns the id of the last applied entry.
@@ -216,6 +223,9 @@ impl RaftStateMachine<Types> for StateMachine {
                 let prepared = self.prepare_records(entry.log_id.index, Arc::clone(requests));
                 (outcomes.records, changes) = prepared.await?;
             }
+            if changes.has_deletion {
+                self.deletions.note(entry.log_id.index).await?;
+            }
             {
                 let mut applied = self.applied();
                 applied.last = Some(entry.log_id);
@@ -257,9 +267,13 @@ impl RaftStateMachine<Types> for StateMachine {
         meta: &SnapshotMeta,
         snapshot: SnapshotState,
     ) -> Result<(), io::Error> {
+        let index = meta.last_log_id.map_or(0, |last| last.index);
+        // The entries that this replica has missed may have deleted keys of its log.
+        if snapshot.rows.is_some() && self.last_applied().is_some() {
+            self.deletions.note(index).await?;
+        }
         self.install(meta.clone(), snapshot).await?;
-        self.index
-            .send_replace(meta.last_log_id.map_or(0, |last| last.index));
+        self.index.send_replace(index);
         Ok(())
     }
 

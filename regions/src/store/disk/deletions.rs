@@ -1,0 +1,61 @@
+//! The note that a replica's files still have the bytes of deleted keys. It outlives a restart.
+
+use std::io;
+
+use tokio::sync::{Mutex, watch};
+
+use super::tables::DiskKey;
+use super::writer::{Write, Writer};
+
+/// The deletes that are not erased yet.
+pub(in super::super) struct Deletions {
+    /// The index of the last one. After a start it is 0, because the index is not stored.
+    last: watch::Sender<Option<u64>>,
+    /// Locked during a change, so that the file gets the changes in their order.
+    writer: Mutex<Writer>,
+}
+
+impl Deletions {
+    pub(in super::super) fn new(writer: Writer, has_deletions: bool) -> Self {
+        Self {
+            last: watch::Sender::new(has_deletions.then_some(0)),
+            writer: Mutex::new(writer),
+        }
+    }
+
+    pub(in super::super) fn last(&self) -> Option<u64> {
+        *self.last.borrow()
+    }
+
+    /// Waits until there is a delete to erase.
+    pub(in super::super) async fn wait(&self) {
+        drop(self.last.subscribe().wait_for(Option::is_some).await);
+    }
+
+    /// Notes that the entry at `index` deletes data. Call it before a checkpoint can have that
+    /// entry, which a restart then would not apply again. Only the first delete of a round writes.
+    pub(in super::super) async fn note(&self, index: u64) -> io::Result<()> {
+        let writer = self.writer.lock().await;
+        if self.last.send_replace(Some(index)).is_none() {
+            writer.write(vec![Self::mark()]).await?;
+        }
+        Ok(())
+    }
+
+    /// Notes that the deletes up to the entry at `index` are erased.
+    pub(in super::super) async fn note_erased(&self, index: u64) -> io::Result<()> {
+        let writer = self.writer.lock().await;
+        if self.last() <= Some(index) {
+            self.last.send_replace(None);
+            writer
+                .write(vec![Write::Remove(DiskKey::Deletions)])
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the write that stores the note.
+    pub(super) fn mark() -> Write {
+        Write::Put(DiskKey::Deletions, Vec::new())
+    }
+}

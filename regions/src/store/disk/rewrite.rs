@@ -1,0 +1,56 @@
+//! Replaces `quorate.redb` by a copy of its live contents, which has no bytes of removed entries.
+//!
+//! The copy is complete and on disk before it gets the name, so a crash leaves one of two equal
+//! files.
+
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::path::Path;
+
+use redb::{Database, ReadableDatabase as _, ReadableTable as _};
+
+use super::database::{FILE, builder};
+use super::new_file::TemporaryPath;
+use super::tables::{DiskKey, LOG, VALUES};
+use super::writer::{io_error, put_snapshot};
+
+/// The name of a copy that is not complete.
+pub(super) const NEW_FILE: &str = "quorate.redb.new";
+
+/// Copies `database`, and gives the copy its name. After an error nothing has changed. After a
+/// success the caller must sync the directory, and write only to the copy.
+pub(super) fn replace_by_copy(dir: &Path, database: &Database) -> io::Result<Database> {
+    let (path, _file) = TemporaryPath::create(dir, NEW_FILE)?;
+    let copy = builder().create(&path.0).map_err(io_error)?;
+    fill(&copy, database).map_err(io_error)?;
+    // A process that opens the directory has this lock. Without it, that process could open the old
+    // file now, lock it after its close, and take the directory for its own.
+    let lock = File::open(dir)?;
+    if let Err(TryLockError::WouldBlock) = lock.try_lock() {
+        return Err(io::Error::other("another process is opening the directory"));
+    }
+    let renamed = fs::rename(&path.0, dir.join(FILE));
+    drop(lock.unlock());
+    renamed.map(|()| copy)
+}
+
+fn fill(copy: &Database, database: &Database) -> Result<(), redb::Error> {
+    let (from, to) = (database.begin_read()?, copy.begin_write()?);
+    {
+        let (old_values, mut values) = (from.open_table(VALUES)?, to.open_table(VALUES)?);
+        for row in old_values.iter()? {
+            let (key, value) = row?;
+            if key.value() == DiskKey::Snapshot.name() {
+                put_snapshot(&mut values, value.value())?;
+            } else {
+                values.insert(key.value(), value.value())?;
+            }
+        }
+        let (old_log, mut log) = (from.open_table(LOG)?, to.open_table(LOG)?);
+        for row in old_log.iter()? {
+            let (index, entry) = row?;
+            log.insert(index.value(), entry.value())?;
+        }
+    }
+    Ok(to.commit()?)
+}

@@ -1,0 +1,102 @@
+//! Erases the bytes of deleted keys from the files of a replica.
+//!
+//! A delete leaves the key and its states in the log, in the pages that redb has freed, and as
+//! separators in the inner pages of its trees. So a round purges the log, and replaces both files
+//! by copies of their live contents. Each replica does that by itself, and only after a delete. The
+//! pause before a round grows with the records, so steady deletes cost a constant rate of writes.
+
+use std::io;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver as _;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::super::disk::{Writer, closed};
+use super::Raft;
+use super::log::Log;
+use super::state::StateMachine;
+
+/// The pause from a delete to its round, in which further deletes gather.
+const PAUSE_MIN: Duration = Duration::from_mins(5);
+/// The further pause for each GiB of records. Rounds then copy at most 300 kB/s on average.
+const PAUSE_PER_GIB: Duration = Duration::from_hours(1);
+/// The largest log that is copied. No entry is written meanwhile, and renewals must not wait long.
+const LOG_BYTES_MAX: u64 = 32 << 20;
+/// The time after which the compaction looks again at a purge that it has postponed.
+const PURGE_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The task that erases deleted keys on one replica.
+pub(in super::super) struct Erasure {
+    pub(in super::super) raft: Raft,
+    pub(in super::super) log: Log,
+    pub(in super::super) state: StateMachine,
+    pub(in super::super) writer: Writer,
+    /// Gets the index up to which the [compaction](super::compaction) must purge the log.
+    pub(in super::super) purge: watch::Sender<Option<u64>>,
+    /// The time that a test has skipped.
+    pub(in super::super) skipped: watch::Receiver<Duration>,
+}
+
+impl Erasure {
+    /// Runs until the replica has stopped.
+    pub(in super::super) async fn run(mut self) {
+        // A node that restarts more often than its pause lasts must come to a round too.
+        let mut is_overdue = self.state.deletions().last().is_some();
+        let mut has_reported = false;
+        loop {
+            self.state.deletions().wait().await;
+            let gib = self.writer.records().bytes() as f64 / f64::from(1 << 30);
+            let further = (!std::mem::take(&mut is_overdue)).then(|| PAUSE_PER_GIB.mul_f64(gib));
+            self.pause(PAUSE_MIN + further.unwrap_or_default()).await;
+            match self.erase().await {
+                Ok(()) => has_reported = false,
+                Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return,
+                Err(error) if !std::mem::replace(&mut has_reported, true) => {
+                    tracing::warn!(%error, "the data directory still has the bytes of deleted keys, and this node tries again later to erase them; check that its disk has room for a second records.redb");
+                }
+                Err(_) => {}
+            }
+        }
+    }
+
+    async fn pause(&mut self, time: Duration) {
+        let end = self.skipped.borrow().saturating_add(time);
+        tokio::select! {
+            () = sleep(time) => {}
+            Ok(_) = self.skipped.wait_for(|skipped| *skipped >= end) => {}
+        }
+    }
+
+    async fn erase(&self) -> io::Result<()> {
+        self.writer.records().check_room_for_copy(0)?;
+        let applied = *self.state.watch().borrow();
+        let last = self.state.deletions().last().unwrap_or(0).max(applied);
+        self.purge_up_to(last).await?;
+        if self.log.bytes() > LOG_BYTES_MAX {
+            return Err(io::Error::other("the log is too long to be copied now"));
+        }
+        self.writer.rewrite().await?;
+        self.state.rewrite_rows().await?;
+        tracing::debug!(last, "the bytes of deleted keys are erased");
+        self.state.deletions().note_erased(last).await
+    }
+
+    /// Returns when a checkpoint has the entries up to `last`, and the log has them no more.
+    async fn purge_up_to(&self, last: u64) -> io::Result<()> {
+        let mut metrics = self.raft.metrics();
+        let mut purged = std::pin::pin!(async {
+            while (metrics.borrow_watched().purged).is_none_or(|it| it.index < last) {
+                metrics.changed().await.map_err(|_| closed())?;
+            }
+            Ok(())
+        });
+        loop {
+            self.purge.send_replace(Some(last));
+            if let Ok(result) = timeout(PURGE_RETRY_INTERVAL, &mut purged).await {
+                self.purge.send_replace(None);
+                return result;
+            }
+        }
+    }
+}
