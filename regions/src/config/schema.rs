@@ -61,8 +61,10 @@ section! {
         /// false once the cluster exists. Then nodes that do not find it wait, and never form a
         /// second one beside it.
         form: bool = { boolean, default true, example false },
-        /// An epoch of a lost cluster that this one replaces. All epochs of this cluster are
-        /// higher, so that fences admit it. Used only while the cluster forms.
+        /// The highest epoch of a lost cluster that this one replaces, or any higher number. All
+        /// epochs of this cluster are higher, so that fences admit it. An epoch from before a
+        /// change of the regions is too low; the page [`program`](crate::docs::program) says where
+        /// to find a safe value. Used only while the cluster forms.
         epochs_after: Option<Epoch> = { epoch, optional, example 1099511627776 },
         /// The loss that the cluster must survive, `"node"` or `"region"`. A file that does not
         /// allow it is refused, and the [status](crate::Status::problems) says when the running

@@ -27,6 +27,7 @@ pub mod keyed_lifetimes;
 pub mod keyed_records;
 pub mod keyed_waking;
 pub mod lease_sim;
+pub mod lost_cluster;
 pub mod lost_region;
 pub mod operator;
 pub mod overrun;
