@@ -1,105 +1,149 @@
-//! Reads the files of `[postgres]`, and decides whether a connection needs TLS.
+//! Reads the files of `[postgres]`, and finds a server that accepts writes.
+//!
+//! Each address of each host is tried in order. A silent one delays the next only briefly, and its
+//! attempt goes on meanwhile, as in RFC 8305. So a distant server keeps all its time.
 
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
 
-use tokio::task::AbortHandle;
-use tokio_postgres::config::{Host, SslMode};
-use tokio_postgres::{Client, Config, NoTls};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use tokio::net::lookup_host;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_postgres::NoTls;
+use tokio_postgres::config::{Host, LoadBalanceHosts};
 
 use crate::config::PostgresConfig;
+use crate::os::random;
 
+use super::connection::DatabaseConnection;
 use super::error::DatabaseError;
+use super::schema;
 use super::tls::DatabaseTls;
+use super::url::DatabaseUrl;
 
-/// The address of the database, and the means to connect to it.
+/// The servers of the database, and the means to connect to them.
 pub(super) struct DatabaseEndpoint {
-    url: Config,
+    url: DatabaseUrl,
     tls: Option<DatabaseTls>,
+    timeout: Duration,
+}
+
+/// A host of the URL by its position, and one of its addresses. A Unix socket has no address.
+#[derive(Clone, Copy, Default)]
+pub(super) struct ServerAddress {
+    host: usize,
+    ip: Option<IpAddr>,
 }
 
 impl DatabaseEndpoint {
-    /// Reads the URL and the authorities. It blocks.
+    /// Reads the URL and the certificates. It blocks.
     pub(super) fn read(section: &PostgresConfig) -> Result<Self, String> {
         let file = section.url_file.display();
         let text = std::fs::read_to_string(&section.url_file);
         let text = text.map_err(|error| format!("cannot read the url_file {file}: {error}"))?;
-        let url = parse(&text, section.ca.is_some());
+        let url = DatabaseUrl::parse(&text, section.ca.as_deref());
         let url = url.map_err(|why| format!("the URL in {file} {why}"))?;
-        let tls = section.ca.as_deref().map(|ca| {
-            let tls = DatabaseTls::read(ca);
-            tls.map_err(|error| format!("cannot read the ca {}: {error}", ca.display()))
-        });
-        let tls = tls.transpose()?;
-        Ok(Self { url, tls })
+        let tls = url.tls.as_ref().map(DatabaseTls::read).transpose()?;
+        let timeout = section.timeout;
+        Ok(Self { url, tls, timeout })
     }
 
-    /// Returns a new client, and the task that owns its socket.
-    pub(super) async fn connect(self) -> Result<(Client, AbortHandle), DatabaseError> {
-        if let Some(tls) = self.tls {
-            let (client, socket) = self.url.connect(tls).await?;
-            Ok((client, tokio::spawn(socket).abort_handle()))
+    /// Connects within `postgres.timeout`, and begins with the server that has worked `last`.
+    pub(super) async fn connect(
+        &self,
+        last: ServerAddress,
+        session: OwnedSemaphorePermit,
+    ) -> Result<(DatabaseConnection, ServerAddress), DatabaseError> {
+        let (deadline, session) = (Instant::now() + self.timeout, &Arc::new(session));
+        let hosts = self.in_order((0..self.url.hosts.len()).collect(), &last.host);
+        self.first_success(hosts, |host| async move {
+            let ips = within(deadline, self.resolve(host)).await?;
+            self.first_success(self.in_order(ips, &last.ip), |ip| async move {
+                let server = ServerAddress { host, ip };
+                let connection = within(deadline, self.connect_to(server, session)).await?;
+                Ok((connection, server))
+            })
+            .await
+        })
+        .await
+    }
+
+    async fn resolve(&self, host: usize) -> Result<Vec<Option<IpAddr>>, DatabaseError> {
+        let host = &self.url.hosts[host];
+        let (Host::Tcp(name), None) = (&host.name, host.address) else {
+            return Ok(vec![host.address]);
+        };
+        match lookup_host((name.as_str(), host.port)).await {
+            Ok(found) => Ok(found.map(|it| Some(it.ip())).collect()),
+            Err(error) => Err(DatabaseError::Unavailable(error.to_string())),
+        }
+    }
+
+    async fn connect_to(
+        &self,
+        server: ServerAddress,
+        session: &Arc<OwnedSemaphorePermit>,
+    ) -> Result<DatabaseConnection, DatabaseError> {
+        let (mut config, host) = (self.url.shared.clone(), &self.url.hosts[server.host]);
+        config.port(host.port);
+        match &host.name {
+            Host::Tcp(name) => config.host(name),
+            Host::Unix(folder) => config.host_path(folder),
+        };
+        if let Some(ip) = server.ip {
+            config.hostaddr(ip);
+        }
+        let session = Arc::clone(session);
+        let connection = match self.tls.clone() {
+            Some(tls) => DatabaseConnection::open(&config, tls, session).await?,
+            None => DatabaseConnection::open(&config, NoTls, session).await?,
+        };
+        schema::ensure(&connection).await?;
+        Ok(connection)
+    }
+
+    fn in_order<T: PartialEq>(&self, mut candidates: Vec<T>, last: &T) -> Vec<T> {
+        if self.url.shared.get_load_balance_hosts() == LoadBalanceHosts::Random {
+            candidates.sort_by_cached_key(|_| random::u64());
         } else {
-            let (client, socket) = self.url.connect(NoTls).await?;
-            Ok((client, tokio::spawn(socket).abort_handle()))
+            candidates.sort_by_key(|it| it != last);
+        }
+        candidates
+    }
+
+    /// Starts the attempts one after the other, all within the first half of the time limit.
+    async fn first_success<C, T, F>(
+        &self,
+        candidates: Vec<C>,
+        attempt: impl Fn(C) -> F,
+    ) -> Result<T, DatabaseError>
+    where
+        F: Future<Output = Result<T, DatabaseError>>,
+    {
+        let delay = self.timeout / 2 / candidates.len().max(2) as u32;
+        let mut candidates = candidates.into_iter();
+        let (mut attempts, mut errors) = (FuturesUnordered::new(), Vec::new());
+        loop {
+            attempts.extend(candidates.next().map(&attempt));
+            tokio::select! {
+                result = attempts.next() => match result {
+                    Some(Ok(success)) => return Ok(success),
+                    Some(Err(error)) => errors.push(error),
+                    None => return Err(DatabaseError::of_connecting(errors)),
+                },
+                () = sleep(delay), if candidates.len() > 0 => {}
+            }
         }
     }
 }
 
-/// Checks a URL. The errors are fixed texts, because those of the parser may quote the password.
-fn parse(text: &str, has_ca: bool) -> Result<Config, &'static str> {
-    const INVALID: &str = "is invalid or has an unknown parameter; write \
-        postgres://USER:PASSWORD@HOST/DATABASE, with special characters percent-encoded";
-    // The client does not know this mode, which `require` means here.
-    let text = text
-        .trim()
-        .replace("sslmode=verify-full", "sslmode=require");
-    let mut url: Config = text.parse().map_err(|_| INVALID)?;
-    if url.get_hosts().is_empty() {
-        return Err(INVALID);
-    }
-    let mode = match (url.get_ssl_mode(), has_ca) {
-        (SslMode::Disable, true) => return Err("has sslmode=disable; remove that or postgres.ca"),
-        (_, true) => SslMode::Require,
-        (SslMode::Disable, false) => SslMode::Disable,
-        (SslMode::Prefer, false) if is_local(&url) => SslMode::Disable,
-        _ => return Err("needs TLS; set postgres.ca, or write sslmode=disable in the URL"),
-    };
-    url.ssl_mode(mode);
-    if url.get_application_name().is_none() {
-        url.application_name("quorate");
-    }
-    Ok(url)
-}
-
-fn is_local(url: &Config) -> bool {
-    let is_local = |host: &Host| match host {
-        Host::Tcp(name) => {
-            name == "localhost" || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
-        }
-        Host::Unix(_) => true,
-    };
-    url.get_hosts().iter().all(is_local) && url.get_hostaddrs().iter().all(IpAddr::is_loopback)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn plain_text_leaves_the_machine_only_if_the_url_says_so() {
-        let (plain, tls) = (Some(SslMode::Disable), Some(SslMode::Require));
-        for (url, without_ca, with_ca) in [
-            ("postgres://db.invalid/shop\n", None, tls),
-            ("postgres://db.invalid?sslmode=disable", plain, None),
-            ("postgres://localhost?sslmode=verify-full", None, tls),
-            ("postgres://localhost,db.invalid", None, tls),
-            ("postgres://localhost?hostaddr=192.0.2.1", None, tls),
-            ("postgres://[::1]", plain, tls),
-            ("host=/run/postgresql", plain, tls),
-            ("", None, None),
-        ] {
-            let mode = |has_ca| parse(url, has_ca).ok().map(|url| url.get_ssl_mode());
-            assert_eq!((mode(false), mode(true)), (without_ca, with_ca), "{url}");
-        }
-    }
+async fn within<T>(
+    deadline: Instant,
+    step: impl Future<Output = Result<T, DatabaseError>>,
+) -> Result<T, DatabaseError> {
+    let result = timeout_at(deadline, step).await;
+    result.unwrap_or_else(|_| Err(DatabaseError::timeout()))
 }

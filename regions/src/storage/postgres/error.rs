@@ -4,13 +4,17 @@ use std::error::Error as _;
 use std::fmt;
 
 use quorate::SaveError;
-use tokio_postgres::error::SqlState;
+use tokio_postgres::error::Severity;
 
 /// The reason why a request has failed.
 #[derive(Debug, Clone)]
 pub(super) enum DatabaseError {
     /// The connection or the server has failed. A write that was sent may still be committed.
+    Interrupted(String),
+    /// No connection could be made, or its server cannot run the statement. Nothing has changed.
     Unavailable(String),
+    /// The server has rolled the statement back, and may run it next time. Nothing has changed.
+    Aborted(String),
     /// The shard's row is not as the statement expects. Nothing has changed.
     Mismatch,
     /// The server does not accept a value of the statement. Nothing has changed.
@@ -23,12 +27,33 @@ pub(super) enum DatabaseError {
 
 impl DatabaseError {
     pub(super) fn timeout() -> Self {
-        Self::Unavailable("no answer within postgres.timeout".into())
+        Self::Interrupted("no answer within postgres.timeout".into())
     }
 
-    /// Returns whether another attempt may succeed without an operator.
-    pub(super) fn is_transient(&self) -> bool {
-        matches!(self, Self::Unavailable(_) | Self::Mismatch)
+    /// Joins the failures of all servers that were tried. No write of a request was sent to them.
+    pub(super) fn of_connecting(errors: Vec<Self>) -> Self {
+        let mut reasons = Vec::new();
+        for error in errors {
+            let why = match error {
+                Self::Interrupted(why)
+                | Self::Unavailable(why)
+                | Self::Aborted(why)
+                | Self::Rejected(why) => why,
+                Self::Mismatch | Self::Full | Self::Unusable(_) => return error,
+            };
+            if !reasons.contains(&why) {
+                reasons.push(why);
+            }
+        }
+        Self::Unavailable(reasons.join("; at another address: "))
+    }
+
+    /// Returns whether the fault is with the server or the way to it, and may pass by itself.
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(
+            self,
+            Self::Interrupted(_) | Self::Unavailable(_) | Self::Aborted(_)
+        )
     }
 }
 
@@ -36,18 +61,27 @@ impl From<tokio_postgres::Error> for DatabaseError {
     fn from(error: tokio_postgres::Error) -> Self {
         let Some(reported) = error.as_db_error() else {
             let cause = error.source().map(|cause| format!(": {cause}"));
-            return Self::Unavailable(format!("{error}{}", cause.unwrap_or_default()));
+            return Self::Interrupted(format!("{error}{}", cause.unwrap_or_default()));
         };
         // The details are left out, because they may quote a whole row.
         let text = reported.message().to_owned();
-        // After a `FATAL` or a `PANIC`, the commit may be on disk.
-        let is_rolled_back =
-            reported.parsed_severity() == Some(tokio_postgres::error::Severity::Error);
-        match reported.code().code().get(..2) {
+        let code = reported.code().code();
+        match (code, code.get(..2).unwrap_or_default()) {
+            // The stop before a wraparound of transaction ids has the code of a limit.
+            ("54000", _) if reported.routine() == Some("GetNewTransactionId") => {
+                Self::Unavailable(text)
+            }
             // Invalid data, a constraint, a limit, and an exception of a trigger.
-            Some("22" | "23" | "54" | "P0") => Self::Rejected(text),
-            _ if is_rolled_back && *reported.code() == SqlState::DISK_FULL => Self::Full,
-            _ => Self::Unavailable(text),
+            (_, "22" | "23" | "54" | "P0") => Self::Rejected(text),
+            // After a `FATAL` or a `PANIC`, the commit may be on disk.
+            _ if reported.parsed_severity() != Some(Severity::Error) => Self::Interrupted(text),
+            ("53100", _) => Self::Full,
+            // A serialization failure, a deadlock, a lock timeout, and a statement timeout.
+            ("40001" | "40P01" | "55P03" | "57014", _) => Self::Aborted(text),
+            // A read-only server, a missing schema, right or table, and a lack of resources.
+            (_, "25" | "3F" | "42" | "53") => Self::Unavailable(text),
+            // Any other code may be that of a pooler which has lost its server.
+            _ => Self::Interrupted(text),
         }
     }
 }
@@ -64,7 +98,7 @@ impl From<DatabaseError> for SaveError {
 impl fmt::Display for DatabaseError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unavailable(why) => write!(
+            Self::Interrupted(why) | Self::Unavailable(why) | Self::Aborted(why) => write!(
                 f,
                 "PostgreSQL is unavailable: {why}; check the server and the section [postgres]"
             ),

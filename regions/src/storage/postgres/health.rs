@@ -1,5 +1,6 @@
 //! Collects the failures of all shards of a node, so that an outage is one line in the log.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -17,6 +18,8 @@ pub(super) struct DatabaseHealth(Mutex<DatabaseFailures>);
 #[derive(Default)]
 struct DatabaseFailures {
     present: Vec<Weak<DatabaseError>>,
+    /// The names that have lost commits. Their actors may run on lost states until a restart.
+    lost: BTreeSet<String>,
     warned_of_failure: Option<Instant>,
     warned_of_view: Option<Instant>,
 }
@@ -33,6 +36,13 @@ impl DatabaseHealth {
         error
     }
 
+    /// Reports that the database has lost commits of a name. It is a problem while the node runs.
+    pub(super) fn report_loss(&self, name: &str) {
+        if self.lock().lost.insert(name.to_owned()) {
+            tracing::error!("{}", describe_loss(name));
+        }
+    }
+
     pub(super) fn report_view(&self, name: &str, key: &str, reason: &str) {
         if may_warn(&mut self.lock().warned_of_view) {
             tracing::warn!(
@@ -45,13 +55,25 @@ impl DatabaseHealth {
     }
 
     pub(super) fn problem(&self) -> Option<String> {
-        let latest = self.lock().present.iter().rev().find_map(Weak::upgrade)?;
-        Some(latest.to_string())
+        let failures = self.lock();
+        if let Some(latest) = failures.present.iter().rev().find_map(Weak::upgrade) {
+            return Some(latest.to_string());
+        }
+        let lost: Vec<_> = failures.lost.iter().map(String::as_str).collect();
+        (!lost.is_empty()).then(|| describe_loss(&lost.join(", ")))
     }
 
     fn lock(&self) -> MutexGuard<'_, DatabaseFailures> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn describe_loss(names: &str) -> String {
+    format!(
+        "PostgreSQL has lost commits of {names}, as after a fail-over to a standby that lagged, so \
+         confirmed saves may be missing; check the data, and restart the nodes so that no actor \
+         goes on from a lost state"
+    )
 }
 
 fn may_warn(warned: &mut Option<Instant>) -> bool {

@@ -5,13 +5,19 @@
 //! too. So the database refuses the writes of an older holder, and also a late write of this holder
 //! once it has opened the shard again. A delete therefore needs no tombstone.
 //!
+//! The holder remembers the last confirmed turn. Its reads demand that turn, so a standby that lags
+//! answers none of them, and a primary with a lower turn has lost commits.
+//!
 //! - `error`: the failures, by their effect on the data.
-//! - `tls`, `endpoint`, `pool`: connections.
+//! - `url`, `endpoint`, `connection`, `pool`: connections.
+//! - `tls`, `verifier`, `certificate`: their encryption.
 //! - `schema`, `statements`: the SQL.
 //! - `rows`: the rows of one shard, with a method for each statement.
 //! - `writer`: the task that opens a shard and writes its batches; `health` has its failures.
 //! - `shard`, `store`: the interfaces of `storage`.
 
+mod certificate;
+mod connection;
 mod endpoint;
 mod error;
 mod health;
@@ -22,6 +28,8 @@ mod shard;
 mod statements;
 mod store;
 mod tls;
+mod url;
+mod verifier;
 mod writer;
 
 pub(super) use store::Postgres;

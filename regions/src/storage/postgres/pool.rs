@@ -1,44 +1,52 @@
-//! The connections of a node. Each runs one statement at a time, as a transaction of its own.
+//! The connections of a node, and the attempts of a request.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
-use tokio::task::{AbortHandle, spawn_blocking};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use tokio_postgres::types::ToSql;
-use tokio_postgres::{Client, Row, Statement};
+use tokio_postgres::Row;
 
 use crate::config::PostgresConfig;
 
-use super::endpoint::DatabaseEndpoint;
+use super::connection::{DatabaseConnection, SqlValues};
+use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
-use super::schema;
 
 /// The pause after a request's first failure. Each later pause is twice as long.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// The time after a failure to connect in which requests share its error.
-const RECONNECT_DELAY: Duration = Duration::from_millis(200);
-
-/// The values of a statement.
-pub(super) type SqlValues<'a> = [&'a (dyn ToSql + Sync)];
+/// The time after a failure in which requests share its error instead of connecting. It doubles
+/// with each failure in a row.
+const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(200);
+const RECONNECT_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// Up to `postgres.connections` connections, made when they are needed.
 pub(super) struct ConnectionPool {
     section: PostgresConfig,
-    permits: Semaphore,
-    idle: Mutex<Vec<PooledConnection>>,
-    /// The last failure to connect. It is locked while a connection is being made.
-    connecting: Arc<tokio::sync::Mutex<Option<(Instant, DatabaseError)>>>,
+    /// One permit for each statement that may run.
+    statements: Semaphore,
+    /// One permit for each connection, also for one whose statement is being cancelled.
+    sessions: Arc<Semaphore>,
+    /// The server that has worked last. It is locked while a connection is being made.
+    server: Arc<tokio::sync::Mutex<ServerAddress>>,
+    state: Mutex<PoolState>,
 }
 
-struct PooledConnection {
-    client: Client,
-    socket: AbortHandle,
-    prepared: HashMap<&'static str, Statement>,
+#[derive(Default)]
+struct PoolState {
+    idle: Vec<DatabaseConnection>,
+    /// The last failure since a connection was made.
+    failure: Option<ServerFailure>,
+    /// The last time at which a silent connection was taken for dead.
+    silent_at: Option<Instant>,
+}
+
+struct ServerFailure {
+    error: DatabaseError,
+    at: Instant,
+    delay: Duration,
 }
 
 /// The attempts of one request, which end at its deadline.
@@ -46,121 +54,123 @@ struct PooledConnection {
 pub(super) struct Retries {
     deadline: Instant,
     pause: Duration,
+    /// The error to return at the deadline: the last known cause says more than the lack of time.
+    cause: DatabaseError,
 }
 
 impl ConnectionPool {
     pub(super) fn new(section: PostgresConfig) -> Self {
         Self {
-            permits: Semaphore::new(section.connections.into()),
-            idle: Mutex::default(),
-            connecting: Arc::default(),
+            statements: Semaphore::new(section.connections.into()),
+            sessions: Arc::new(Semaphore::new(section.connections.into())),
+            server: Arc::default(),
+            state: Mutex::default(),
             section,
         }
     }
 
     /// Starts the time limit of a request.
     pub(super) fn retries(&self) -> Retries {
+        let (state, limit) = (self.state(), self.section.timeout);
+        let failure = state.failure.as_ref().filter(|it| it.at.elapsed() < limit);
         Retries {
-            deadline: Instant::now() + self.section.timeout,
+            deadline: Instant::now() + limit,
             pause: PAUSE_MIN,
+            cause: failure.map_or_else(DatabaseError::timeout, |it| it.error.clone()),
         }
     }
 
-    /// Runs a statement, without a time limit. Dropping the future closes its connection.
+    /// Runs a statement. The caller limits the time: dropping the future cancels the statement.
     pub(super) async fn query(
         self: &Arc<Self>,
-        sql: &'static str,
+        sql: &str,
         values: &SqlValues<'_>,
     ) -> Result<Vec<Row>, DatabaseError> {
-        let _permit = self.permits.acquire().await;
-        let mut connection = loop {
-            let idle = std::iter::from_fn(|| self.idle().pop()).find(|it| !it.client.is_closed());
-            match idle {
+        let _permit = self.statements.acquire().await;
+        let connection = loop {
+            match std::iter::from_fn(|| self.state().idle.pop()).find(|it| !it.is_closed()) {
                 Some(connection) => break connection,
                 None => self.grow().await?,
             }
         };
-        let result = connection.query(sql, values).await;
-        // After a fail-over, the connection may lead to a server that only reads.
-        if !matches!(result, Err(DatabaseError::Unavailable(_))) {
-            self.idle().push(connection);
+        let Ok(result) = timeout(self.silence_limit(), connection.query(sql, values)).await else {
+            // A firewall or a fail-over that has killed this connection has killed the others too.
+            let mut state = self.state();
+            state.idle.clear();
+            state.silent_at = Some(Instant::now());
+            return Err(DatabaseError::timeout());
+        };
+        let result = result.map_err(DatabaseError::from);
+        // A new connection may lead to another server, as after a fail-over.
+        match &result {
+            Err(DatabaseError::Interrupted(_)) => {}
+            Err(error @ DatabaseError::Unavailable(_)) => self.state().fail(error),
+            _ => self.state().idle.push(connection),
         }
         result
+    }
+
+    /// Returns the time after which a silent connection counts as dead, which leaves a request time
+    /// for a new connection. If that is silent too, the server is only slow and gets all the time.
+    fn silence_limit(&self) -> Duration {
+        let limit = self.section.timeout;
+        match self.state().silent_at {
+            Some(at) if at.elapsed() < limit => limit,
+            _ => limit / 3,
+        }
     }
 
     /// Adds a connection unless one is idle. The attempt outlives its request: requests that have
     /// waited long would otherwise abandon one handshake after the other.
     async fn grow(self: &Arc<Self>) -> Result<(), DatabaseError> {
-        let mut failure = Arc::clone(&self.connecting).lock_owned().await;
-        if !self.idle().is_empty() {
+        let mut server = Arc::clone(&self.server).lock_owned().await;
+        if !self.state().idle.is_empty() {
             return Ok(());
         }
-        if let Some((at, error)) = &*failure
-            && at.elapsed() < RECONNECT_DELAY
+        if let Some(failure) = &self.state().failure
+            && failure.at.elapsed() < failure.delay
         {
-            return Err(error.clone());
+            return Err(failure.error.clone());
         }
         let pool = Arc::clone(self);
         let attempt = tokio::spawn(async move {
-            let made = timeout(pool.section.timeout, pool.connect()).await;
-            let made = made.unwrap_or_else(|_| Err(DatabaseError::timeout()));
-            *failure = made.as_ref().err().map(|it| (Instant::now(), it.clone()));
-            made.map(|connection| pool.idle().push(connection))
+            let made = pool.connect(&mut server).await;
+            let mut state = pool.state();
+            let connection = made.inspect_err(|error| state.fail(error))?;
+            state.idle.push(connection);
+            state.failure = None;
+            Ok(())
         });
-        let ended = attempt.await;
-        ended.map_err(|error| DatabaseError::Unavailable(error.to_string()))?
+        attempt.await.map_err(unavailable)?
     }
 
-    async fn connect(&self) -> Result<PooledConnection, DatabaseError> {
+    async fn connect(
+        &self,
+        server: &mut ServerAddress,
+    ) -> Result<DatabaseConnection, DatabaseError> {
+        let session = Arc::clone(&self.sessions).acquire_owned().await;
+        let session = session.map_err(unavailable)?;
         let section = self.section.clone();
         let endpoint = spawn_blocking(move || DatabaseEndpoint::read(&section)).await;
-        let endpoint = endpoint.unwrap_or_else(|error| Err(error.to_string()));
-        let endpoint = endpoint.map_err(DatabaseError::Unavailable)?;
-        let (client, socket) = endpoint.connect().await?;
-        let connection = PooledConnection {
-            client,
-            socket,
-            prepared: HashMap::new(),
-        };
-        let client = &connection.client;
-        // Otherwise abandoned statements that wait for a lock would use up the server's sessions.
-        let limit = self.section.timeout.as_millis();
-        client
-            .batch_execute(&format!("SET statement_timeout = {limit}"))
-            .await?;
-        schema::ensure(client).await?;
-        // A plan that was made for a small table must not scan it after it has grown. This is only
-        // a hint, which other servers need not know.
-        let _ = client
-            .batch_execute("SET enable_seqscan = off; SET enable_bitmapscan = off")
-            .await;
+        let endpoint = endpoint.map_err(unavailable)?.map_err(unavailable)?;
+        let (connection, found) = endpoint.connect(*server, session).await?;
+        *server = found;
         Ok(connection)
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<PooledConnection>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, PoolState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl PooledConnection {
-    async fn query(
-        &mut self,
-        sql: &'static str,
-        values: &SqlValues<'_>,
-    ) -> Result<Vec<Row>, DatabaseError> {
-        let statement = match self.prepared.entry(sql) {
-            Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(self.client.prepare(sql).await?),
-        };
-        // This reads up to the end of the transaction, so a failed commit is an error.
-        Ok(self.client.query(statement, values).await?)
-    }
-}
-
-impl Drop for PooledConnection {
-    fn drop(&mut self) {
-        // The task would wait for the answers of a silent server.
-        self.socket.abort();
+impl PoolState {
+    fn fail(&mut self, error: &DatabaseError) {
+        let delay = self.failure.take().map(|it| 2 * it.delay);
+        self.failure = Some(ServerFailure {
+            error: error.clone(),
+            at: Instant::now(),
+            delay: RECONNECT_DELAY_MAX.min(delay.unwrap_or(RECONNECT_DELAY_MIN)),
+        });
     }
 }
 
@@ -171,11 +181,13 @@ impl Retries {
         attempt: impl Future<Output = Result<T, DatabaseError>>,
     ) -> Option<Result<T, DatabaseError>> {
         let result = timeout_at(self.deadline, attempt).await;
-        let result = result.unwrap_or_else(|_| Err(DatabaseError::timeout()));
-        // An attempt needs time too. One that is cut short would hide the reason of the failure.
+        let result = result.unwrap_or_else(|_| Err(self.cause.clone()));
+        // An attempt needs time too. One that is cut short would leave its write in doubt.
         let has_time = Instant::now() + 2 * self.pause < self.deadline;
-        if !has_time || !result.as_ref().is_err_and(DatabaseError::is_transient) {
-            return Some(result);
+        match result {
+            Err(DatabaseError::Mismatch) if has_time => {}
+            Err(error) if has_time && error.is_outage() => self.cause = error,
+            result => return Some(result),
         }
         sleep(self.pause).await;
         self.pause = PAUSE_MAX.min(2 * self.pause);
@@ -193,4 +205,8 @@ impl Retries {
             }
         }
     }
+}
+
+fn unavailable(why: impl std::fmt::Display) -> DatabaseError {
+    DatabaseError::Unavailable(why.to_string())
 }

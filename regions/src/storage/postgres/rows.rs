@@ -1,6 +1,7 @@
 //! The rows of one shard. Each method is one attempt without a time limit.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
 
 use tokio_postgres::Row;
 
@@ -11,8 +12,10 @@ use crate::records::{
 };
 use crate::storage::{KeyPage, StoreIdentity};
 
+use super::connection::SqlValues;
 use super::error::DatabaseError;
-use super::pool::{ConnectionPool, SqlValues};
+use super::health::DatabaseHealth;
+use super::pool::ConnectionPool;
 use super::statements as sql;
 
 type Queried<T> = Result<T, DatabaseError>;
@@ -26,6 +29,17 @@ pub(super) struct DatabaseRows {
     shard: String,
     owner: i64,
     epoch: Option<i64>,
+    /// The last turn that the database has confirmed. Only the shard's writer raises it.
+    turn: AtomicI64,
+}
+
+/// The row of a shard, as the primary has it.
+struct ShardStanding {
+    owner: Option<i64>,
+    epoch: i64,
+    turn: i64,
+    /// Whether the row is this owner's, and its records were not removed.
+    is_intact: bool,
 }
 
 /// The new content of a key's row.
@@ -66,21 +80,28 @@ impl DatabaseRows {
             name,
             owner: owner.0,
             epoch: epoch.map(|epoch| bigint(epoch.0)),
+            turn: AtomicI64::new(0),
         }
     }
 
     /// Makes this owner the shard's, unless `known` is its owner already. Returns the owner.
     pub(super) async fn claim(&self, known: Option<StoreIdentity>) -> Queried<StoreIdentity> {
-        let owner = self.owner_and_epoch().await?.map(|(owner, _)| owner);
+        let owner = self.standing().await?.map(|it| it.owner);
         if let Some(known) = known {
             if owner == Some(Some(known.0)) {
                 return Ok(known);
             }
             let (name, (first, end)) = (&self.name, self.ids());
-            let own = self.pool.query(sql::ANY_RECORD, &[&first, &end]).await?;
+            let own = self
+                .pool
+                .query(&on_primary(sql::ANY_RECORD), &[&first, &end])
+                .await?;
             // A move that took only the empty shards would lock the records' heir out of them.
             let shards = format!("{name}:");
-            let released = self.pool.query(sql::ANY_RELEASED, &[&shards]).await?;
+            let released = self
+                .pool
+                .query(&on_primary(sql::ANY_RELEASED), &[&shards])
+                .await?;
             if !own.is_empty() || !released.is_empty() {
                 return Err(DatabaseError::Unusable(format!(
                     "PostgreSQL already has records of {name} from another cluster, and a move \
@@ -99,21 +120,31 @@ impl DatabaseRows {
         Ok(StoreIdentity(self.owner))
     }
 
-    /// Fences every write that was sent before, and returns the turn for the next one.
-    pub(super) async fn open(&self) -> Queried<i64> {
+    /// Fences every write that was sent before. Reports to `health` if commits were lost.
+    pub(super) async fn open(&self, health: &DatabaseHealth) -> Queried<()> {
         if let Some(row) = self.query(sql::OPEN, &[]).await?.first() {
-            return Ok(row.try_get(0)?);
+            return self.confirm(row);
         }
         let name = &self.name;
-        Err(match self.owner_and_epoch().await? {
-            Some((None, _)) => {
+        Err(match self.standing().await? {
+            Some(row) if row.owner.is_none() => {
                 self.query(sql::ADOPT, &[]).await?;
                 DatabaseError::Mismatch
             }
-            Some((Some(owner), _)) if owner != self.owner => self.foreign(),
-            Some((_, epoch)) if Some(epoch) > self.epoch => DatabaseError::Unusable(format!(
+            Some(row) if row.owner != Some(self.owner) => self.foreign(),
+            Some(row) if Some(row.epoch) > self.epoch => DatabaseError::Unusable(format!(
                 "PostgreSQL refuses this holder of a shard of {name}: a later epoch has opened it"
             )),
+            Some(row) if row.is_intact && row.turn >= self.turn() => {
+                // An update that has waited for the shard's first write sees the new row of the
+                // shard, but not yet the record.
+                DatabaseError::Mismatch
+            }
+            Some(row) if row.is_intact => {
+                health.report_loss(name);
+                self.query(sql::SKIP_LOST_TURNS, &[]).await?;
+                DatabaseError::Mismatch
+            }
             _ => DatabaseError::Unusable(format!(
                 "PostgreSQL lacks the records of {name}: it is another database, or was emptied; \
                  correct postgres.url_file or restore the database. The page `postgres` says how \
@@ -122,17 +153,16 @@ impl DatabaseRows {
         })
     }
 
-    /// Writes distinct keys, of which all or none have a record. Returns the next turn.
-    pub(super) async fn write(&self, turn: i64, changes: &[RowChange]) -> Queried<i64> {
+    /// Writes distinct keys, of which all or none have a record.
+    pub(super) async fn write(&self, changes: &[RowChange]) -> Queried<()> {
         let ids = column(changes, |it| self.id(&it.key));
         let records: Vec<_> = changes.iter().filter_map(|it| it.record.as_ref()).collect();
         let rows = if records.is_empty() {
-            self.guarded(sql::DELETE, &[&turn, &ids, &0_i64, &0_i64, &0_i64])
+            self.query(sql::DELETE, &[&ids, &0_i64, &0_i64, &0_i64])
                 .await?
         } else {
             let sizes = column(changes, |it| bigint(it.size()));
             let values: &SqlValues = &[
-                &turn,
                 &ids,
                 &bigint(records.len()),
                 &sizes.iter().sum::<i64>(),
@@ -152,35 +182,38 @@ impl DatabaseRows {
                 &column(&records, |it| Some(bigint(it.remind_at?.0))),
                 &column(&records, |it| Some(bigint(it.expires_at?.0))),
             ];
-            self.guarded(sql::SAVE, values).await?
+            self.query(sql::SAVE, values).await?
         };
-        Ok(rows[0].try_get(0)?)
+        self.confirm(rows.first().ok_or(DatabaseError::Mismatch)?)
     }
 
-    pub(super) async fn load(&self, key: &str) -> Queried<Option<Record>> {
-        let row = &self.guarded(sql::LOAD, &[&self.id(key)]).await?[0];
+    /// Returns the record of a key, and whether the last write that the read saw is confirmed.
+    pub(super) async fn load(&self, key: &str) -> Queried<(Option<Record>, bool)> {
+        let row = &self.read(sql::LOAD, &[&self.id(key)]).await?[0];
+        let is_confirmed = row.try_get::<_, i64>("turn")? <= self.turn();
         let Some(saved_at) = unsigned(row, "saved_at")? else {
-            return Ok(None);
+            return Ok((None, is_confirmed));
         };
         let state = |bytes, shape| -> Queried<_> {
             let bytes = row.try_get::<_, Option<Vec<u8>>>(bytes)?.map(Into::into);
             let parts = unsigned(row, shape)?.zip(bytes);
             Ok(parts.map(|(shape, bytes)| State { shape, bytes }))
         };
-        Ok(Some(Record {
+        let record = Record {
             state: state("archive", "archive_shape")?,
             shape: unsigned(row, "state_shape")?,
             arguments: state("arguments", "arguments_shape")?,
             saved_at: WallTime(saved_at),
             remind_at: unsigned(row, "remind_at")?.map(WallTime),
             expires_at: unsigned(row, "expires_at")?.map(WallTime),
-        }))
+        };
+        Ok((Some(record), is_confirmed))
     }
 
     pub(super) async fn keys(&self, from: &str, limit: u16) -> Queried<KeyPage> {
-        let values: &SqlValues = &[&self.id(from), &(i64::from(limit) + 1)];
+        let values: &SqlValues = &[&(i64::from(limit) + 1), &self.id(from)];
         let mut keys = Vec::new();
-        for row in self.guarded(sql::KEYS, values).await? {
+        for row in self.read(sql::KEYS, values).await? {
             keys.extend(self.key(&row)?);
         }
         let has_more = keys.len() > usize::from(limit);
@@ -206,7 +239,7 @@ impl DatabaseRows {
         let limit = usize::from(limit.max(1));
         let mut entries = Vec::new();
         for row in self
-            .guarded(statement, &[&time, &id, &bigint(limit + 1)])
+            .read(statement, &[&bigint(limit + 1), &time, &id])
             .await?
         {
             entries.extend(unsigned(&row, "due")?.map(WallTime).zip(self.key(&row)?));
@@ -220,9 +253,7 @@ impl DatabaseRows {
         let mut shapes = SavedShapes::default();
         let mut from = [Some(i64::MIN); 2];
         while from != [None; 2] {
-            let row = &self
-                .guarded(sql::NEXT_SHAPES, &[&from[0], &from[1]])
-                .await?[0];
+            let row = &self.read(sql::NEXT_SHAPES, &[&from[0], &from[1]]).await?[0];
             let found: [Option<i64>; 2] = [row.try_get(0)?, row.try_get(1)?];
             shapes.states.extend(found[0].map(i64::cast_unsigned));
             shapes.arguments.extend(found[1].map(i64::cast_unsigned));
@@ -250,26 +281,49 @@ impl DatabaseRows {
         Ok(ShardUsage { totals, due, late })
     }
 
-    async fn owner_and_epoch(&self) -> Queried<Option<(Option<i64>, i64)>> {
-        let row = self.pool.query(sql::OWNER, &[&self.shard]).await?.pop();
-        row.map(|row| Ok((row.try_get(0)?, row.try_get(1)?)))
-            .transpose()
+    async fn standing(&self) -> Queried<Option<ShardStanding>> {
+        let Some(row) = self.query(&on_primary(sql::STANDING), &[]).await?.pop() else {
+            return Ok(None);
+        };
+        Ok(Some(ShardStanding {
+            owner: row.try_get(0)?,
+            epoch: row.try_get(1)?,
+            turn: row.try_get(2)?,
+            is_intact: row.try_get(3)?,
+        }))
     }
 
-    /// Runs a statement that has a guard. Returns at least one row.
-    async fn guarded(&self, sql: &'static str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
-        let rows = self.query(sql, values).await?;
+    /// Runs a query that has a guard. Returns at least one row.
+    async fn read(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
+        let mut rows = self.query(sql, values).await?;
+        if rows.is_empty() {
+            // A pooler may have sent the query to a standby that lags.
+            rows = self.query(&on_primary(sql), values).await?;
+        }
         if rows.is_empty() {
             return Err(DatabaseError::Mismatch);
         }
         Ok(rows)
     }
 
-    /// Runs a statement with the five common parameters, and then these values.
-    async fn query(&self, sql: &'static str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
-        let (first, end) = self.ids();
-        let common: &SqlValues = &[&self.shard, &self.owner, &self.epoch, &first, &end];
+    /// Runs a statement with the six common parameters, and then these values.
+    async fn query(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
+        let ((first, end), turn) = (self.ids(), self.turn());
+        let common: &SqlValues = &[&self.shard, &self.owner, &self.epoch, &first, &end, &turn];
         self.pool.query(sql, &[common, values].concat()).await
+    }
+
+    /// Keeps the turn that a committed statement has returned.
+    fn confirm(&self, row: &Row) -> Queried<()> {
+        self.turn.store(row.try_get(0)?, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Returns the last turn that the database has confirmed.
+    pub(super) fn turn(&self) -> i64 {
+        // The writer's reply to `Settle` orders this load after the store in `confirm`, so no read
+        // expects a turn from before a confirmed save.
+        self.turn.load(Ordering::Relaxed)
     }
 
     /// Returns the range of the shard's ids. The semicolon is the byte after the colon.
@@ -296,6 +350,10 @@ impl DatabaseRows {
              quorate_shards SET owner = NULL WHERE split_part(shard, ':', 1) = '{name}'"
         ))
     }
+}
+
+fn on_primary(query: &str) -> String {
+    [query, sql::ON_PRIMARY].concat()
 }
 
 fn column<'a, R, T>(rows: &'a [R], value: impl Fn(&'a R) -> T) -> Vec<T> {

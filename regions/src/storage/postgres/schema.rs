@@ -1,23 +1,27 @@
 //! Creates the tables, and checks their version. A change of `schema.sql` needs a new version.
 
-use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 
+use super::connection::DatabaseConnection;
 use super::error::DatabaseError;
 
 /// The version that the last statement of `schema.sql` writes.
 const VERSION: i64 = 1;
 
-/// Makes sure that the database has the tables of this version.
-pub(super) async fn ensure(client: &Client) -> Result<(), DatabaseError> {
-    let version = client.query_one("SELECT max(version) FROM quorate_schema", &[]);
+/// Makes sure that the database has the tables of this version, and that it accepts writes.
+pub(super) async fn ensure(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
+    let version = connection.query("SELECT max(version) FROM quorate_schema", &[]);
     let version = match version.await {
         Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => None,
-        row => row?.try_get(0)?,
+        rows => rows?.first().map_or(Ok(None), |row| row.try_get(0))?,
     };
     match version {
-        None => create(client).await,
-        Some(VERSION) => Ok(()),
+        None => create(connection).await,
+        Some(VERSION) => {
+            // A pooler may send a query about the session to a standby, but never a write.
+            let write = "UPDATE quorate_shards SET turn = turn WHERE false";
+            Ok(connection.query(write, &[]).await.map(drop)?)
+        }
         Some(other) => Err(DatabaseError::Unusable(format!(
             "the tables in PostgreSQL have version {other}, and this node knows version \
              {VERSION}; run a later release of Quorate"
@@ -26,12 +30,12 @@ pub(super) async fn ensure(client: &Client) -> Result<(), DatabaseError> {
 }
 
 /// Runs the statements one by one: not every server can change its schema in a transaction.
-async fn create(client: &Client) -> Result<(), DatabaseError> {
+async fn create(connection: &DatabaseConnection) -> Result<(), DatabaseError> {
     for statement in include_str!("schema.sql").trim().split_terminator(';') {
         // `IF NOT EXISTS` fails if another session creates the object at the same time. The object
         // exists after that failure.
-        if client.batch_execute(statement).await.is_err() {
-            client.batch_execute(statement).await?;
+        if connection.query(statement, &[]).await.is_err() {
+            connection.query(statement, &[]).await?;
         }
     }
     Ok(())

@@ -98,9 +98,19 @@ fn submit(jobs: &mpsc::Sender<WriterJob>, task: WriterTask, retries: Retries) ->
 
 impl ShardStore for DatabaseShard {
     fn load(&self, key: &str) -> Storing<LoadedRecord> {
-        self.read(key.to_owned(), |rows, key| async move {
+        let (jobs, retries) = (self.jobs.clone(), self.rows.pool.retries());
+        let loaded = self.read(
+            key.to_owned(),
+            |rows, key| async move { rows.load(&key).await },
+        );
+        Box::pin(async move {
+            let (record, is_confirmed) = loaded.await?;
+            if !is_confirmed {
+                // A cancelled commit is visible before its synchronous standby has it.
+                submit(&jobs, WriterTask::Settle, retries).await?;
+            }
             // Only the caller's saves change a record, so there is nothing to pin.
-            let (record, pin) = (rows.load(&key).await?, Box::new(()));
+            let pin = Box::new(());
             Ok(LoadedRecord { record, pin })
         })
     }

@@ -1,5 +1,6 @@
 //! The statements. Most begin with the same parameters: `$1` the shard, `$2` its owner, `$3` the
-//! epoch, and `$4` to `$5` the range of the ids of the shard's records.
+//! epoch, `$4` to `$5` the range of the ids of the shard's records, and `$6` the last turn that the
+//! database has confirmed to this holder.
 //!
 //! No statement changes a table twice, which CockroachDB refuses. Each is correct at every level of
 //! isolation: a write is sent only after the commit of the turn that it expects.
@@ -14,12 +15,33 @@ macro_rules! is_own {
 }
 
 /// Guards a query. The result has no row if the guard fails, and one of nulls if nothing is found.
-/// A reader that is not the holder has no epoch.
+/// A standby that lacks a confirmed write fails the guard. A reader that is not the holder has no
+/// epoch, and the turn 0.
 macro_rules! read {
-    ($query:literal $(, $order:literal)?) => {
+    ($query:expr $(, $order:expr)?) => {
         concat!(
-            "SELECT r.* FROM quorate_shards s LEFT JOIN (", $query, ") r ON true WHERE",
-            is_own!(), "AND s.epoch = coalesce($3, s.epoch) " $(, $order)?
+            "SELECT r.*, s.turn FROM quorate_shards s LEFT JOIN (", $query, ") r ON true WHERE",
+            is_own!(), "AND s.epoch = coalesce($3, s.epoch) AND s.turn >= $6 " $(, $order)?
+        )
+    };
+}
+
+/// Guards a query, and returns its first `$7` rows in this order.
+///
+/// The planner underestimates a range of ids, and would then sort the whole shard for each page. A
+/// subquery hides a value from it, so it follows the index. The outer limit keeps the estimated
+/// cost below the threshold of JIT compilation.
+macro_rules! page {
+    ($query:literal, $order:literal) => {
+        read!(
+            concat!(
+                "SELECT * FROM (",
+                $query,
+                " ORDER BY ",
+                $order,
+                " LIMIT (SELECT $7)) p LIMIT $7"
+            ),
+            concat!("ORDER BY ", $order)
         )
     };
 }
@@ -49,14 +71,23 @@ macro_rules! change {
     };
 }
 
-pub(super) const OWNER: &str = "SELECT owner, epoch FROM quorate_shards WHERE shard = $1";
+/// Makes a query of `s` run on the primary: a standby refuses a lock, and poolers know that. This
+/// kind of lock blocks no update.
+pub(super) const ON_PRIMARY: &str = " FOR KEY SHARE OF s";
+
+/// Returns the shard's row, and whether it is this owner's and still has its records.
+pub(super) const STANDING: &str = concat!(
+    "SELECT owner, epoch, turn, coalesce(",
+    is_own!(),
+    ", false) FROM quorate_shards s WHERE shard = $1"
+);
 
 pub(super) const ANY_RECORD: &str =
-    "SELECT 1 FROM quorate_records WHERE id >= $1 AND id < $2 LIMIT 1";
+    "SELECT 1 FROM quorate_records s WHERE id >= $1 AND id < $2 ORDER BY id LIMIT 1";
 
 /// Finds a released shard with records, among those that begin with `$1`.
 pub(super) const ANY_RELEASED: &str = "
-    SELECT 1 FROM quorate_shards
+    SELECT 1 FROM quorate_shards s
     WHERE left(shard, length($1)) = $1 AND owner IS NULL AND records > 0 LIMIT 1";
 
 /// Adds a shard. Replaces a claim that was never opened, whose holder may have saved no marker.
@@ -81,8 +112,13 @@ pub(super) const ADOPT: &str = "
 pub(super) const OPEN: &str = concat!(
     "UPDATE quorate_shards s SET epoch = $3, is_opened = true, turn = turn + 1 WHERE",
     is_own!(),
-    "AND s.epoch <= $3 RETURNING turn"
+    "AND s.epoch <= $3 AND s.turn >= $6 RETURNING turn"
 );
+
+/// Skips the turns whose commits the database has lost, so that no turn is used twice.
+pub(super) const SKIP_LOST_TURNS: &str = "
+    UPDATE quorate_shards SET epoch = $3, turn = $6 + 1
+    WHERE shard = $1 AND owner = $2 AND epoch <= $3 AND turn < $6";
 
 pub(super) const SAVE: &str = change!(
     "INSERT INTO quorate_records (shard, name, id, key, view, bytes, archive, archive_shape,
@@ -108,42 +144,40 @@ pub(super) const DELETE: &str = change!(
 pub(super) const LOAD: &str = read!(
     "SELECT archive, archive_shape, state_shape, arguments, arguments_shape, saved_at, remind_at,
        expires_at
-     FROM quorate_records WHERE id = $6"
+     FROM quorate_records WHERE id = $7"
 );
 
-pub(super) const KEYS: &str = read!(
-    "SELECT id FROM quorate_records WHERE id >= $6 AND id < $5 ORDER BY id LIMIT $7",
-    "ORDER BY id"
+pub(super) const KEYS: &str = page!(
+    "SELECT id FROM quorate_records WHERE id >= (SELECT $8) AND id < (SELECT $5)",
+    "id"
 );
 
-pub(super) const REMINDERS: &str = read!(
+pub(super) const REMINDERS: &str = page!(
     "SELECT id, remind_at AS due FROM quorate_records
-     WHERE shard = $1 AND remind_at IS NOT NULL AND (remind_at, id) > ($6::bigint, $7::bytea)
-     ORDER BY remind_at, id LIMIT $8",
-    "ORDER BY due, id"
+     WHERE shard = $1 AND remind_at IS NOT NULL AND (remind_at, id) > ($8, $9)",
+    "due, id"
 );
 
-pub(super) const EXPIRIES: &str = read!(
+pub(super) const EXPIRIES: &str = page!(
     "SELECT id, expires_at AS due FROM quorate_records
      WHERE shard = $1 AND expires_at IS NOT NULL AND remind_at IS NULL
-       AND (expires_at, id) > ($6::bigint, $7::bytea)
-     ORDER BY expires_at, id LIMIT $8",
-    "ORDER BY due, id"
+       AND (expires_at, id) > ($8, $9)",
+    "due, id"
 );
 
-pub(super) const CHILDREN: &str = read!(
+pub(super) const CHILDREN: &str = page!(
     "SELECT id, 0::bigint AS due FROM quorate_records
-     WHERE shard = $1 AND arguments_shape IS NOT NULL AND $6::bigint = 0 AND id > $7 AND id < $5
-     ORDER BY id LIMIT $8",
-    "ORDER BY id"
+     WHERE shard = $1 AND arguments_shape IS NOT NULL AND $8 = 0
+       AND id > (SELECT $9) AND id < (SELECT $5)",
+    "id"
 );
 
 /// Finds the next shapes of both kinds: one step of a skip scan, which costs nothing for each key.
 pub(super) const NEXT_SHAPES: &str = read!(
     "SELECT (SELECT state_shape FROM quorate_records
-         WHERE shard = $1 AND state_shape IS NOT NULL AND state_shape >= $6 ORDER BY 1 LIMIT 1),
+         WHERE shard = $1 AND state_shape IS NOT NULL AND state_shape >= $7 ORDER BY 1 LIMIT 1),
        (SELECT arguments_shape FROM quorate_records
-         WHERE shard = $1 AND arguments_shape IS NOT NULL AND arguments_shape >= $7
+         WHERE shard = $1 AND arguments_shape IS NOT NULL AND arguments_shape >= $8
          ORDER BY 1 LIMIT 1)"
 );
 

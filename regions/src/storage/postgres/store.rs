@@ -113,6 +113,6 @@ impl RecordStore for ClaimedDatabase {
             self.database.rows(shard, self.identity, None),
             key.to_owned(),
         );
-        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.load(&key)).await?) })
+        Box::pin(async move { Ok(rows.pool.retries().run(|| rows.load(&key)).await?.0) })
     }
 }

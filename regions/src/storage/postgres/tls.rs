@@ -1,49 +1,95 @@
-//! Lets the PostgreSQL client use rustls. The server's certificate and name are always checked.
+//! Lets the PostgreSQL client use rustls, with TLS 1.3 or 1.2.
 
 use std::convert::Infallible;
-use std::error::Error;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use futures_util::future::BoxFuture;
+use ring::digest::digest;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_postgres::Socket;
 use tokio_postgres::tls::{ChannelBinding, MakeTlsConnect, TlsConnect, TlsStream};
-use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::{self, ClientConfig};
 use tokio_rustls::{TlsConnector, client};
 
+use super::certificate::Certificate;
+use super::verifier::DatabaseVerifier;
+
+/// The parts of a URL that concern TLS.
+pub(super) struct TlsSettings {
+    pub(super) authorities: PathBuf,
+    pub(super) checks_name: bool,
+    /// Whether the password is bound to the certificate. A proxy that encrypts anew cannot pass
+    /// such a password on, so only a URL that demands it gets it.
+    pub(super) binds_channel: bool,
+    /// The files with the certificate and the key of this client.
+    pub(super) identity: Option<(PathBuf, PathBuf)>,
+}
+
 /// Encrypts connections to servers that certain authorities have certified.
-pub(super) struct DatabaseTls(TlsConnector);
+#[derive(Clone)]
+pub(super) struct DatabaseTls {
+    connector: TlsConnector,
+    binds_channel: bool,
+}
 
 /// Encrypts one connection to the host with this name.
-pub(super) struct HostTls(TlsConnector, String);
+pub(super) struct HostTls(DatabaseTls, String);
 
 /// An encrypted connection.
-pub(super) struct EncryptedSocket(client::TlsStream<Socket>);
+pub(super) struct EncryptedSocket {
+    stream: client::TlsStream<Socket>,
+    binds_channel: bool,
+}
 
 impl DatabaseTls {
-    /// Reads the authorities from a PEM file.
-    pub(super) fn read(ca: &Path) -> Result<Self, Box<dyn Error>> {
-        let mut roots = RootCertStore::empty();
-        let certificates: Result<Vec<_>, _> = CertificateDer::pem_file_iter(ca)?.collect();
-        roots.add_parsable_certificates(certificates?);
-        if roots.is_empty() {
-            return Err("it has no certificate in PEM".into());
-        }
+    /// Reads the PEM files that the settings name.
+    pub(super) fn read(settings: &TlsSettings) -> Result<Self, String> {
         #[allow(deprecated, reason = "the other provider needs C++ and cmake")]
-        let mut config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let (ca, algorithms) = (
+            &settings.authorities,
+            provider.signature_verification_algorithms,
+        );
+        let verifier =
+            DatabaseVerifier::new(certificates("ca", ca)?, settings.checks_name, algorithms);
+        let verifier =
+            verifier.ok_or_else(|| unreadable("ca", ca, "it has no certificate in PEM"))?;
+        let builder = ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()
+            .map_err(|error| error.to_string())?
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::new(verifier));
+        let mut config = match &settings.identity {
+            None => builder.with_no_client_auth(),
+            Some((chain, key)) => {
+                // The errors of the parser may quote the key.
+                let no_key = |_| unreadable("sslkey", key, "it is missing, encrypted or not PEM");
+                let key = PrivateKeyDer::from_pem_file(key).map_err(no_key)?;
+                let config = builder.with_client_auth_cert(certificates("sslcert", chain)?, key);
+                config.map_err(|error| unreadable("sslcert", chain, error))?
+            }
+        };
         config.alpn_protocols = vec![b"postgresql".to_vec()];
-        Ok(Self(Arc::new(config).into()))
+        Ok(Self {
+            connector: Arc::new(config).into(),
+            binds_channel: settings.binds_channel,
+        })
     }
+}
+
+fn certificates(setting: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
+    let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
+    read.map_err(|error| unreadable(setting, file, error))
+}
+
+fn unreadable(setting: &str, file: &Path, why: impl std::fmt::Display) -> String {
+    format!("cannot read the {setting} {}: {why}", file.display())
 }
 
 impl MakeTlsConnect<Socket> for DatabaseTls {
@@ -52,7 +98,7 @@ impl MakeTlsConnect<Socket> for DatabaseTls {
     type Error = Infallible;
 
     fn make_tls_connect(&mut self, host: &str) -> Result<HostTls, Infallible> {
-        Ok(HostTls(self.0.clone(), host.to_owned()))
+        Ok(HostTls(self.clone(), host.to_owned()))
     }
 }
 
@@ -62,17 +108,40 @@ impl TlsConnect<Socket> for HostTls {
     type Future = BoxFuture<'static, io::Result<EncryptedSocket>>;
 
     fn connect(self, socket: Socket) -> Self::Future {
-        let Self(connector, host) = self;
+        let Self(tls, host) = self;
         Box::pin(async move {
             let host = ServerName::try_from(host).map_err(io::Error::other)?;
-            connector.connect(host, socket).await.map(EncryptedSocket)
+            Ok(EncryptedSocket {
+                stream: tls
+                    .connector
+                    .connect(host, socket)
+                    .await
+                    .map_err(with_advice)?,
+                binds_channel: tls.binds_channel,
+            })
         })
+    }
+}
+
+fn with_advice(error: io::Error) -> io::Error {
+    match error.get_ref().and_then(|it| it.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(_)) => io::Error::other(format!(
+            "{error} (the ca must have signed it, and it needs the URL's host name unless the URL \
+             has sslmode=verify-ca)"
+        )),
+        _ => error,
     }
 }
 
 impl TlsStream for EncryptedSocket {
     fn channel_binding(&self) -> ChannelBinding {
-        ChannelBinding::none()
+        let chain = self.stream.get_ref().1.peer_certificates();
+        let hash = chain.filter(|_| self.binds_channel).and_then(|chain| {
+            let der = chain.first()?;
+            let hash = digest(Certificate::parse(der)?.hash_function()?, der);
+            Some(hash.as_ref().to_vec())
+        });
+        hash.map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
     }
 }
 
@@ -82,7 +151,7 @@ impl AsyncRead for EncryptedSocket {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_read(cx, buffer)
+        Pin::new(&mut self.stream).poll_read(cx, buffer)
     }
 }
 
@@ -92,14 +161,14 @@ impl AsyncWrite for EncryptedSocket {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.0).poll_write(cx, bytes)
+        Pin::new(&mut self.stream).poll_write(cx, bytes)
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_flush(cx)
+        Pin::new(&mut self.stream).poll_flush(cx)
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.0).poll_shutdown(cx)
+        Pin::new(&mut self.stream).poll_shutdown(cx)
     }
 }

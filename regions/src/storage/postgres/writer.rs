@@ -1,10 +1,10 @@
 //! The task that opens a shard and writes to it. Saves that arrive during a write share the next.
 //!
 //! ```text
-//! no turn --open--> turn --write is sent--> no turn --answer--> next turn
+//! unsettled --open--> settled --write is sent--> unsettled --answer--> settled
 //! ```
 //!
-//! With a turn, no write that was sent can still take effect. Reads wait for that state.
+//! While the shard is settled, no write that was sent can still take effect. Reads wait for that.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ pub(super) struct DatabaseWriter {
     rows: Arc<DatabaseRows>,
     health: Arc<DatabaseHealth>,
     shapes: watch::Sender<SavedShapes>,
-    turn: Option<i64>,
+    is_settled: bool,
     failure: Option<Arc<DatabaseError>>,
 }
 
@@ -62,7 +62,7 @@ impl DatabaseWriter {
             rows,
             health,
             shapes,
-            turn: None,
+            is_settled: false,
             failure: None,
         }
     }
@@ -73,9 +73,9 @@ impl DatabaseWriter {
             let needs_review = tokio::select! {
                 job = jobs.recv() => {
                     let Some(job) = job else { return };
-                    let turn = self.turn;
+                    let turn = self.rows.turn();
                     self.serve(batch(job, &mut jobs)).await;
-                    self.turn != turn
+                    self.rows.turn() != turn
                 }
                 () = sleep_until(review_at.unwrap_or_else(Instant::now)), if review_at.is_some() => {
                     review_at = None;
@@ -83,7 +83,7 @@ impl DatabaseWriter {
                     false
                 }
             };
-            if needs_review || self.turn.is_none() {
+            if needs_review || !self.is_settled {
                 review_at.get_or_insert(Instant::now() + REVIEW_DELAY);
             }
         }
@@ -92,12 +92,12 @@ impl DatabaseWriter {
     /// Opens the shard if that is needed, and forgets the shapes that no record has any more.
     async fn review(&mut self) {
         let mut retries = self.rows.pool.retries();
-        if self.turn.is_none() {
+        if !self.is_settled {
             let _ = self.write(&[], &mut retries, &mut false).await;
         } else if let Some(Ok(shapes)) = retries.attempt(self.rows.shapes()).await {
             self.shapes.send_replace(shapes);
         } else {
-            self.turn = None;
+            self.is_settled = false;
         }
     }
 
@@ -114,7 +114,7 @@ impl DatabaseWriter {
                 }
                 WriterTask::Settle => readers.push(reply),
                 WriterTask::Reopen => {
-                    self.turn = None;
+                    self.is_settled = false;
                     readers.push(reply);
                 }
             }
@@ -199,12 +199,12 @@ impl DatabaseWriter {
         changes: &[RowChange],
         is_in_doubt: &mut bool,
     ) -> Result<(), DatabaseError> {
-        let turn = match self.turn.take() {
-            Some(turn) => turn,
-            None => self.open().await?,
-        };
+        if !self.is_settled {
+            self.rows.open(&self.health).await?;
+            self.shapes.send_replace(self.rows.shapes().await?);
+            self.is_settled = true;
+        }
         if changes.is_empty() {
-            self.turn = Some(turn);
             return Ok(());
         }
         self.shapes.send_modify(|shapes| {
@@ -213,20 +213,11 @@ impl DatabaseWriter {
             }
         });
         let was_in_doubt = std::mem::replace(is_in_doubt, true);
-        let result = self.rows.write(turn, changes).await;
-        *is_in_doubt = was_in_doubt || matches!(result, Err(DatabaseError::Unavailable(_)));
-        self.turn = match result {
-            Ok(next) => Some(next),
-            Err(DatabaseError::Rejected(_)) => Some(turn),
-            Err(_) => None,
-        };
-        result.map(drop)
-    }
-
-    async fn open(&self) -> Result<i64, DatabaseError> {
-        let turn = self.rows.open().await?;
-        self.shapes.send_replace(self.rows.shapes().await?);
-        Ok(turn)
+        self.is_settled = false;
+        let result = self.rows.write(changes).await;
+        *is_in_doubt = was_in_doubt || matches!(result, Err(DatabaseError::Interrupted(_)));
+        self.is_settled = matches!(result, Ok(()) | Err(DatabaseError::Rejected(_)));
+        result
     }
 }
 

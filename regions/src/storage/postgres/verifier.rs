@@ -1,0 +1,155 @@
+//! Decides whether a certificate is that of the database.
+//!
+//! The rules are those of rustls, and one more for the certificates that the manual of PostgreSQL
+//! makes. A *direct* certificate is itself in the file of the authorities, or is signed by one of
+//! them without an intermediate. It may have version 1 of X.509, and its host as its common name.
+
+use tokio_rustls::rustls::client::danger::{
+    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
+};
+use tokio_rustls::rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
+use tokio_rustls::rustls::crypto::{self, WebPkiSupportedAlgorithms};
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
+};
+use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::{
+    CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+};
+use webpki::{RawPublicKeyEntity, spki_for_anchor};
+
+use super::certificate::Certificate;
+
+/// Accepts the servers that certain authorities have certified.
+#[derive(Debug)]
+pub(super) struct DatabaseVerifier {
+    authorities: Vec<CertificateDer<'static>>,
+    roots: RootCertStore,
+    checks_name: bool,
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl DatabaseVerifier {
+    /// Returns `None` if no certificate can serve as an authority.
+    pub(super) fn new(
+        authorities: Vec<CertificateDer<'static>>,
+        checks_name: bool,
+        algorithms: WebPkiSupportedAlgorithms,
+    ) -> Option<Self> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(authorities.iter().cloned());
+        (!roots.is_empty()).then_some(Self {
+            authorities,
+            roots,
+            checks_name,
+            algorithms,
+        })
+    }
+
+    /// Returns the certificate if it is direct and valid.
+    fn direct<'a>(&self, der: &'a CertificateDer<'_>, now: UnixTime) -> Option<Certificate<'a>> {
+        let certificate = Certificate::parse(der).filter(|it| it.is_valid_at(now))?;
+        let (signed, signature) = (certificate.signed, certificate.signature);
+        // Nothing here would hold a common name to the constraints of an authority.
+        let mut signers = self
+            .roots
+            .roots
+            .iter()
+            .filter(|it| it.name_constraints.is_none());
+        let is_direct = self.authorities.contains(der)
+            || signers
+                .any(|it| has_signed(&spki_for_anchor(it), self.algorithms.all, signed, signature));
+        is_direct.then_some(certificate)
+    }
+}
+
+impl ServerCertVerifier for DatabaseVerifier {
+    fn verify_server_cert(
+        &self,
+        der: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        host: &ServerName<'_>,
+        _ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        let parsed = ParsedCertificate::try_from(der);
+        let parsed = || parsed.as_ref().map_err(Error::clone);
+        let (roots, all) = (&self.roots, self.algorithms.all);
+        let chain = parsed().and_then(|it| {
+            verify_server_cert_signed_by_trust_anchor(it, roots, intermediates, now, all)
+        });
+        if let Err(error) = chain {
+            // Extensions may restrict a certificate, and only rustls reads them.
+            let is_exempt =
+                |it: &Certificate<'_>| it.is_version_1 || self.authorities.contains(der);
+            self.direct(der, now).filter(is_exempt).ok_or(error)?;
+        }
+        if self.checks_name {
+            let named = parsed().map_err(|_| CertificateError::NotValidForName.into());
+            if let Err(error) = named.and_then(|it| verify_server_name(it, host)) {
+                let name = self.direct(der, now).and_then(|it| it.sole_name());
+                let name = name.filter(|it| it.eq_ignore_ascii_case(host.to_str().as_bytes()));
+                name.ok_or(error)?;
+            }
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        der: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let Some(key) = version_1_key(der) else {
+            return crypto::verify_tls12_signature(message, der, signed, &self.algorithms);
+        };
+        let mut schemes = self
+            .algorithms
+            .mapping
+            .iter()
+            .filter(|it| it.0 == signed.scheme);
+        if schemes.any(|(_, algorithms)| has_signed(&key, algorithms, message, signed.signature()))
+        {
+            return Ok(HandshakeSignatureValid::assertion());
+        }
+        Err(CertificateError::BadSignature.into())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        der: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let algorithms = &self.algorithms;
+        match version_1_key(der) {
+            Some(key) => {
+                crypto::verify_tls13_signature_with_raw_key(message, &key, signed, algorithms)
+            }
+            None => crypto::verify_tls13_signature(message, der, signed, algorithms),
+        }
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+/// Returns the key of a certificate of version 1, which rustls cannot parse.
+fn version_1_key<'a>(der: &'a CertificateDer<'_>) -> Option<SubjectPublicKeyInfoDer<'a>> {
+    let certificate = Certificate::parse(der).filter(|it| it.is_version_1)?;
+    Some(certificate.public_key.into())
+}
+
+fn has_signed(
+    key: &SubjectPublicKeyInfoDer<'_>,
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    RawPublicKeyEntity::try_from(key).is_ok_and(|key| {
+        let mut algorithms = algorithms.iter();
+        algorithms.any(|it| key.verify_signature(*it, message, signature).is_ok())
+    })
+}
