@@ -228,6 +228,17 @@ impl ShardBackend for NodeBackend {
         })
     }
 
+    fn why_no_store(&self) -> Task<SaveError> {
+        let stores = self.name.node.upgrade().map(|it| Arc::clone(&it.stores));
+        let shard = self.shard.clone();
+        Box::pin(async move {
+            match stores {
+                Some(stores) => stores.why_no_store(&shard).await,
+                None => SaveError::InDoubt,
+            }
+        })
+    }
+
     fn named_store(&self) -> StoreKind {
         self.name.named.unwrap_or(StoreKind::Regions)
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
 
+use futures_util::FutureExt;
 use quorate::{SaveError, Storing};
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +43,9 @@ pub(super) trait ExternalStore: Send + Sync {
 
     fn usage(&self, shard: &ResourceId, due_by: WallTime, late_by: WallTime)
     -> Storing<ShardUsage>;
+
+    /// Fails with the cause if the store cannot be reached.
+    fn check(&self) -> Storing<()>;
 
     fn problem(&self) -> Option<String>;
 }
@@ -92,6 +96,21 @@ impl Stores {
             (StoreKind::Postgres, Ok(database)) => database.claim(shard, epoch, known),
             (StoreKind::Postgres, Err(error)) => Box::pin(ready(Err(error))),
         }
+    }
+
+    /// Returns the reason why a new shard that is meant for the database has no store yet. Such a
+    /// shard follows the first one of its name, whose holder may be another node.
+    pub(crate) async fn why_no_store(&self, shard: &ResourceId) -> SaveError {
+        let why = if self.regions.ready(shard).now_or_never().is_none() {
+            "a database needs format 2 in all regions; give all nodes the new release"
+        } else if let Some(database) = &self.database
+            && let Err(error) = database.check().await
+        {
+            return error;
+        } else {
+            "the first shard of the name has not opened its records yet; see `quorate status`"
+        };
+        SaveError::Failed(why.into())
     }
 
     /// Returns the store that a marker names. A database with another identity fails each request.

@@ -20,6 +20,9 @@ pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
     /// has records. All shards of a name get the same one.
     fn first_store(&self) -> Task<StoreKind>;
 
+    /// Returns the reason why `first_store` does not complete.
+    fn why_no_store(&self) -> Task<SaveError>;
+
     /// Returns the store that this node's file would choose.
     fn named_store(&self) -> StoreKind;
 

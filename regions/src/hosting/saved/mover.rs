@@ -93,8 +93,7 @@ impl Mover {
                 if may_use_map {
                     return self.access(marker, map);
                 }
-                let why = "a database needs format 2 in all regions, and the first shard of the name; give all nodes the new release";
-                return Err(SaveError::Failed(why.into()));
+                return Err(backend.why_no_store().await);
             };
             let marker = Marker::first(store);
             if let Some(why) = backend.refusal(&marker) {

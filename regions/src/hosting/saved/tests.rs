@@ -163,6 +163,10 @@ impl ShardBackend for Holder {
         })
     }
 
+    fn why_no_store(&self) -> Task<SaveError> {
+        unreachable!("only a shard that is meant for a database asks")
+    }
+
     fn named_store(&self) -> StoreKind {
         Regions
     }

@@ -91,6 +91,14 @@ impl ExternalStore for Postgres {
         })
     }
 
+    fn check(&self) -> Storing<()> {
+        let pool = Arc::clone(&self.pool);
+        Box::pin(async move {
+            pool.retries().run(|| pool.query("SELECT 1", &[])).await?;
+            Ok(())
+        })
+    }
+
     fn problem(&self) -> Option<String> {
         self.health.problem()
     }
