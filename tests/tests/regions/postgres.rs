@@ -1,10 +1,14 @@
 //! Records in PostgreSQL. `.ci/postgres` runs the ignored tests, each with a server of its own.
 
+mod certificates;
 mod failures;
 mod mistakes;
+mod outages;
+mod poolers;
 mod proxy;
 mod records;
 mod server;
+mod standbys;
 
 use std::convert::identity;
 
@@ -15,6 +19,7 @@ use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{ClusterBuilder, ClusterSupervisor};
 use tests::PATIENCE;
 use tests::three_regions::until;
+use tokio::task::JoinSet;
 
 use self::server::Server;
 
@@ -45,6 +50,12 @@ impl Cart {
     /// Adds a gift after a day.
     pub async fn promise(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.remind("gift", |me| me.add("gift".into()), DAY).await
+    }
+
+    /// Stops the actor, so that the next call loads the cart.
+    pub fn leave(&mut self, cx: &mut Context<Self>) {
+        self.0.clear();
+        cx.stop();
     }
 
     /// Returns the items.
@@ -93,6 +104,36 @@ async fn start(
 async fn add(node: &TestNode, key: &str, item: &str) {
     let cart = node.keyed(CARTS).get(key);
     until("a save", async || cart.add(item.into()).await.ok()?.ok()).await;
+}
+
+/// Calls `add` once, and describes its failure.
+async fn try_add(node: &TestNode, key: &str, item: &str) -> Result<(), String> {
+    let cart = node.keyed(CARTS).get(key);
+    match cart.add(item.into()).timeout(PATIENCE).await {
+        Ok(saved) => saved.map_err(|error| format!("{error:?}")),
+        Err(error) => Err(error.to_string()),
+    }
+}
+
+/// Gives each cart its key as an item, all at once, so that saves share their batches.
+async fn fill(node: &TestNode, keys: &[String]) {
+    let mut saves = JoinSet::new();
+    for key in keys {
+        let (cart, key) = (node.keyed(CARTS).get(key), key.clone());
+        saves.spawn(async move { while !matches!(cart.add(key.clone()).await, Ok(Ok(()))) {} });
+    }
+    let saved = tokio::time::timeout(PATIENCE, saves.join_all());
+    saved.await.expect("all are saved");
+}
+
+fn numbers(count: usize) -> Vec<String> {
+    (0..count).map(|it| it.to_string()).collect()
+}
+
+/// Waits until the node has opened each shard of the carts.
+async fn all_shards_open(server: &Server) {
+    let opened = "SELECT count(*) FROM quorate_shards WHERE is_opened";
+    server.until(opened, "64").await;
 }
 
 /// Returns the first answer of a cart.
@@ -144,6 +185,24 @@ async fn a_node_does_not_start_with_a_wrong_url_and_does_not_print_it() {
         error.contains("is invalid") && !error.contains("sesame"),
         "{error}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn callers_learn_that_the_database_of_a_new_name_cannot_be_reached() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let url = folder.path().join("url");
+    std::fs::write(&url, format!("host={}", folder.path().display())).expect("a file");
+    let configure = |config| impatient(config).set("postgres.url_file", &*url);
+    let cluster = TestCluster::start_with(&ONE_NODE, configure, program).await;
+    let cluster = cluster.expect("it starts");
+    // Only the first shard asks the database. These keys are in different shards.
+    for key in ["ann", "bob"] {
+        until("the cause", async || {
+            let error = try_add(cluster.node("east", 0), key, "tea").await.err()?;
+            error.contains("PostgreSQL is unavailable").then_some(())
+        })
+        .await;
+    }
 }
 
 #[tokio::test]

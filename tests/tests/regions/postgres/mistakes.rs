@@ -5,11 +5,11 @@ use std::fs;
 
 use quorate_regions::cli::Exit;
 use tests::authority::Authority;
-use tests::three_regions::until;
 
 use super::server::{PASSWORD, Server};
 use super::{
-    ONE_NODE, add, assert_refused, impatient, in_postgres, items, program, quorate, start, views,
+    ONE_NODE, add, all_shards_open, assert_refused, impatient, in_postgres, items, program,
+    quorate, start, views,
 };
 
 /// Returns the statement of the manual that begins with these words, for the cluster of a test.
@@ -30,11 +30,7 @@ async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
     let encrypted = "SELECT DISTINCT ssl FROM pg_stat_ssl JOIN pg_stat_activity USING (pid)
         WHERE application_name = 'quorate'";
     assert_eq!(server.sql(encrypted).await, ["t"]);
-    let opened = "SELECT count(*) FROM quorate_shards WHERE is_opened";
-    until("all shards", async || {
-        (server.sql(opened).await == ["64"]).then_some(())
-    })
-    .await;
+    all_shards_open(&server).await;
 
     server.set_url(PASSWORD, "127.0.0.1", "postgres");
     assert_refused(node, "ann", "not valid for name").await;

@@ -1,4 +1,4 @@
-//! A proxy between the nodes and their database, which cuts connections during a write.
+//! A proxy between the nodes and their database, which cuts connections or silences them.
 
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -20,6 +20,9 @@ pub(super) struct Proxy {
 struct ProxyState {
     target: Option<u16>,
     connections: JoinSet<io::Result<()>>,
+    accepted: usize,
+    /// The connections with a lower number carry nothing any more.
+    silent_below: usize,
     word: Option<&'static str>,
     held: Vec<(TcpStream, Vec<u8>)>,
 }
@@ -35,10 +38,10 @@ impl Proxy {
         let shared = proxy.clone();
         tokio::spawn(async move {
             while let Ok((node, _)) = listener.accept().await {
-                shared
-                    .state()
-                    .connections
-                    .spawn(shared.clone().forward(node));
+                let mut state = shared.state();
+                let forward = shared.clone().forward(node, state.accepted);
+                state.accepted += 1;
+                state.connections.spawn(forward);
             }
         });
         proxy
@@ -54,6 +57,17 @@ impl Proxy {
 
     pub(super) fn cut(&self) {
         self.state().connections.abort_all();
+    }
+
+    /// Drops all bytes of the present connections, as a firewall does that has forgotten them.
+    pub(super) fn silence(&self) {
+        let mut state = self.state();
+        state.silent_below = state.accepted;
+    }
+
+    /// Returns the number of connections so far.
+    pub(super) fn accepted(&self) -> usize {
+        self.state().accepted
     }
 
     /// Holds back each statement with this word, and closes only the node's side of its connection.
@@ -79,7 +93,7 @@ impl Proxy {
         }
     }
 
-    async fn forward(self, mut node: TcpStream) -> io::Result<()> {
+    async fn forward(self, mut node: TcpStream, number: usize) -> io::Result<()> {
         let port = self.target().ok_or(io::ErrorKind::NotConnected)?;
         let mut server = TcpStream::connect(("127.0.0.1", port)).await?;
         node.set_nodelay(true)?;
@@ -100,7 +114,9 @@ impl Proxy {
             if bytes.is_empty() {
                 return Ok(());
             }
-            to.write_all(bytes).await?;
+            if number >= self.state().silent_below {
+                to.write_all(bytes).await?;
+            }
         }
     }
 
@@ -109,6 +125,6 @@ impl Proxy {
     }
 }
 
-fn contains(bytes: &[u8], word: &str) -> bool {
+pub(super) fn contains(bytes: &[u8], word: &str) -> bool {
     bytes.windows(word.len()).any(|it| it == word.as_bytes())
 }

@@ -6,23 +6,12 @@ use std::convert::identity;
 use quorate_regions::cli::Exit;
 use quorate_regions::testing::TestNode;
 use tests::three_regions::{ONE_NODE_EACH, until};
-use tokio::task::JoinSet;
 
 use super::server::Server;
 use super::{
-    CARTS, CHILDREN, DAY, ONE_NODE, add, in_postgres, items, program, quorate, spec, start, views,
+    CARTS, CHILDREN, DAY, ONE_NODE, add, fill, in_postgres, items, program, quorate, spec, start,
+    views,
 };
-
-/// Gives each cart its key as an item, all at once, so that saves share their batches.
-async fn fill(node: &TestNode, keys: &[String]) {
-    let mut saves = JoinSet::new();
-    for key in keys {
-        let (cart, key) = (node.keyed(CARTS).get(key), key.clone());
-        saves.spawn(async move { while !matches!(cart.add(key.clone()).await, Ok(Ok(()))) {} });
-    }
-    let saved = tokio::time::timeout(tests::PATIENCE, saves.join_all());
-    saved.await.expect("all are saved");
-}
 
 async fn list(node: &TestNode) -> Vec<String> {
     until("a list", async || {

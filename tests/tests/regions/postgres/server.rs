@@ -1,31 +1,75 @@
 //! A PostgreSQL server for one test, with a password and a certificate for `localhost`.
 
 use std::fs::{self, Permissions};
-use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::PathBuf;
+use std::process::Command;
 
 use tempfile::TempDir;
 use tests::authority::Authority;
+use tests::three_regions::until;
+use tokio::net::TcpSocket;
 use tokio_postgres::{NoTls, SimpleQueryMessage};
 
 use super::proxy::Proxy;
 
 pub(super) const PASSWORD: &str = "open-sesame";
-const STOP: [&str; 3] = ["stop", "--mode", "immediate"];
+const STOP: &str = "pg_ctl stop --mode immediate";
 
 pub(super) struct Server {
     folder: TempDir,
-    /// The way of the nodes to the server. Its port outlives a restart.
+    pub(super) port: ReservedPort,
+    /// The way of the nodes to the server.
     pub(super) proxy: Proxy,
+}
+
+/// A port that the system gives to no other test. A program that names it can listen on it.
+pub(super) struct ReservedPort {
+    pub(super) number: u16,
+    _socket: TcpSocket,
+}
+
+impl ReservedPort {
+    pub(super) fn new() -> Self {
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.set_reuseaddr(true).expect("an option");
+        socket.bind(([127, 0, 0, 1], 0).into()).expect("a port");
+        Self {
+            number: socket.local_addr().expect("an address").port(),
+            _socket: socket,
+        }
+    }
 }
 
 impl Server {
     pub(super) async fn new() -> Self {
-        let folder = TempDir::new().expect("a folder");
+        let server = Self::without_data().await;
+        // Unoptimised nodes are slow at SCRAM.
+        server.run(
+            "initdb -U postgres --pwfile password --auth-host password --auth-local trust \
+             --no-sync -E UTF8 --locale C",
+        );
+        server.start();
+        server
+    }
+
+    /// Starts a standby that has all commits so far, and applies no later one.
+    pub(super) async fn lagging_standby(&self) -> Self {
+        let standby = Self::without_data().await;
+        standby.run(&format!(
+            "pg_basebackup -h {} -p {} -U postgres -D data -X fetch -c fast --no-sync
+             touch data/standby.signal",
+            self.folder.path().display(),
+            self.port.number
+        ));
+        standby.start();
+        standby
+    }
+
+    async fn without_data() -> Self {
         let server = Self {
-            folder,
+            folder: TempDir::new().expect("a folder"),
+            port: ReservedPort::new(),
             proxy: Proxy::start().await,
         };
         let authority = Authority::generate();
@@ -36,42 +80,29 @@ impl Server {
         server.write("password", PASSWORD);
         server.set_url(PASSWORD, "localhost", "postgres");
         if rustix::process::geteuid().is_root() {
-            check(
-                Command::new("chown")
-                    .args(["-R", "postgres"])
-                    .arg(server.folder.path()),
-            );
+            let mut chown = Command::new("chown");
+            check(chown.args(["-R", "postgres"]).arg(server.folder.path()));
         }
-        // Unoptimised nodes are slow at SCRAM.
-        let arguments = "-U postgres --pwfile password --auth-host password \
-            --auth-local trust --no-sync -E UTF8 --locale C";
-        check(server.program("initdb").args(arguments.split(' ')));
-        server.start();
         server
     }
 
     pub(super) fn start(&self) {
-        // Another test may take the port before the server does.
-        let has_started = (0..5).any(|_| {
-            let free = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr());
-            let port = free.expect("a free port").port();
-            let options = format!(
-                "-h 127.0.0.1 -p {port} -k {} -c fsync=off -c ssl=on \
-                 -c ssl_cert_file=../certificate -c ssl_key_file=../key",
-                self.folder.path().display()
-            );
-            let output = run(self
-                .program("pg_ctl")
-                .args(["start", "-l", "log", "-o", &options]));
-            self.proxy.lead_to(output.status.success().then_some(port));
-            output.status.success()
-        });
-        assert!(has_started, "{:?}", fs::read_to_string(self.file("log")));
+        self.start_with("");
+    }
+
+    /// Starts the server with more options of the program `postgres`.
+    pub(super) fn start_with(&self, options: &str) {
+        let port = self.port.number;
+        self.proxy.lead_to(Some(port));
+        self.run(&format!(
+            r#"pg_ctl start -l log -o "-h 127.0.0.1 -p {port} -k $PWD -c fsync=off -c ssl=on \
+               -c ssl_cert_file=../certificate -c ssl_key_file=../key {options}" || ! cat log"#
+        ));
     }
 
     /// Ends all processes of the server without a checkpoint, so that the next start recovers.
     pub(super) fn kill(&self) {
-        check(self.program("pg_ctl").args(STOP));
+        self.run(STOP);
         self.proxy.lead_to(None);
     }
 
@@ -87,7 +118,7 @@ impl Server {
     pub(super) async fn sql(&self, sql: &str) -> Vec<String> {
         let mut config = tokio_postgres::Config::new();
         config.host_path(self.folder.path()).user("postgres");
-        config.port(self.proxy.target().expect("the server runs"));
+        config.port(self.port.number);
         let (client, socket) = config.connect(NoTls).await.expect("a connection");
         tokio::spawn(socket);
         let messages = client.simple_query(sql).await.expect(sql);
@@ -96,6 +127,21 @@ impl Server {
             _ => None,
         });
         rows.collect()
+    }
+
+    /// Waits until a query returns this value.
+    pub(super) async fn until(&self, sql: &'static str, value: &str) {
+        until(sql, async || (self.sql(sql).await == [value]).then_some(())).await;
+    }
+
+    /// Changes a setting, also for the sessions that exist.
+    pub(super) async fn set(&self, name: &str, value: &str) {
+        let alter = format!("ALTER SYSTEM SET {name} = '{value}'");
+        self.sql(&alter).await;
+        self.sql("SELECT pg_reload_conf()").await;
+        let show = format!("SHOW {name}");
+        let is_set = async || (self.sql(&show).await == [value]).then_some(());
+        until("the setting", is_set).await;
     }
 
     pub(super) fn file(&self, name: &str) -> PathBuf {
@@ -107,16 +153,21 @@ impl Server {
         fs::set_permissions(self.file(name), Permissions::from_mode(0o600)).expect("a file");
     }
 
-    /// Returns a program of the server. It refuses to run as root.
-    fn program(&self, name: &str) -> Command {
+    /// Runs a script in the server's folder, and returns its output.
+    pub(super) fn run(&self, script: &str) -> String {
+        check(&mut self.shell(script))
+    }
+
+    /// Returns a shell that finds the programs of the server. They refuse to run as root.
+    pub(super) fn shell(&self, script: &str) -> Command {
         let programs = std::env::var("POSTGRES_PROGRAMS");
-        let program =
-            Path::new(&programs.expect("POSTGRES_PROGRAMS names the folder of initdb")).join(name);
-        let mut command = Command::new(&program);
+        let programs = programs.expect("POSTGRES_PROGRAMS names the folder of initdb");
+        let mut command = Command::new("env");
         if rustix::process::geteuid().is_root() {
-            command = Command::new("runuser");
-            command.args(["-u", "postgres", "--"]).arg(program);
+            command.args(["runuser", "-u", "postgres", "--"]);
         }
+        let script = format!("PATH={programs}:$PATH:/usr/sbin; {script}");
+        command.args(["sh", "-ec", &script]);
         command
             .current_dir(&self.folder)
             .env("PGDATA", self.file("data"));
@@ -127,16 +178,13 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         if self.proxy.target().is_some() {
-            drop(self.program("pg_ctl").args(STOP).output());
+            drop(self.shell(STOP).output());
         }
     }
 }
 
-fn run(command: &mut Command) -> Output {
-    command.output().expect("the program exists")
-}
-
-fn check(command: &mut Command) {
-    let output = run(command);
+fn check(command: &mut Command) -> String {
+    let output = command.output().expect("the program exists");
     assert!(output.status.success(), "{output:?}");
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
