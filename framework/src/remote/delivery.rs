@@ -14,7 +14,7 @@ use super::flow::{Backlogs, Parked, RefusedCasts};
 use super::frame::{Frame, Refused, RequestHead};
 use super::open_session::OpenSession;
 use super::outgoing::OUTGOING_BYTES_MAX;
-use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId, Room};
+use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId, Reservation};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal, probe};
 use crate::actor::system::System;
@@ -31,7 +31,7 @@ const REFUSALS_WAIT_FROM: usize = OUTGOING_BYTES_MAX / 2;
 /// Room in the mailbox of an actor that has a backlog.
 pub(super) struct FoundRoom {
     to: Arc<dyn Endpoint>,
-    room: Room,
+    room: Reservation,
 }
 
 /// The requests that one session has read.
@@ -261,7 +261,7 @@ impl Delivery {
         to: &dyn Endpoint,
         head: &RequestHead,
         body: &Body,
-        room: Option<&Room>,
+        room: Option<&Reservation>,
     ) -> Result<(), Refusal> {
         let port = (head.request > 0)
             .then(|| RemotePort::new(Arc::clone(&self.answer), RequestId(head.request)));

@@ -10,7 +10,7 @@ use super::frame::RequestHead;
 use super::open_session::{Head, LinkedWatcher, OpenSession};
 use super::session::{CloseReason, NotEntered};
 use crate::actor::request::node_link::{
-    Encode, MessageHead, NodeLink, ReplySender, RequestId, Room, SendError, WaitForRoom,
+    Encode, MessageHead, NodeLink, ReplySender, RequestId, Reservation, SendError, WaitForRoom,
 };
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -102,7 +102,7 @@ impl NodeLink for SessionLink {
                 credits.poll_turn(target, ticket, cx.waker())
             })
             .await;
-            Box::new(waiter) as Room
+            Box::new(waiter) as Reservation
         })
     }
 

@@ -1,4 +1,4 @@
-//! What an operator does to one key of keyed actors, or to one child of a cluster supervisor.
+//! The actions of an operator on one key of keyed actors, or on one child of a cluster supervisor.
 //!
 //! Each action stops the key's actor first, because a running actor has its own copy of the record
 //! and would write that back. An actor that cannot be stopped is never replaced.

@@ -40,7 +40,9 @@ impl Cart {
         self.is_used
     }
 
-    pub async fn mark(&mut self) {}
+    pub async fn mark(&mut self) {
+        tokio::task::yield_now().await;
+    }
 }
 
 /// Sends a plain call and one with a key behind a stop. Both must be handled by a new actor.

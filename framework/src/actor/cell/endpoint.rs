@@ -6,7 +6,7 @@ use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
 use crate::actor::once::{self, OnceDelivery};
-use crate::actor::request::node_link::{Endpoint, MessageHead, Room, WaitForRoom};
+use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Refusal};
 use crate::header::HeaderRef;
@@ -119,7 +119,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
-        room: Option<&Room>,
+        room: Option<&Reservation>,
     ) -> Result<(), Refusal> {
         let port = port.unwrap_or(RemotePort::none());
         if head.id == once::ID {
@@ -130,7 +130,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
     }
 
     fn wait_for_room(self: Arc<Self>) -> WaitForRoom {
-        Box::pin(async move { Box::new(self.reserve().await) as Room })
+        Box::pin(async move { Box::new(self.reserve().await) as Reservation })
     }
 
     fn monitor(&self, watcher: Watcher) {

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::held_casts::{HeldCasts, RETRY_PAUSE};
-use super::node_link::Room;
+use super::node_link::Reservation;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
@@ -146,7 +146,7 @@ fn held_by<A: Actor>(to: &RawRef<A>) -> Option<&HeldCasts<A>> {
 }
 
 /// Waits for the casts that the ref holds, or else for room at a location on another node.
-async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<Room> {
+async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<Reservation> {
     match (held_by(to), &located.to) {
         (Some(casts), _) => casts.flushed().await,
         (None, To::Remote(remote)) => return Some(remote.link.wait_for_room(remote.target).await),

@@ -73,10 +73,10 @@ pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), 
 
 /// Room for one message, which a sender has waited for. The sender drops it after its message, and
 /// the next sender moves up.
-pub(crate) type Room = Box<dyn Send>;
+pub(crate) type Reservation = Box<dyn Send>;
 
-/// A wait for [`Room`], in the order of arrival. It may be dropped at any point.
-pub(crate) type WaitForRoom = Pin<Box<dyn Future<Output = Room> + Send>>;
+/// A wait for [`Reservation`], in the order of arrival. It may be dropped at any point.
+pub(crate) type WaitForRoom = Pin<Box<dyn Future<Output = Reservation> + Send>>;
 
 /// A session to one incarnation of another node, as refs use it.
 pub(crate) trait NodeLink: Send + Sync + 'static {
@@ -147,7 +147,7 @@ pub(crate) trait Endpoint: Any + Send + Sync {
         head: &MessageHead,
         body: &Body,
         port: Option<RemotePort>,
-        room: Option<&Room>,
+        room: Option<&Reservation>,
     ) -> Result<(), Refusal>;
 
     /// Waits for room in the mailbox, in one queue with the senders of this node.
@@ -191,7 +191,7 @@ impl NodeLink for DeadEnd {
     }
 
     fn wait_for_room(&self, _: u64) -> WaitForRoom {
-        Box::pin(async { Box::new(()) as Room })
+        Box::pin(async { Box::new(()) as Reservation })
     }
 
     fn forget(&self, _: RequestId) {}

@@ -103,6 +103,7 @@ mod tests {
     use super::*;
     use crate::formation::DiskId;
     use crate::records::{MemoryTable, RowTableMut as _};
+    use crate::store::raft::SnapshotMeta;
 
     /// Writes a checkpoint that fills the rows with these bytes; `None` removes a row.
     fn write(file: &RecordsFile, model: &mut MemoryTable, rows: &[(u8, Option<u8>)]) {
@@ -116,7 +117,7 @@ mod tests {
         });
         let mut view = RowView::default();
         view.push(edited.unwrap().1);
-        file.write(&view, &Default::default(), b"").unwrap();
+        file.write(&view, &SnapshotMeta::default(), b"").unwrap();
     }
 
     #[test]
@@ -126,10 +127,10 @@ mod tests {
         let first = [2, 4, 6, 8, 10, 12].map(|key| (key, Some(0)));
         write(&file, &mut model, &first);
         let last = Checkpoint {
-            meta: Default::default(),
+            meta: SnapshotMeta::default(),
             acceptor: Bytes::new(),
             rows: Some(
-                file.write(&RowView::default(), &Default::default(), b"")
+                file.write(&RowView::default(), &SnapshotMeta::default(), b"")
                     .unwrap(),
             ),
         };

@@ -4,7 +4,7 @@
 //! in its own accounts, wherever they run, and sends casts and calls to every node. Then it prints
 //! the number of the round, and the names of the nodes that have answered.
 //!
-//! A call may fail while its actor moves, and the round is then repeated. A wrong answer is a panic.
+//! A call may fail while its actor moves; the round is then repeated. A wrong answer is a panic.
 
 use std::collections::HashMap;
 use std::error::Error;
