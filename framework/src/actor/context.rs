@@ -345,7 +345,7 @@ impl<A: Actor> Context<A> {
             let raw = raw.clone();
             Box::new(move || raw.demonitor(monitor))
         });
-        raw.monitor(Watcher::new(monitor, move |reason| {
+        let mut watcher = Watcher::new(monitor, move |reason| {
             if let Some(cell) = cell.upgrade() {
                 cell.deliver_down(Down {
                     monitor,
@@ -353,7 +353,11 @@ impl<A: Actor> Context<A> {
                     reason,
                 });
             }
-        }));
+        });
+        if raw.local_header().is_none() {
+            watcher.recipient = Some(self.cell.header.number());
+        }
+        raw.monitor(watcher);
         monitor
     }
 

@@ -54,6 +54,8 @@ pub(crate) struct Watcher {
     id: MonitorId,
     /// Whether the callback stays when the actor is made anew.
     awaits_end: bool,
+    /// The [number](Header::number) of the actor that gets the `Down`, if another node sends it.
+    pub(crate) recipient: Option<u64>,
     tell: Box<dyn FnOnce(ExitReason) + Send>,
 }
 
@@ -62,6 +64,7 @@ impl Watcher {
         Self {
             id,
             awaits_end: false,
+            recipient: None,
             tell: Box::new(tell),
         }
     }

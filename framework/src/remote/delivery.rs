@@ -4,6 +4,7 @@
 //! actor. For each backlog a task waits for room, in one queue with the senders of this node, and
 //! hands the room back to the reader. So only the reader delivers, and the order needs no lock.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -18,6 +19,8 @@ use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId,
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal, probe};
 use crate::actor::system::System;
+use crate::header::exit::ExitReason;
+use crate::header::monitor::Watcher;
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::metrics;
@@ -45,6 +48,9 @@ pub(super) struct Delivery {
     backlogs: Backlogs,
     /// One task for each backlog.
     waits: JoinSet<FoundRoom>,
+    /// The `Down`s that wait behind casts, by their recipient. Each took a monitor of the session,
+    /// and its recipient sets no further ones while its mailbox does not move.
+    downs: BTreeMap<u64, VecDeque<(i64, Watcher, ExitReason)>>,
     has_parked: bool,
     refused: RefusedCasts,
     dead_letters: LogLimiter,
@@ -69,6 +75,7 @@ impl Delivery {
             last_target: None,
             backlogs,
             waits,
+            downs: BTreeMap::new(),
             has_parked: false,
             refused: RefusedCasts::default(),
             dead_letters: LogLimiter::new(),
@@ -94,6 +101,33 @@ impl Delivery {
         };
         if let Err(refusal) = delivered {
             self.handle_refusal(head, body, refusal);
+        }
+    }
+
+    /// Fires a monitor, but not before the casts that wait for its actor: the actor that has ended
+    /// may have sent those.
+    pub(super) fn handle_down(&mut self, watcher: Watcher, reason: ExitReason) {
+        if let Some(target) = watcher.recipient
+            && let Some(place) = self.backlogs.place_behind_casts(target)
+        {
+            let downs = self.downs.entry(target).or_default();
+            return downs.push_back((place, watcher, reason));
+        }
+        watcher.fire(reason);
+    }
+
+    /// Fires the monitors of an actor whose earlier casts have left its backlog.
+    fn fire_downs(&mut self, target: u64) {
+        let Some(mut downs) = self.downs.remove(&target) else {
+            return;
+        };
+        while let Some((_, watcher, reason)) =
+            downs.pop_front_if(|(place, ..)| self.backlogs.has_reached(target, *place))
+        {
+            watcher.fire(reason);
+        }
+        if !downs.is_empty() {
+            self.downs.insert(target, downs);
         }
     }
 
@@ -135,7 +169,8 @@ impl Delivery {
         let (target, now, mut room) = (to.number(), now(), Some(room));
         for _ in 0..MESSAGES_AT_ONCE_MAX {
             let Some((head, archive)) = self.backlogs.first(now, target) else {
-                return self.backlogs.end(target);
+                self.backlogs.end(target);
+                return self.fire_downs(target);
             };
             let body = Body::from_buf(archive);
             let delivered = match head.timeout {
@@ -149,6 +184,7 @@ impl Delivery {
             }
             self.backlogs.pop(now, target);
         }
+        self.fire_downs(target);
         self.wait_for_room(to);
     }
 
@@ -184,6 +220,7 @@ impl Delivery {
                 self.backlogs.pop(now, target);
             }
             self.backlogs.end(target);
+            self.fire_downs(target);
         }
         // These messages have earned no further ones.
         self.backlogs.take_credits();

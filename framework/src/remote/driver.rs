@@ -100,6 +100,8 @@ async fn drive(
     );
     let _demonitors = DemonitorOnDrop(system.clone(), monitor);
     let reading = system.receiving(reader.read(reading)).await;
+    // Another thread may be closing the session, and not have said yet whether that is in order.
+    session.until_closed().await;
     reader.end();
     let is_confirmed = tokio::select! {
         is_confirmed = flush(reading, writer) => is_confirmed,

@@ -262,7 +262,9 @@ impl Reader {
             Action::Found { seeker, answer } => {
                 let _ = seeker.send(answer.map_err(Some));
             }
-            Action::Down { watcher, outcome } => watcher.watcher.fire(convert::reason(&outcome)),
+            Action::Down { watcher, outcome } => self
+                .delivery
+                .handle_down(watcher.watcher, convert::reason(&outcome)),
             Action::RoundTrip(took) => self.session.metrics.round_trip.record(took),
             Action::Close(reason) => self.session.close(reason),
         }

@@ -73,6 +73,8 @@ async fn a_circle_over_two_nodes_is_a_deadlock_with_the_text_of_a_local_one() {
     lead(&one, &a, &two).await;
     lead(&two, &b, &one).await;
     assert_eq!(report(&a, 2).await, without_sessions);
+    // A probe must not look like a method that the other program lacks.
+    assert!(one.take_refused_methods().is_empty() && two.take_refused_methods().is_empty());
 }
 
 #[tokio::test]

@@ -232,3 +232,46 @@ async fn a_receiver_without_flow_control_owes_no_credit() {
     server.work.expect(10).await;
     assert_eq!(link.back.bytes(), answers);
 }
+
+/// Takes notes like a desk, and notes the end of a monitored actor as the next number.
+#[actor(mailbox = 4)]
+struct Collector(Work);
+
+#[actor]
+impl Collector {
+    pub fn watch(&mut self, worker: ActorRef<Desk>, cx: &mut Context<Self>) -> u64 {
+        cx.monitor(&worker);
+        self.0.notes().len() as u64
+    }
+
+    pub async fn note(&mut self, number: u32) {
+        self.0.take(number).await;
+    }
+
+    #[down]
+    async fn down(&mut self, _: Down) {
+        self.0.take(100).await;
+    }
+}
+
+#[tokio::test]
+async fn a_down_does_not_overtake_the_casts_that_wait_for_its_recipient() {
+    const COLLECTOR: Name<Collector> = Name::new("collector");
+    let (server, work) = (Server::start().await, Work::new());
+    let shared = work.clone();
+    let spec = ChildSpec::new(move || Collector(shared.clone())).name(COLLECTOR);
+    server.system.spawn(spec).await.unwrap();
+    let client = server.client().await;
+    let worker = client.system.spawn(Work::new().spec()).await.unwrap();
+    let collector = client.peer.lookup(COLLECTOR).await.unwrap();
+    assert_eq!(
+        collector.watch(worker.clone()).timeout(PATIENCE).await,
+        Ok(0)
+    );
+
+    (0..100).for_each(|number| collector.note(number).cast().unwrap());
+    client.system.terminate(&worker).await;
+    client.round_trip().await;
+    work.allow(101);
+    work.expect(101).await;
+}

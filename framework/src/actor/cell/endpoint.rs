@@ -8,7 +8,7 @@ use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
 use crate::actor::once::{self, OnceDelivery};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{IncomingMethod, Refusal};
+use crate::actor::request::{IncomingMethod, Refusal, probe};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::Body;
@@ -24,7 +24,10 @@ impl<A: Actor> ActorCell<A> {
     ) -> Result<&'static IncomingMethod<A>, Refusal> {
         let wire = A::WIRE.ok_or(Refusal::UnknownMessage)?;
         let Some(method) = wire.method(head.id) else {
-            self.system().note_refused((A::NAME, None));
+            // The session answers a probe itself, after this refusal.
+            if head.id != probe::ID {
+                self.system().note_refused((A::NAME, None));
+            }
             return Err(Refusal::UnknownMessage);
         };
         if method.shape != head.shape {

@@ -85,6 +85,8 @@ impl Load {
 struct Backlog {
     runs: VecDeque<Run>,
     load: Load,
+    /// The cost of all casts that have left.
+    casts_left: i64,
     limit: Option<Limit>,
 }
 
@@ -133,6 +135,17 @@ impl Backlogs {
     #[inline]
     pub(in crate::remote) fn has(&self, target: u64) -> bool {
         self.by_target.contains_key(&target)
+    }
+
+    /// Returns the place behind the casts that wait for this actor now, if there are any.
+    pub(in crate::remote) fn place_behind_casts(&self, target: u64) -> Option<i64> {
+        let backlog = self.by_target.get(&target)?;
+        (backlog.load.casts > 0).then_some(backlog.casts_left + backlog.load.casts)
+    }
+
+    /// Returns whether the casts before a [place](Self::place_behind_casts) have left.
+    pub(in crate::remote) fn has_reached(&self, target: u64, place: i64) -> bool {
+        (self.by_target.get(&target)).is_none_or(|it| it.casts_left >= place)
     }
 
     /// Returns the actors that have a backlog.
@@ -213,6 +226,9 @@ impl Backlogs {
             && let Some((head, cost)) = backlog.pop()
         {
             *self.load.of(&head) -= cost;
+            if head.request == 0 {
+                backlog.casts_left += cost;
+            }
             let earned = backlog.earn(now, cost);
             (self.unsent).extend(earned.map(|bytes| Credit::Actor { target, bytes }));
         }

@@ -55,6 +55,12 @@ impl Work {
         self.permits.add_permits(notes as usize);
     }
 
+    /// Takes a note as soon as that is allowed.
+    pub(crate) async fn take(&self, number: u32) {
+        self.permits.acquire().await.expect("open").forget();
+        self.notes.send_modify(|notes| notes.push(number));
+    }
+
     /// Waits until the desk has taken the notes from 0 to below `count`, in their order.
     pub(crate) async fn expect(&self, count: u32) {
         let mut notes = self.notes.subscribe();
@@ -75,8 +81,7 @@ pub(crate) struct Desk(Work);
 #[actor(name = "tests::FlowDesk")]
 impl Desk {
     pub async fn note(&mut self, number: u32) {
-        self.0.permits.acquire().await.expect("open").forget();
-        self.0.notes.send_modify(|notes| notes.push(number));
+        self.0.take(number).await;
     }
 
     pub async fn file(&mut self, number: u32, text: &str) {
