@@ -164,7 +164,7 @@ mod tests {
                 it.hash_function(),
             ))
         };
-        assert_eq!(read(&whole), Some((true, false, Some(&SHA256))));
+        assert_eq!(read(&whole), Some((true, false, Some(&SHA384))));
         for position in 0..whole.len() {
             assert_eq!(read(&whole[..position]), None);
             for byte in [0, 0x7f, 0x80, 0x81, 0x82, 0xff] {

@@ -109,8 +109,12 @@ pub(super) const ADOPT: &str = "
     WHERE shard = $1 AND owner IS NULL";
 
 /// Waits for a write that has locked the shard's row, and fences all others that were sent.
+///
+/// The turn jumps to the server's time in microseconds. After a fail-over, it so passes the turns
+/// that only the old primary had committed, and that one of its standbys may still show.
 pub(super) const OPEN: &str = concat!(
-    "UPDATE quorate_shards s SET epoch = $3, is_opened = true, turn = turn + 1 WHERE",
+    "UPDATE quorate_shards s SET epoch = $3, is_opened = true,
+       turn = greatest(turn + 1, (extract(epoch FROM now()) * 1000000)::bigint) WHERE",
     is_own!(),
     "AND s.epoch <= $3 AND s.turn >= $6 RETURNING turn"
 );
