@@ -222,7 +222,9 @@ impl<A: Actor> ShardActors<A> {
             let result =
                 result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
             let has_started = result.is_ok();
-            actors.data.count_start(has_started);
+            if result != Err(StartError::Ignored) {
+                actors.data.count_start(has_started);
+            }
             let problems = &actors.data.store.problems;
             problems.note_start(&key, &result);
             report.send_replace(Some(result));

@@ -60,6 +60,8 @@ struct GateState {
     stopped_children: HashMap<String, oneshot::Sender<()>>,
     /// The actors that have overrun their time to stop. Some may have ended since.
     blocking: BTreeMap<String, Started>,
+    /// The moves that have stopped actors, and were given up then.
+    given_up: u32,
 }
 
 impl Gate {
@@ -117,6 +119,15 @@ impl Gate {
             state.stopped_children.insert(id.to_owned(), wake);
         }
         let _ = needed.await;
+    }
+
+    pub(super) fn count_given_up(&self) {
+        self.state().given_up += 1;
+    }
+
+    /// Returns the number of moves that have stopped actors, and were given up then.
+    pub(super) fn given_up(&self) -> u32 {
+        self.state().given_up
     }
 
     /// Lists a key among the [blocking ones](Self::blocking_keys) until this actor has ended.

@@ -51,8 +51,8 @@ const ROUNDS: [&[(u64, Phase)]; 6] = [
 
 /// The progress of one actor's stop. The flags guard no other memory.
 pub(super) struct StopState {
-    /// Whether the actor is killed when it takes too long.
-    has_limit: bool,
+    /// Whether the actor is killed when it takes too long, by its policy or by an operator.
+    has_limit: AtomicBool,
     is_requested: AtomicBool,
     is_blocking: AtomicBool,
 }
@@ -60,10 +60,14 @@ pub(super) struct StopState {
 impl StopState {
     pub(super) fn new(shutdown: Shutdown) -> Arc<Self> {
         Arc::new(Self {
-            has_limit: shutdown != Shutdown::Infinity,
+            has_limit: AtomicBool::new(shutdown != Shutdown::Infinity),
             is_requested: AtomicBool::new(false),
             is_blocking: AtomicBool::new(false),
         })
+    }
+
+    fn has_limit(&self) -> bool {
+        self.has_limit.load(Ordering::Acquire)
     }
 
     fn is_requested(&self) -> bool {
@@ -76,7 +80,7 @@ impl StopState {
 
     /// Returns whether the actor has survived its kill.
     fn is_stuck(&self) -> bool {
-        self.has_limit && self.is_blocking()
+        self.has_limit() && self.is_blocking()
     }
 
     /// Returns the answer for callers of an actor that must get no more messages.
@@ -149,6 +153,7 @@ impl<A: Actor> ShardActors<A> {
             return Ok(());
         }
         let id = ActorRef::id(&running.actor);
+        running.stop.has_limit.store(true, Ordering::Release);
         ActorRef::kill(&running.actor);
         timeout(KILL_WAIT, running.removed()).await.map_err(|_| {
             self.note_blocking(key, id);
@@ -172,12 +177,16 @@ impl<A: Actor> ShardActors<A> {
     /// waits for the actors without a time limit, and is closed.
     pub(in crate::hosting) async fn wind_down(&self, may_stay: bool) -> Result<(), Obstacle> {
         let must_stay = || may_stay && !self.gate().blocking_keys().is_empty();
+        let was_blocked = must_stay();
         for phases in ROUNDS {
             if must_stay() || self.is_closed_now() || !self.run_round(phases, may_stay).await {
                 break;
             }
         }
         if must_stay() {
+            if !was_blocked {
+                self.gate().count_given_up();
+            }
             self.gate().enter(Phase::Staying);
             return Err(Obstacle::Resumed);
         }
@@ -197,7 +206,7 @@ impl<A: Actor> ShardActors<A> {
         actors.retain(|_, running| !running.stop.is_stuck());
         let ends = actors.iter().map(async |(key, running)| {
             let has_ended = self.end(key, running).await.is_ok();
-            if !has_ended && !may_stay && !running.stop.has_limit {
+            if !has_ended && !may_stay && !running.stop.has_limit() {
                 running.clone().removed().await;
             }
         });
@@ -217,10 +226,12 @@ impl<A: Actor> ShardActors<A> {
     async fn end(&self, key: &str, running: &Running<A>) -> Result<(), NotStopped> {
         running.stop.is_requested.store(true, Ordering::Release);
         let ending = self.system.terminate(&running.actor);
-        let has_ended = if running.stop.has_limit {
+        let has_ended = if running.stop.has_limit() {
             ending.await
         } else {
-            timeout(STOP_PATIENCE, ending).await.unwrap_or(false)
+            // Otherwise an actor that always needs longer would keep its shard here for ever.
+            let patience = STOP_PATIENCE.saturating_mul(1 << self.gate().given_up().min(16));
+            timeout(patience, ending).await.unwrap_or(false)
         };
         if !has_ended {
             self.note_blocking(key, ActorRef::id(&running.actor));

@@ -117,6 +117,12 @@ impl<A: Actor> ShardChildren<A> {
         self.data().records.save(id, record, None).await.map(drop)
     }
 
+    /// As [`remove`](Self::remove), after an operator's action that could write the record back.
+    pub(super) async fn remove_in_turn(&self, id: &str, removal: Removal) -> bool {
+        let _turn = self.turns.lock(id).await;
+        self.remove(id, removal).await
+    }
+
     /// Removes a child that does not run any more. Tries until this is saved.
     /// Returns false when the shard was closed before.
     pub(super) async fn remove(&self, id: &str, removal: Removal) -> bool {

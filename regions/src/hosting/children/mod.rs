@@ -213,7 +213,7 @@ impl<A: Actor> ShardChildren<A> {
             }
         } else if self.is_temporary(&id, &arguments) {
             // A temporary child does not move. This one has run on the last holder.
-            self.remove(&id, Removal::WithState).await;
+            self.remove_in_turn(&id, Removal::WithState).await;
             return;
         } else {
             self.pause_after_death(&id).await;
@@ -280,7 +280,7 @@ impl<A: Actor> ShardChildren<A> {
                 .await;
             pause = PAUSE_MAX.min(pause * 2);
         }
-        self.remove(&id, Removal::WithState).await;
+        self.remove_in_turn(&id, Removal::WithState).await;
     }
 
     /// Moves the shard if only another node can read the child. Returns whether it was closed.
@@ -303,7 +303,7 @@ impl<A: Actor> ShardChildren<A> {
 
     /// Removes a child that could not be started, and tells the caller why.
     async fn refuse(&self, id: &str, removal: Removal, starter: Option<Starter>, why: Refused) {
-        let why = if self.remove(id, removal).await {
+        let why = if self.remove_in_turn(id, removal).await {
             why
         } else {
             Refused::InDoubt
@@ -405,7 +405,7 @@ impl<A: Actor> ShardChildren<A> {
             // The child has no task any more, so the stop goes on. The caller is left in doubt.
             self.actors.until_ended(id).await;
         }
-        if self.remove(id, removal).await {
+        if self.remove_in_turn(id, removal).await {
             Ok(())
         } else {
             Err(Refused::InDoubt)
