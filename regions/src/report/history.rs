@@ -269,19 +269,24 @@ impl History {
         }
     }
 
-    /// Returns the moves of a name, or of all names, newest first.
+    /// Returns the moves of a name, or of all names, newest first. If there are too many, the names
+    /// take turns, so that the shards of one name do not hide the move of another.
     pub(crate) fn moves(&self, now: Time, name: Option<&str>) -> Vec<Move> {
         let named = self.moves.iter();
         let named = named.filter(|(known, _)| name.is_none_or(|name| has_name(known, name)));
-        let mut moves: Vec<_> = named
-            .flat_map(|(_, moves)| moves)
-            .map(|known| Move {
+        let mut turns: Vec<_> = named
+            .flat_map(|(_, moves)| moves.iter().rev().enumerate())
+            .collect();
+        turns.sort_by_key(|(turn, known)| (*turn, now.since(known.at)));
+        let mut moves: Vec<_> = turns
+            .into_iter()
+            .take(MOVES_MAX)
+            .map(|(_, known)| Move {
                 ago: now.since(known.at),
                 ..known.moved.clone()
             })
             .collect();
         moves.sort_by_key(|moved| moved.ago);
-        moves.truncate(MOVES_MAX);
         moves
     }
 }
@@ -402,8 +407,9 @@ mod tests {
     }
 
     #[test]
-    fn the_shards_of_a_name_share_a_bounded_list() {
+    fn the_shards_of_a_name_share_a_bounded_list_and_hide_no_move_of_another_name() {
         let mut history = History::default();
+        history.record(at(0), &billing(), holder(1, "east/a", 0, None));
         for epoch in 0..200 {
             let name = format!("carts{SHARD_SUFFIX}{}", epoch % 64);
             let shard = ResourceId::global(ResourceName::new(&name).unwrap());
@@ -412,6 +418,9 @@ mod tests {
         let moves = history.moves(at(200), Some("carts"));
         assert_eq!(moves.len(), MOVES_MAX);
         assert_eq!(moves[0].epoch, Epoch(199));
+        let mut all = history.moves(at(200), None);
+        assert_eq!(all.pop().map(|it| it.resource), Some(billing()));
+        assert_eq!(all, moves[..MOVES_MAX - 1]);
     }
 
     #[test]

@@ -121,8 +121,15 @@ function joined(moves) {
   return groups.map((it) => ({ ...it, name: it.count > 1 ? `${it.base} (${it.count} shards)` : it.name }));
 }
 
+/** Keeps at most this many moves. The names take turns, so that the shards of one hide no other. */
+function inTurns(moves, most) {
+  const turns = moves.map((move, index) => ({ move, turn: moves.slice(0, index).filter((it) => it.base === move.base).length }));
+  const kept = new Set(turns.sort((a, b) => a.turn - b.turn).slice(0, most).map((it) => it.move));
+  return moves.filter((move) => kept.has(move));
+}
+
 function movesTable(found, withName, most = 64) {
-  const moves = joined(found).slice(0, most);
+  const moves = inTurns(joined(found), most);
   if (!moves.length) return el("p", { class: "soft" }, "None since this node has started.");
   const head = ["When", withName ? "What" : null, "From", "To", "Why"].filter(Boolean);
   const rows = moves.map((move) => {

@@ -66,7 +66,14 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
     tried(browser.open(&page))?;
     let wait = |what: &str, expression: &str| -> Checked<Duration> {
         let waited = tried(browser.wait_until(expression, SHOWN_WITHIN))?;
-        waited.ok_or_else(|| broken(format!("it does not show {what} within {SHOWN_WITHIN:?}")))
+        waited.ok_or_else(|| {
+            let shown = browser.run("return document.body.innerText");
+            let shown = shown.unwrap_or_default();
+            broken(format!(
+                "it does not show {what} within {SHOWN_WITHIN:?}, but:\n{}",
+                shown.as_str().unwrap_or_default()
+            ))
+        })
     };
     wait(
         "nine nodes that answer",
@@ -136,14 +143,21 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
         "the page shows the lost region after {} ms",
         took.as_millis()
     ));
+    // Shards may move after the singleton, and their many moves must not hide its move.
+    let all_moved = format!(
+        "state.status.singletons.every((it) => it.holder && it.holder.region !== '{}')",
+        before.region
+    );
+    let took = wait("a new holder of each shard", &all_moved)?;
+    tried(browser.run("return askMoves()"))?;
     let moved = format!(
         "[...document.querySelectorAll('#moves tr[data-cause=region-lost], #moves tr[data-cause=node-lost]')]\
          .some((row) => row.textContent.includes('{SINGLETON}') && row.textContent.includes('{} →'))",
         before.node
     );
-    let took = wait("the move and its cause", &moved)?;
+    let took = took + wait("the move and its cause", &moved)?;
     testbed.timeline.say(format_args!(
-        "it shows the move of {SINGLETON} and why after {} ms more",
+        "it shows all new holders, and why {SINGLETON} has moved, after {} ms more",
         took.as_millis()
     ));
     tried(browser.run(&format!("{card}.open = true")))?;
