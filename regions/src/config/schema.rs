@@ -208,8 +208,8 @@ section! {
         url_file: PathBuf = { path, required, example "/etc/shop/postgres-url" },
         /// The authorities that may sign the server's certificate, as PEM. With this key, each
         /// connection uses TLS, and checks the host name unless the URL says `sslmode=verify-ca`.
-        /// Without it, the server must be on this machine, or the URL must have `sslrootcert` or
-        /// `sslmode=disable`.
+        /// Without it, the server must be on this machine, or the URL must have `sslrootcert`, or
+        /// one of the modes `require`, `verify-full` and `disable`.
         ca: Option<PathBuf> = { path, optional, example "/etc/shop/postgres-ca.pem" },
         /// The most connections of this node.
         connections: u16 = { integer in 1..=1_024, default 8 },

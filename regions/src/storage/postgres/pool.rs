@@ -21,6 +21,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// with each failure in a row.
 const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(200);
 const RECONNECT_DELAY_MAX: Duration = Duration::from_secs(1);
+/// The idle time after which a connection is tested before it is used.
+const PING_AFTER: Duration = Duration::from_secs(1);
 
 /// Up to `postgres.connections` connections, made when they are needed.
 pub(super) struct ConnectionPool {
@@ -36,11 +38,10 @@ pub(super) struct ConnectionPool {
 
 #[derive(Default)]
 struct PoolState {
-    idle: Vec<DatabaseConnection>,
+    /// The idle connections, each with the time of its last answer.
+    idle: Vec<(DatabaseConnection, Instant)>,
     /// The last failure since a connection was made.
     failure: Option<ServerFailure>,
-    /// The last time at which a silent connection was taken for dead.
-    silent_at: Option<Instant>,
 }
 
 struct ServerFailure {
@@ -87,36 +88,35 @@ impl ConnectionPool {
         values: &SqlValues<'_>,
     ) -> Result<Vec<Row>, DatabaseError> {
         let _permit = self.statements.acquire().await;
-        let connection = loop {
-            match std::iter::from_fn(|| self.state().idle.pop()).find(|it| !it.is_closed()) {
-                Some(connection) => break connection,
-                None => self.grow().await?,
-            }
-        };
-        let Ok(result) = timeout(self.silence_limit(), connection.query(sql, values)).await else {
-            // A firewall or a fail-over that has killed this connection has killed the others too.
-            let mut state = self.state();
-            state.idle.clear();
-            state.silent_at = Some(Instant::now());
-            return Err(DatabaseError::timeout());
-        };
+        let connection = self.live_connection().await?;
+        let result = connection.query(sql, values).await;
         let result = result.map_err(DatabaseError::from);
         // A new connection may lead to another server, as after a fail-over.
         match &result {
             Err(DatabaseError::Interrupted(_)) => {}
             Err(error @ DatabaseError::Unavailable(_)) => self.state().fail(error),
-            _ => self.state().idle.push(connection),
+            _ => self.state().idle.push((connection, Instant::now())),
         }
         result
     }
 
-    /// Returns the time after which a silent connection counts as dead, which leaves a request time
-    /// for a new connection. If that is silent too, the server is only slow and gets all the time.
-    fn silence_limit(&self) -> Duration {
-        let limit = self.section.timeout;
-        match self.state().silent_at {
-            Some(at) if at.elapsed() < limit => limit,
-            _ => limit / 3,
+    /// Takes a connection that has answered lately.
+    ///
+    /// An older one must first answer a ping, early enough to leave the request time for a new
+    /// connection. The statement itself cannot serve as that test, because a commit may be slow.
+    async fn live_connection(self: &Arc<Self>) -> Result<DatabaseConnection, DatabaseError> {
+        loop {
+            let idle = std::iter::from_fn(|| self.state().idle.pop()).find(|it| !it.0.is_closed());
+            let Some((connection, answered_at)) = idle else {
+                self.grow().await?;
+                continue;
+            };
+            let ping = || timeout(self.section.timeout / 3, connection.query("SELECT 1", &[]));
+            if answered_at.elapsed() < PING_AFTER || matches!(ping().await, Ok(Ok(_))) {
+                return Ok(connection);
+            }
+            // A firewall or a fail-over that has killed this connection has killed the others too.
+            self.state().idle.clear();
         }
     }
 
@@ -137,7 +137,7 @@ impl ConnectionPool {
             let made = pool.connect(&mut server).await;
             let mut state = pool.state();
             let connection = made.inspect_err(|error| state.fail(error))?;
-            state.idle.push(connection);
+            state.idle.push((connection, Instant::now()));
             state.failure = None;
             Ok(())
         });

@@ -130,7 +130,8 @@ fn authorities(
         Some("require" | "verify-ca" | "verify-full") => false,
         Some(_) => return Err("has an unknown sslmode; write sslmode=verify-full"),
     };
-    match (ca, root) {
+    let system = matches!(mode, Some("require" | "verify-full")).then_some("system");
+    match (ca, root.or(system)) {
         (Some(ca), _) => Ok(Some(ca.into())),
         // Anybody gets a certificate for some name from a public authority.
         (None, Some("system")) if mode == Some("verify-ca") => {
@@ -138,7 +139,8 @@ fn authorities(
         }
         (None, Some("system")) => {
             let file = SYSTEM_AUTHORITIES.iter().find(|it| Path::new(it).exists());
-            let advice = "has sslrootcert=system; install the package ca-certificates";
+            let advice =
+                "needs authorities; set postgres.ca, or install the package ca-certificates";
             Ok(Some(file.ok_or(advice)?.into()))
         }
         (None, Some(root)) => Ok(Some(root.into())),
@@ -242,12 +244,15 @@ mod tests {
     #[test]
     fn plain_text_leaves_the_machine_only_if_the_url_says_so() {
         let (plain, tls) = (Some(SslMode::Disable), Some(SslMode::Require));
+        let public = tls.filter(|_| SYSTEM_AUTHORITIES.iter().any(|it| Path::new(it).exists()));
         for (url, without_ca, with_ca) in [
             ("postgres://db.invalid/shop\n", None, tls),
             ("postgres://db.invalid?sslmode=disable", plain, None),
             ("postgres://db.invalid?sslmode=allow", None, tls),
             ("postgres://db.invalid?sslrootcert=ca.pem", tls, tls),
-            ("postgres://localhost?sslmode=verify-full", None, tls),
+            ("postgres://localhost?sslmode=verify-full", public, tls),
+            ("postgres://db.invalid?sslmode=require", public, tls),
+            ("postgres://db.invalid?sslmode=verify-ca", None, tls),
             ("postgres://localhost,db.invalid", None, tls),
             ("postgres://localhost?hostaddr=192.0.2.1", None, tls),
             ("postgres://[::1]", plain, tls),

@@ -10,16 +10,37 @@ use super::{
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs PostgreSQL: run .ci/postgres"]
-async fn a_save_succeeds_although_all_connections_have_died_silently() {
+async fn a_save_succeeds_although_all_idle_connections_have_died_silently() {
     let server = Server::new().await;
-    let configure = |config| in_postgres(config).set("postgres.timeout", "12s");
+    let configure = |config| in_postgres(config).set("postgres.timeout", "24s");
     let cluster = start(&server, &ONE_NODE, configure, program).await;
     let node = cluster.node("east", 0);
     fill(node, &numbers(50)).await;
     all_shards_open(&server).await;
+    let used = "SELECT count(*) FROM pg_stat_activity
+        WHERE application_name = 'quorate' AND state_change > now() - interval '2 s'";
+    server.until(used, "0").await;
     server.proxy.silence();
     assert_eq!(try_add(node, "0", "milk").await, Ok(()));
     assert_eq!(views(&server, "0").await, [r#"["0", "milk"]"#]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: run .ci/postgres"]
+async fn a_save_succeeds_although_each_write_takes_half_of_the_timeout() {
+    let server = Server::new().await;
+    let configure = |config| in_postgres(config).set("postgres.timeout", "20s");
+    let cluster = start(&server, &ONE_NODE, configure, program).await;
+    let node = cluster.node("east", 0);
+    add(node, "ann", "tea").await;
+    all_shards_open(&server).await;
+    let delay_writes = "CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+          PERFORM pg_sleep(10);
+          RETURN NEW;
+        END $$;
+        CREATE TRIGGER delay BEFORE UPDATE ON quorate_shards FOR EACH ROW EXECUTE FUNCTION delay()";
+    server.sql(delay_writes).await;
+    assert_eq!(try_add(node, "ann", "milk").await, Ok(()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

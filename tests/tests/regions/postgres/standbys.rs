@@ -97,9 +97,10 @@ async fn commits_that_wait_for_a_standby_neither_succeed_nor_pile_up() {
     for key in &keys {
         assert!(try_add(node, key, "milk").await.is_err());
     }
-    let sessions: usize = server.sql(SESSIONS).await[0].parse().expect("a number");
-    // The server needs a moment to end the session of a closed connection.
-    assert!(sessions <= 2 + 2, "{sessions} sessions");
+    // A session that waits for the standby ends only if the node cancels its statement.
+    let is_within_limit =
+        "SELECT (count(*) <= 2)::text FROM pg_stat_activity WHERE application_name = 'quorate'";
+    server.until(is_within_limit, "true").await;
 
     server.kill();
     server.start();
