@@ -95,9 +95,11 @@ async fn held_casts_are_bounded_and_undelivered_after_a_failed_start_or_their_de
             index < 3
         );
     }
+    // The long queues of the others leave room for a short one.
+    (0..64).for_each(|number| last.push(number).cast().unwrap());
     assert!(matches!(last.push(0).cast(), Err(CastError::Overloaded(_))));
     sleep(31 * SECOND).await;
-    assert_eq!(UNDELIVERED.take().len(), 4 * CASTS_MAX as usize);
+    assert_eq!(UNDELIVERED.take().len(), 4 * CASTS_MAX as usize + 64);
 
     (1..3).for_each(|number| last.push(number).cast().unwrap());
     sleep(SECOND).await;

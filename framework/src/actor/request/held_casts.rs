@@ -30,6 +30,11 @@ use crate::runtime::panics;
 const CASTS_MAX: usize = 16_384;
 /// The most casts that all refs with the same [`CastLimits`] hold.
 const SHARED_CASTS_MAX: usize = 65_536;
+/// So many further casts are held in short queues, because stuck actors can keep the shared room
+/// for ever, and a cast must still start any other actor.
+const RESERVED_CASTS_MAX: usize = 16_384;
+/// The most casts in a short queue.
+const SHORT_QUEUE_MAX: u64 = 64;
 /// The most monitors of these refs: a quarter of those that a session allows. A ref without a
 /// monitor looks for its actor before each batch of casts.
 const SHARED_MONITORS_MAX: usize = 16_384;
@@ -50,6 +55,7 @@ type SendCast<A> = fn(&RawRef<A>, <A as Actor>::Message, FencingToken) -> CastRe
 pub struct CastLimits {
     system: System,
     casts: Arc<Semaphore>,
+    reserve: Arc<Semaphore>,
     monitors: Arc<Semaphore>,
 }
 
@@ -59,8 +65,15 @@ impl CastLimits {
         Self {
             system,
             casts: Arc::new(Semaphore::new(SHARED_CASTS_MAX)),
+            reserve: Arc::new(Semaphore::new(RESERVED_CASTS_MAX)),
             monitors: Arc::new(Semaphore::new(SHARED_MONITORS_MAX)),
         }
+    }
+
+    /// Takes the room for a cast that has so many others ahead of it in its queue.
+    fn room(&self, ahead: u64) -> Option<OwnedSemaphorePermit> {
+        let take = |from: &Arc<Semaphore>| Arc::clone(from).try_acquire_owned().ok();
+        take(&self.casts).or_else(|| (ahead < SHORT_QUEUE_MAX).then(|| take(&self.reserve))?)
     }
 }
 
@@ -146,11 +159,11 @@ impl<A: Actor> HeldCasts<A> {
         if self.limits.system.is_shutting_down() {
             return Err(CastError::Gone(message));
         }
-        let Ok(room) = Arc::clone(&self.limits.casts).try_acquire_owned() else {
-            return Err(CastError::Overloaded(message));
-        };
         let mut queue = self.queue();
         let ahead = queue.held - queue.released;
+        let Some(room) = self.limits.room(ahead) else {
+            return Err(CastError::Overloaded(message));
+        };
         if ahead >= CASTS_MAX as u64 || queue.congested_at.is_some() {
             return Err(CastError::Full(message));
         }
