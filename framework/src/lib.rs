@@ -134,8 +134,8 @@
 //! 2. The other node reads the frame, and finds the actor by its number (`remote/driver.rs`,
 //!    `remote/node_table.rs`).
 //! 3. The actor's cell looks up the method and compares the shape. It validates the archive, and
-//!    puts an envelope into the mailbox (`actor/cell/endpoint.rs`). If the mailbox stays full for
-//!    about 100 ms, the call fails with `Full`. A version without this method answers
+//!    puts an envelope into the mailbox (`actor/cell/endpoint.rs`). While the mailbox is full, the
+//!    call waits in a backlog (`remote/delivery.rs`). A version without this method answers
 //!    [`CallError::UnknownMessage`], and one with other types [`CallError::SchemaMismatch`].
 //! 4. The actor handles the message like any other. Its reply port archives the reply, and the
 //!    session returns it to the caller.

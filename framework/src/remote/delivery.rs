@@ -46,6 +46,8 @@ pub(super) struct Delivery {
     /// same actor, and needs no search.
     last_target: Option<(u64, Arc<dyn Endpoint>)>,
     backlogs: Backlogs,
+    /// The actor of each backlog, which the node's table forgets when the actor ends.
+    recipients: BTreeMap<u64, Arc<dyn Endpoint>>,
     /// One task for each backlog.
     waits: JoinSet<FoundRoom>,
     /// The `Down`s that wait behind casts, by their recipient. Each took a monitor of the session,
@@ -59,9 +61,11 @@ pub(super) struct Delivery {
 impl Delivery {
     pub(super) fn new(session: Arc<OpenSession>, system: System, has_flow_control: bool) -> Self {
         let (mut backlogs, mut waits) = (Backlogs::new(has_flow_control), JoinSet::new());
+        let mut recipients = BTreeMap::new();
         for (target, delivered) in system.nodes().ended_sessions.backlogs_of(session.peer()) {
             if let Some(to) = system.nodes().exported(target) {
                 backlogs.begin(target);
+                recipients.insert(target, Arc::clone(&to));
                 waits.spawn(async move {
                     delivered.wait().await;
                     find_room(to).await
@@ -74,6 +78,7 @@ impl Delivery {
             system,
             last_target: None,
             backlogs,
+            recipients,
             waits,
             downs: BTreeMap::new(),
             has_parked: false,
@@ -170,6 +175,7 @@ impl Delivery {
         for _ in 0..MESSAGES_AT_ONCE_MAX {
             let Some((head, archive)) = self.backlogs.first(now, target) else {
                 self.backlogs.end(target);
+                self.recipients.remove(&target);
                 return self.fire_downs(target);
             };
             let body = Body::from_buf(archive);
@@ -180,7 +186,7 @@ impl Delivery {
             match delivered {
                 Ok(()) => {}
                 Err(Refusal::Full) => break,
-                Err(refusal) => self.refuse(&head, refusal),
+                Err(refusal) => self.refuse_parked(&*to, &head, &body, refusal),
             }
             self.backlogs.pop(now, target);
         }
@@ -214,9 +220,9 @@ impl Delivery {
     pub(super) fn refuse_backlogs(&mut self, refusal: &Refusal) {
         self.waits = JoinSet::new();
         let now = now();
-        for target in self.backlogs.targets() {
-            while let Some((head, _)) = self.backlogs.first(now, target) {
-                self.refuse(&head, refusal.clone());
+        for (target, to) in std::mem::take(&mut self.recipients) {
+            while let Some((head, archive)) = self.backlogs.first(now, target) {
+                self.refuse_parked(&*to, &head, &Body::from_buf(archive), refusal.clone());
                 self.backlogs.pop(now, target);
             }
             self.backlogs.end(target);
@@ -289,6 +295,7 @@ impl Delivery {
 
     fn wait_for_room(&mut self, to: Arc<dyn Endpoint>) {
         metrics::found_full(to.wire_name());
+        self.recipients.insert(to.number(), Arc::clone(&to));
         self.waits.spawn(find_room(to));
     }
 
@@ -314,6 +321,15 @@ impl Delivery {
             trace: head.trace,
         };
         to.deliver(&head, body, port, room)
+    }
+
+    /// Refuses a message of a backlog. A cast is undelivered, as one in the mailbox would be.
+    fn refuse_parked(&mut self, to: &dyn Endpoint, head: &RequestHead, body: &Body, why: Refusal) {
+        if head.request == 0 {
+            let system = self.system.clone();
+            system.receive(|| to.undelivered(head.id, head.shape, body));
+        }
+        self.refuse(head, why);
     }
 
     /// Refuses a call at once, and a cast together with others.

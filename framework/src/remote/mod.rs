@@ -25,7 +25,8 @@
 //! # Guarantees
 //!
 //! - The messages of one sender to one actor arrive in the order in which they were sent, and so do
-//!   the replies and `Down`s of a session. Two open sessions are not ordered with each other.
+//!   the replies of a session. A `Down` arrives after the earlier casts to its recipient. Two open
+//!   sessions are not ordered with each other.
 //! - Each message arrives at most once. A call ends in a reply or an error by its deadline.
 //! - Buffers and tables are bounded; [`wire_format`] lists the bounds. A sender beyond a bound gets
 //!   an error.
@@ -37,7 +38,8 @@
 //! their order: a call until its deadline, and a cast without one. When more than 256 KiB wait for
 //! one actor, its node tells the sender. Further casts then fail with
 //! [`Full`](crate::CastError::Full), and [`cast_when_room`](crate::Request::cast_when_room) waits,
-//! until the actor has made room.
+//! until the actor has made room. If the actor ends for good, or the connection is lost, its
+//! `#[undelivered]` hook gets the casts that have waited.
 //!
 //! The casts that are on their way meanwhile are kept too, up to 32 MiB. So a burst of casts can
 //! leave a slow actor with much more work than its mailbox holds, and later calls wait behind it.

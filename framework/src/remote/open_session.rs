@@ -249,10 +249,21 @@ impl OpenSession {
 
     /// As [`close`](Self::close), with this goodbye.
     pub(super) fn close_with(&self, goodbye: Option<Outcome>, reason: CloseReason) {
+        for watcher in self.close_but_watchers(goodbye, reason) {
+            watcher.fire(ExitReason::NodeDown);
+        }
+    }
+
+    /// As [`close_with`](Self::close_with), but returns the watchers, which the caller must fire.
+    pub(super) fn close_but_watchers(
+        &self,
+        goodbye: Option<Outcome>,
+        reason: CloseReason,
+    ) -> Vec<Watcher> {
         let (unread, left) = {
             let mut session = self.session();
             if session.is_closed() {
-                return;
+                return Vec::new();
             }
             let unread = reason.last_call().map(|last| session.take_unread(last));
             (unread.unwrap_or_default(), session.close())
@@ -284,9 +295,7 @@ impl OpenSession {
         for watch in left.watches {
             watch.endpoint.demonitor(watch.id);
         }
-        for linked in left.watchers {
-            linked.watcher.fire(ExitReason::NodeDown);
-        }
+        left.watchers.into_iter().map(|it| it.watcher).collect()
     }
 
     /// Sends the `Down` for a local actor that has ended.

@@ -266,7 +266,11 @@ impl Reader {
                 .delivery
                 .handle_down(watcher.watcher, convert::reason(&outcome)),
             Action::RoundTrip(took) => self.session.metrics.round_trip.record(took),
-            Action::Close(reason) => self.session.close(reason),
+            Action::Close(reason) => {
+                for watcher in self.session.close_but_watchers(reason.goodbye(), reason) {
+                    self.delivery.handle_down(watcher, ExitReason::NodeDown);
+                }
+            }
         }
     }
 

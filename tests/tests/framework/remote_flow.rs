@@ -9,8 +9,9 @@ use std::task::Poll;
 use quorate::prelude::*;
 use quorate::testing::wait_for;
 use tests::PATIENCE;
+use tokio::sync::Semaphore;
 
-use self::nodes::{Desk, Link, NEIGHBOUR, NEW, RELEASED, Server, Work};
+use self::nodes::{Client, Desk, Link, NEIGHBOUR, NEW, RELEASED, Server, Work};
 
 const MIB: usize = 1 << 20;
 
@@ -256,6 +257,24 @@ impl Collector {
 
 #[tokio::test]
 async fn a_down_does_not_overtake_the_casts_that_wait_for_its_recipient() {
+    down_follows_casts(async |client, worker| {
+        client.system.terminate(worker).await;
+        client.round_trip().await;
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_down_of_a_closed_session_does_not_overtake_its_casts() {
+    down_follows_casts(async |client, _| {
+        client.peer.close();
+        client.system.shutdown().await.unwrap();
+    })
+    .await;
+}
+
+/// Casts to a collector that monitors a worker, and expects the `Down` of `end` after these casts.
+async fn down_follows_casts(end: impl AsyncFnOnce(&Client, &ActorRef<Desk>)) {
     const COLLECTOR: Name<Collector> = Name::new("collector");
     let (server, work) = (Server::start().await, Work::new());
     let shared = work.clone();
@@ -270,8 +289,44 @@ async fn a_down_does_not_overtake_the_casts_that_wait_for_its_recipient() {
     );
 
     (0..100).for_each(|number| collector.note(number).cast().unwrap());
-    client.system.terminate(&worker).await;
-    client.round_trip().await;
+    end(&client, &worker).await;
     work.allow(101);
     work.expect(101).await;
+}
+
+/// Gets a permit for each cast that no [`Sleeper`] has handled.
+static UNDELIVERED: Semaphore = Semaphore::const_new(0);
+
+#[actor(mailbox = 4, restart = temporary)]
+#[derive(Default)]
+struct Sleeper;
+
+#[actor]
+impl Sleeper {
+    pub async fn sleep(&mut self) {
+        std::future::pending::<()>().await;
+    }
+
+    pub fn wake(&mut self) {}
+
+    #[undelivered]
+    fn lost(message: SleeperMessage) {
+        UNDELIVERED.add_permits(matches!(message, SleeperMessage::Wake { .. }).into());
+    }
+}
+
+#[tokio::test]
+async fn casts_that_wait_for_room_are_undelivered_when_their_actor_ends() {
+    const SLEEPER: Name<Sleeper> = Name::new("sleeper");
+    let server = Server::start().await;
+    let local = server.system.spawn(Sleeper::spec().name(SLEEPER)).await;
+    let client = server.client().await;
+    let sleeper = client.peer.lookup(SLEEPER).await.unwrap();
+    sleeper.sleep().cast().unwrap();
+    (0..100).for_each(|_| sleeper.wake().cast().unwrap());
+    client.round_trip().await;
+    ActorRef::kill(&local.unwrap());
+    let _all = wait_for(UNDELIVERED.acquire_many(100)).await;
+    client.round_trip().await;
+    assert_eq!(UNDELIVERED.available_permits(), 0);
 }

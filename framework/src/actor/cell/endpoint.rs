@@ -13,6 +13,7 @@ use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::Body;
 use crate::runtime::memory::pool_box::PoolBox;
+use crate::runtime::panics;
 
 impl<A: Actor> ActorCell<A> {
     /// Finds the requested method, and checks that there is room for a message, before its body is
@@ -130,6 +131,16 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         }
         let ext = || MessageExt::of(head.token, self.stamp_of(head, body), 0, None);
         self.enqueue(head, body, port, room.is_some(), ext)
+    }
+
+    fn undelivered(&self, id: u64, shape: u64, body: &Body) {
+        let method = A::WIRE.and_then(|wire| wire.method(id));
+        if let Some(method) = method.filter(|it| it.shape == shape)
+            && let Ok(envelope) = (method.decode)(body, RemotePort::none())
+            && panics::caught(|| A::undelivered(A::into_message(envelope))).is_err()
+        {
+            tracing::error!(target: "quorate::dead_letter", actor = A::NAME, "`undelivered` panicked");
+        }
     }
 
     fn wait_for_room(self: Arc<Self>) -> WaitForRoom {

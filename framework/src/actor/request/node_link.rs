@@ -150,6 +150,9 @@ pub(crate) trait Endpoint: Any + Send + Sync {
         room: Option<&Reservation>,
     ) -> Result<(), Refusal>;
 
+    /// Gives a cast that has waited for room in vain to `#[undelivered]`, if the cast is valid.
+    fn undelivered(&self, id: u64, shape: u64, body: &Body);
+
     /// Waits for room in the mailbox, in one queue with the senders of this node.
     fn wait_for_room(self: Arc<Self>) -> WaitForRoom;
 
