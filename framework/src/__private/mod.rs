@@ -41,3 +41,8 @@ pub use crate::supervision::{
 pub fn is_in_actor() -> bool {
     crate::header::current::is_set()
 }
+
+/// As [`is_in_actor`], for an actor that was told to end.
+pub fn is_in_stopping_actor() -> bool {
+    crate::header::current::is_stopping()
+}

@@ -213,6 +213,11 @@ pub(crate) fn is_set() -> bool {
     with(|_, _| ()).is_some()
 }
 
+/// True while the caller runs on behalf of an actor that was told to end.
+pub(crate) fn is_stopping() -> bool {
+    with(|header, _| header.signals.signal().is_some()).unwrap_or(false)
+}
+
 /// True in a turn of this actor.
 pub(crate) fn is(actor: ActorId) -> bool {
     with(|header, frame| !frame.is_beside && header.id == actor).unwrap_or(false)

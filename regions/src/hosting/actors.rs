@@ -193,7 +193,7 @@ impl<A: Actor> ShardActors<A> {
             spec = spec.with_store(Arc::clone(&store) as _);
         }
         let mut known = self.known();
-        if known.is_closed || !self.gate().is_open_for(Caller::Actor) {
+        if known.is_closed || !self.gate().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
         }
         let entry = match known.actors.entry(key.to_owned()) {

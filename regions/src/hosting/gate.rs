@@ -1,11 +1,11 @@
 //! The gate of a shard: decides for which callers an actor may start while the shard moves.
 //!
 //! ```text
-//!               a round begins                later              later
-//!   Staying -----------------> Holding ----> ForActors -----> ForAll
-//!      ^                        |  ^             |              |
-//!      |                        |  +-------------+--------------+  the next round begins
-//!      |                        +--> Refusing                      in the last round
+//!               a round begins                later, for ever more callers
+//!   Staying -----------------> Holding ----> Serving(Stopping, Actor, Other)
+//!      ^                        |  ^             |
+//!      |                        |  +-------------+  the next round begins
+//!      |                        +--> Refusing       in the last round
 //!      +--- from any of these, when the move is given up
 //! ```
 //!
@@ -22,10 +22,12 @@ use super::shard::Refused;
 /// The start of an actor. The channel closes when the actor has ended.
 pub(super) type Started = watch::Receiver<Option<Result<(), StartError>>>;
 
-/// The origin of a request that may start an actor.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// The origin of a request that may start an actor, the most urgent one first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Caller {
-    /// A handler, a hook or a task of an actor. The shard may be waiting for the end of that actor.
+    /// A handler, a hook or a task of an actor that was told to end. The shard may wait for it.
+    Stopping,
+    /// Any other actor. An actor that was told to end may wait for its reply.
     Actor,
     /// Other code, a reminder, or a node that does not say.
     Other,
@@ -39,11 +41,9 @@ pub(super) enum Phase {
     Staying,
     /// All callers wait.
     Holding,
-    /// Calls of actors are served, and other callers wait.
-    ForActors,
-    /// All callers are served, while the shard waits for a slow actor.
-    ForAll,
-    /// Calls of actors fail, and other callers wait.
+    /// This caller and more urgent ones are served, while the shard waits for a slow actor.
+    Serving(Caller),
+    /// Calls of stopping actors fail, and other callers wait.
     Refusing,
     /// All callers wait for the next holder.
     Closed,
@@ -99,7 +99,7 @@ impl Gate {
                 let _ = child.send(());
             }
             Ok(())
-        } else if state.phase == Phase::Refusing && caller == Caller::Actor {
+        } else if state.phase == Phase::Refusing && caller == Caller::Stopping {
             let why = "its shard must move, and the actors of that shard keep starting each other \
                 while they stop; check their `#[stopped]` hooks for a circle of calls";
             Err(Refused::NotStarted(why.to_owned()))
@@ -152,8 +152,8 @@ impl Gate {
 impl Phase {
     fn is_open_for(self, caller: Caller) -> bool {
         match self {
-            Self::Staying | Self::ForAll => true,
-            Self::ForActors => caller == Caller::Actor,
+            Self::Staying => true,
+            Self::Serving(last) => caller <= last,
             Self::Holding | Self::Refusing | Self::Closed => false,
         }
     }

@@ -250,8 +250,13 @@ impl Shard {
     }
 
     /// As `open`, for a call of an actor. A shard that moves serves such calls first.
-    pub(crate) fn open_for_actor(&mut self, key: String, reply: ReplyPort<Opened>) {
-        self.open_for(Caller::Actor, key, reply);
+    pub(crate) fn open_for_actor(&mut self, key: String, stops: bool, reply: ReplyPort<Opened>) {
+        let caller = if stops {
+            Caller::Stopping
+        } else {
+            Caller::Actor
+        };
+        self.open_for(caller, key, reply);
     }
 
     /// See [`HeldShard::start_child`].

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate::__private::{CastLimits, is_in_actor};
+use quorate::__private::{CastLimits, is_in_actor, is_in_stopping_actor};
 use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -90,14 +90,16 @@ impl<A: Actor> KeyedActors<A> {
     /// more than 1,024 bytes always fail in this way.
     ///
     /// A cast starts the actor too. It waits on this node meanwhile, and later casts and calls wait
-    /// behind it. At most 16,384 casts wait for one key, and 65,536 for all keys; further ones are
-    /// refused. An accepted cast is lost in these cases:
+    /// behind it. At most 16,384 casts wait for one key, and 65,536 for all keys. Another 16,384
+    /// are reserved for keys with fewer than 64. Further casts are refused.
     ///
-    /// - The start fails, the cast has waited for 30 s, or it is too long for another node.
-    ///   `#[undelivered]` gets it on this node.
+    /// An accepted cast is lost in these cases:
+    ///
+    /// - The start fails, the actor is not found within 30 s, or the cast is too long for another
+    ///   node. `#[undelivered]` gets it on this node.
     /// - The actor ends, also by idleness, while the cast is on its way or in the mailbox. This
     ///   node hears of an end on another node half a round trip after the actor's `#[stopped]`.
-    /// - The mailbox on another node stays full.
+    /// - The mailbox stays full, and one of the two nodes has a release without flow control.
     /// - One of the two nodes ends, or their connection.
     ///
     /// [`ActorRef::send`] is for actors of this process, and starts none. Use the methods instead.
@@ -135,12 +137,16 @@ impl<A: Actor> KeyedName<A> {
             system: self.system.clone(),
             is_running: AtomicBool::new(false),
             is_for_actor: AtomicBool::new(false),
+            is_for_stopping: AtomicBool::new(false),
         });
         let runtime = self.runtime.clone();
         let (redirector, actor) = ActorRef::located_by(move |redirector: Redirector<A>| {
             // The waiting call runs this function, so the current actor is the caller.
             if is_in_actor() {
                 lookup.is_for_actor.store(true, Ordering::SeqCst);
+            }
+            if is_in_stopping_actor() {
+                lookup.is_for_stopping.store(true, Ordering::SeqCst);
             }
             if !lookup.is_running.swap(true, Ordering::SeqCst) {
                 runtime.spawn(Arc::clone(&lookup).run(redirector));
@@ -191,6 +197,8 @@ struct KeyLookup {
     is_running: AtomicBool,
     /// Whether an actor has waited since the last answer. A shard that moves may wait for it.
     is_for_actor: AtomicBool,
+    /// Whether such an actor was told to end.
+    is_for_stopping: AtomicBool,
 }
 
 impl KeyLookup {
@@ -198,6 +206,7 @@ impl KeyLookup {
         loop {
             if let Some(found) = self.ask().await {
                 self.is_for_actor.store(false, Ordering::SeqCst);
+                self.is_for_stopping.store(false, Ordering::SeqCst);
                 // Before the calls go on: one that is refused there begins the next lookup.
                 self.is_running.store(false, Ordering::SeqCst);
                 return match found {
@@ -244,7 +253,7 @@ impl KeyLookup {
             return Ok(opened);
         }
         // A holder of an older release does not know this message, and is asked again later.
-        let again = shard.open_for_actor(key()).timeout(OPEN_TIMEOUT).await;
-        Ok(again.unwrap_or(Opened::Moving))
+        let again = shard.open_for_actor(key(), self.is_for_stopping.load(Ordering::SeqCst));
+        Ok(again.timeout(OPEN_TIMEOUT).await.unwrap_or(Opened::Moving))
     }
 }

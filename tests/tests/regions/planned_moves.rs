@@ -109,6 +109,18 @@ impl Account {
         credit(&cx.supervisor(JOBS).get(&to)).await
     }
 
+    /// Takes longer than a shard waits before it serves the actors that stop.
+    pub async fn work(&mut self) {
+        self.events.note(format!("{} works", self.key));
+        tokio::time::sleep(Duration::from_millis(1_200)).await;
+    }
+
+    /// Calls [`work`](Self::work) of another account.
+    pub async fn employ(&mut self, worker: ActorRef<Account>) -> Result<(), String> {
+        let worked = worker.work().timeout(PATIENCE).await;
+        worked.map_err(|error| error.to_string())
+    }
+
     /// Waits for the event `go`.
     pub async fn wait(&mut self) {
         self.events.note(format!("{} waits", self.key));

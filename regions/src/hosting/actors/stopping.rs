@@ -19,7 +19,7 @@ use quorate::prelude::*;
 use quorate::{ActorId, Shutdown, StartError};
 use tokio::time::{sleep, timeout};
 
-use crate::hosting::gate::{Gate, Phase};
+use crate::hosting::gate::{Caller, Gate, Phase};
 use crate::hosting::host::Obstacle;
 use crate::hosting::shard::{Opened, Refused};
 use crate::report::ActorProblem;
@@ -38,16 +38,22 @@ const KILL_WAIT: Duration = Duration::from_secs(1);
 /// the milliseconds before each.
 ///
 /// Calls of actors are served first, because the round may depend on them. Every caller that is
-/// served may leave a busy actor to the next round, so the pauses grow until they outlast the usual
-/// handler. The last round starts no actor, which ends hooks that start each other.
-const ROUNDS: [&[(u64, Phase)]; 6] = [
-    &[(50, Phase::ForActors), (200, Phase::ForAll)],
-    &[(200, Phase::ForActors), (800, Phase::ForAll)],
-    &[(400, Phase::ForActors), (1_600, Phase::ForAll)],
-    &[(400, Phase::ForActors), (10_000, Phase::ForAll)],
-    &[(400, Phase::ForActors), (10_000, Phase::ForAll)],
-    &[(500, Phase::Refusing)],
-];
+/// served may leave a busy actor to the next round. So the pauses grow until they outlast the usual
+/// handler, except for callers that stop themselves. The last round starts no actor, which ends
+/// hooks that start each other.
+const ROUNDS: [&[(u64, Phase)]; 6] = {
+    const STOPPING: Phase = Phase::Serving(Caller::Stopping);
+    const ACTORS: Phase = Phase::Serving(Caller::Actor);
+    const ALL: Phase = Phase::Serving(Caller::Other);
+    [
+        &[(50, ACTORS), (200, ALL)],
+        &[(200, ACTORS), (800, ALL)],
+        &[(400, STOPPING), (1_600, ALL)],
+        &[(400, STOPPING), (2_600, ACTORS), (7_400, ALL)],
+        &[(400, STOPPING), (2_600, ACTORS), (7_400, ALL)],
+        &[(500, Phase::Refusing)],
+    ]
+};
 
 /// The progress of one actor's stop. The flags guard no other memory.
 pub(super) struct StopState {

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
-use quorate::Shutdown;
+use quorate::{MemoryStore, Shutdown};
 use tests::PATIENCE;
 use tokio::task::JoinSet;
 
-use super::{TwoNodes, credit, neighbours, place};
+use super::{Account, TwoNodes, credit, neighbours, place};
 
 const PATIENT: Shutdown = Shutdown::After(PATIENCE);
 
@@ -70,6 +71,34 @@ async fn no_call_fails_while_keys_that_call_keys_all_the_time_move() {
     nodes.drain().await;
     is_drained.store(true, Ordering::Relaxed);
     paying.join_all().await;
+}
+
+#[tokio::test]
+async fn no_call_fails_while_actors_that_stay_keep_slow_keys_of_a_moving_shard_busy() {
+    let (nodes, keys) = (TwoNodes::start(PATIENT).await, neighbours::<64>());
+    let system = nodes.cluster.node("east", 0).cluster().system().clone();
+    let mut calls = JoinSet::new();
+    let steady_calls = async {
+        let mut pace = tokio::time::interval(Duration::from_millis(100));
+        for key in keys.iter().cycle() {
+            pace.tick().await;
+            let spec = Account::spec("employer".into(), "n0".into(), nodes.events.clone());
+            let employer = system.spawn(spec.store(MemoryStore::default())).await;
+            let (employer, worker) = (employer.expect("it starts"), nodes.account(key));
+            calls.spawn(async move { employer.employ(worker).timeout(PATIENCE).await });
+        }
+    };
+    let draining = async {
+        nodes.events.until(&format!("{} works", keys[0])).await;
+        nodes.drain().await;
+    };
+    tokio::select! {
+        () = steady_calls => {}
+        () = draining => {}
+    }
+    for result in calls.join_all().await {
+        assert_eq!(result, Ok(Ok(())));
+    }
 }
 
 #[tokio::test]
