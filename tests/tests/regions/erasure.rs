@@ -134,6 +134,9 @@ async fn only_a_delete_causes_an_erasure_also_that_of_a_state_alone() {
     // The idempotency key keeps the record.
     let note = node.keyed(NOTES).get("ann");
     until("a delete", async || note.clear().once("k").await.ok()?.ok()).await;
+    node.kill().await;
+    // A crash during an erasure leaves such a copy.
+    fs::write(data_dir(node).join("quorate.redb.new"), SECRET).expect("it is written");
     node.restart().await.expect("it joins");
     until_erased(&site, node).await;
 }

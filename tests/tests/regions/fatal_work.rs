@@ -257,6 +257,8 @@ async fn a_fatal_reminder_pauses_on_all_nodes_and_its_neighbour_is_delivered() {
     let mut nodes = Nodes::start(3, "reminder");
     assert!(nodes.time_after_death(2).await > PAUSE);
     nodes.nth(1, &["never ended", "key=\"bad\"", "index"]).await;
+    let problem = ["problem:", "\"bad\"", "may have taken a process down"];
+    nodes.nth(1, &problem).await;
     nodes.nth(1, &["indexed"]).await;
 }
 

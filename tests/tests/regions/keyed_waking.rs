@@ -20,15 +20,17 @@ const HOUR: Duration = Duration::from_hours(1);
 #[derive(Default)]
 struct MailServer {
     is_away: watch::Sender<bool>,
-    /// The number of starts and handlers that have found the server away.
-    waited: AtomicUsize,
     sent: AtomicUsize,
 }
 
 impl MailServer {
+    /// Returns the number of starts and handlers that wait for the server.
+    fn waiting(&self) -> usize {
+        self.is_away.receiver_count()
+    }
+
     async fn connect(&self) {
         let mut is_away = self.is_away.subscribe();
-        self.waited.fetch_add((*is_away.borrow()).into(), SeqCst);
         drop(is_away.wait_for(|is_away| !is_away).await);
     }
 }
@@ -91,10 +93,11 @@ async fn waiting_starts_and_handlers_of_one_name_delay_no_other_and_have_a_bound
 
     slow.is_away.send_replace(true);
     site.pass(2 * HOUR).await;
-    until_count("the slow name is at its bound", &slow.waited, BUSY_MAX).await;
+    let is_at_bound = async || (slow.waiting() >= BUSY_MAX).then_some(());
+    until("the slow name is at its bound", is_at_bound).await;
     site.pass(2 * HOUR).await;
     until_count("the other name has its reminder", &quick.sent, 1).await;
-    assert_eq!(slow.waited.load(SeqCst), BUSY_MAX);
+    assert!(slow.waiting() <= BUSY_MAX, "{} wait", slow.waiting());
 
     slow.is_away.send_replace(false);
     until_count("all slow reminders are delivered", &slow.sent, MANY).await;
