@@ -46,6 +46,9 @@
 //! When 128 MiB of one session's casts wait, all its casts fail with
 //! [`Overloaded`](crate::CastError::Overloaded), and its calls still pass.
 //!
+//! Calls have bounds too. Beyond 32 MiB of waiting calls for one actor, they fail with `Full`. A
+//! session has at most 65,536 open calls for all actors together, and refuses further ones.
+//!
 //! # Processor time
 //!
 //! While calls or replies follow each other within [`BUSY_POLL`], a session polls its socket, and

@@ -130,3 +130,18 @@ async fn held_casts_outlast_a_full_mailbox_unless_they_are_flushed() {
         assert!(all.into_iter().eq(0..500));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_cast_that_waits_for_room_while_its_actor_stops_starts_the_next_one() {
+    let system = System::new("test");
+    let [(redirector, list)] = refs(&system);
+    list.pause(10).cast().unwrap();
+    start_soon(&system, &redirector).await;
+    sleep(SECOND).await;
+    while list.push(0).cast().is_ok() {}
+    ActorRef::stop(&list);
+    let waiting = list.push(7).timeout(60 * SECOND).cast_when_room();
+    assert!(waiting.await.is_ok());
+    start_soon(&system, &redirector).await;
+    assert_eq!(list.all().await.unwrap(), [7]);
+}

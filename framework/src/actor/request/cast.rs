@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::held_casts::{HeldCasts, RETRY_PAUSE};
+use super::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
 use super::node_link::Reservation;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
@@ -116,7 +116,12 @@ async fn send_when_room<M: Method>(
     loop {
         let located = to.located();
         if let (To::Local(cell), CastError::Full(_), None) = (&located.to, &error, held_by(to)) {
-            return send_local(&located, cell, error.into_message(), deadline).await;
+            let can_hold = matches!(&to.to, To::Redirected(it) if it.held_casts.get().is_some());
+            let message = error.into_message();
+            error = match send_local(&located, cell, message, deadline, can_hold).await {
+                Err(gone @ CastError::Gone(_)) if can_hold => gone,
+                sent => return sent,
+            };
         }
         let Ok(room) = timeout_at(deadline, wait_for_room(to, &located)).await else {
             return Err(error);
@@ -155,12 +160,14 @@ async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<
     None
 }
 
-/// Sends a message that found a full mailbox in this process, when there is room.
+/// Sends a message that found a full mailbox in this process, when there is room. A ref that
+/// `can_hold` the message for the next actor gets it back as soon as this actor stops.
 async fn send_local<A: Actor>(
     located: &RawRef<A>,
     cell: &Arc<ActorCell<A>>,
     mut message: A::Message,
     deadline: Instant,
+    can_hold: bool,
 ) -> Result<(), CastError<A::Message>> {
     if poll_fn(|cx| Poll::Ready(run_until_room(cell, cx))).await {
         match located.send_message(message) {
@@ -177,6 +184,7 @@ async fn send_local<A: Actor>(
     };
     // An incarnation that ends makes room by refusing its messages, and handles no more.
     let is_ending = located.incarnation != 0 && cell.header.ending(located.incarnation).is_some();
+    let is_ending = is_ending || (can_hold && is_stopping(cell));
     if is_ending || cell.header.is_gone() || !located.may_reach(cell) {
         return Err(CastError::Gone(message));
     }

@@ -18,7 +18,7 @@ use tracing::Span;
 use super::{CastError, Refusal};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::cell::refuse;
+use crate::actor::cell::{ActorCell, refuse};
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::system::System;
@@ -333,13 +333,18 @@ impl<A: Actor> Queue<A> {
     /// Returns whether this location may accept a cast that no actor will handle.
     fn is_ending(&self, at: &RawRef<A>) -> bool {
         if let To::Local(cell) = &at.to {
-            // After a failure the actor is restarted, and the cast can wait in its mailbox.
-            let reason = cell.header.ending(cell.header.incarnation());
-            return reason.is_some_and(|it| it.is_expected());
+            return is_stopping(cell);
         }
         self.monitor_of(at)
             .is_some_and(|it| it.is_down.load(Ordering::Relaxed))
     }
+}
+
+/// Returns whether an actor ends without a failure. After a failure the actor is restarted, and a
+/// cast can wait in its mailbox.
+pub(super) fn is_stopping<A: Actor>(cell: &ActorCell<A>) -> bool {
+    let reason = cell.header.ending(cell.header.incarnation());
+    reason.is_some_and(|it| it.is_expected())
 }
 
 impl<A: Actor> Monitored<A> {

@@ -109,9 +109,12 @@ impl<'a, M: Method> Request<'a, M> {
     /// [timeout](Self::timeout). Before it waits, the sender may run the actor and others that wait
     /// on its thread, see [`InlineCalls`](crate::InlineCalls).
     ///
+    /// Another node [accepts a burst](crate::remote#full-mailboxes) before it makes a sender wait.
+    /// Use calls if the sender must not run ahead of the actor.
+    ///
     /// # Errors
     /// Those of `cast`. [`CastError::Full`] and [`CastError::Overloaded`] mean that there was no
-    /// room within the timeout.
+    /// room within the timeout. The cast does not wait for a singleton that moves.
     ///
     /// # Cancel safety
     /// When this is dropped while it waits, nothing was sent, and the next sender in the queue
