@@ -207,7 +207,7 @@ section! {
         /// read for each new connection.
         url_file: PathBuf = { path, required, example "/etc/shop/postgres-url" },
         /// The authorities that may sign the server's certificate, as PEM. With this key, each
-        /// connection uses TLS, and checks the host name unless the URL says `sslmode=verify-ca`.
+        /// connection uses TLS, and checks the host name as the `sslmode` of the URL says.
         /// Without it, the server must be on this machine, or the URL must have `sslrootcert`, or
         /// one of the modes `require`, `verify-full` and `disable`.
         ca: Option<PathBuf> = { path, optional, example "/etc/shop/postgres-ca.pem" },

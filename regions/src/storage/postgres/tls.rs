@@ -18,12 +18,12 @@ use tokio_rustls::rustls::{self, ClientConfig};
 use tokio_rustls::{TlsConnector, client};
 
 use super::certificate::Certificate;
-use super::verifier::DatabaseVerifier;
+use super::verifier::{DatabaseVerifier, HostCheck};
 
 /// The parts of a URL that concern TLS.
 pub(super) struct TlsSettings {
     pub(super) authorities: PathBuf,
-    pub(super) checks_name: bool,
+    pub(super) host_check: HostCheck,
     /// Whether the password is bound to the certificate. A proxy that encrypts anew cannot pass
     /// such a password on, so only a URL that demands it gets it.
     pub(super) binds_channel: bool,
@@ -57,7 +57,7 @@ impl DatabaseTls {
             provider.signature_verification_algorithms,
         );
         let verifier =
-            DatabaseVerifier::new(certificates("ca", ca)?, settings.checks_name, algorithms);
+            DatabaseVerifier::new(certificates("ca", ca)?, settings.host_check, algorithms);
         let verifier =
             verifier.ok_or_else(|| unreadable("ca", ca, "it has no certificate in PEM"))?;
         let builder = ClientConfig::builder_with_provider(provider)

@@ -12,6 +12,7 @@ use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode};
 
 use super::tls::TlsSettings;
+use super::verifier::HostCheck;
 
 const INVALID: &str = "is invalid or has an unknown parameter; write \
     postgres://USER:PASSWORD@HOST/DATABASE, with special characters percent-encoded";
@@ -89,7 +90,11 @@ impl DatabaseUrl {
         let is_local = hosts.iter().all(DatabaseHost::is_local);
         let tls = authorities(mode, ca, root, is_local)?.map(|authorities| TlsSettings {
             authorities,
-            checks_name: mode != Some("verify-ca"),
+            host_check: match mode {
+                Some("verify-ca") => HostCheck::Never,
+                Some("require") => HostCheck::UnlessInstance,
+                _ => HostCheck::Always,
+            },
             binds_channel: parsed.get_channel_binding() == ChannelBinding::Require,
             identity,
         });
@@ -275,7 +280,10 @@ mod tests {
         ] {
             let url = DatabaseUrl::parse(url, None).expect(url);
             let tls = url.tls.expect("it has authorities");
-            assert_eq!((tls.authorities, tls.checks_name), ("my ca".into(), true));
+            assert_eq!(
+                (tls.authorities, tls.host_check),
+                ("my ca".into(), HostCheck::Always)
+            );
             assert_eq!(
                 url.shared.get_password(),
                 Some(&b"a?sslmode=verify-ca&'"[..])

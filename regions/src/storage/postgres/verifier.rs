@@ -20,12 +20,22 @@ use webpki::{RawPublicKeyEntity, spki_for_anchor};
 
 use super::certificate::Certificate;
 
+/// The cases in which a certificate must have the host name of the URL.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HostCheck {
+    Always,
+    /// A direct certificate may name an instance in place of a host, as `project:instance` in
+    /// Cloud SQL. No public authority issues such a certificate.
+    UnlessInstance,
+    Never,
+}
+
 /// Accepts the servers that certain authorities have certified.
 #[derive(Debug)]
 pub(super) struct DatabaseVerifier {
     authorities: Vec<CertificateDer<'static>>,
     roots: RootCertStore,
-    checks_name: bool,
+    host_check: HostCheck,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
@@ -33,7 +43,7 @@ impl DatabaseVerifier {
     /// Returns `None` if no certificate can serve as an authority.
     pub(super) fn new(
         authorities: Vec<CertificateDer<'static>>,
-        checks_name: bool,
+        host_check: HostCheck,
         algorithms: WebPkiSupportedAlgorithms,
     ) -> Option<Self> {
         let mut roots = RootCertStore::empty();
@@ -41,7 +51,7 @@ impl DatabaseVerifier {
         (!roots.is_empty()).then_some(Self {
             authorities,
             roots,
-            checks_name,
+            host_check,
             algorithms,
         })
     }
@@ -84,11 +94,14 @@ impl ServerCertVerifier for DatabaseVerifier {
                 |it: &Certificate<'_>| it.is_version_1 || self.authorities.contains(der);
             self.direct(der, now).filter(is_exempt).ok_or(error)?;
         }
-        if self.checks_name {
+        if self.host_check != HostCheck::Never {
             let named = parsed().map_err(|_| CertificateError::NotValidForName.into());
             if let Err(error) = named.and_then(|it| verify_server_name(it, host)) {
                 let name = self.direct(der, now).and_then(|it| it.sole_name());
-                let name = name.filter(|it| it.eq_ignore_ascii_case(host.to_str().as_bytes()));
+                let name = name.filter(|it| {
+                    it.eq_ignore_ascii_case(host.to_str().as_bytes())
+                        || (self.host_check == HostCheck::UnlessInstance && is_instance(it))
+                });
                 name.ok_or(error)?;
             }
         }
@@ -152,4 +165,9 @@ fn has_signed(
         let mut algorithms = algorithms.iter();
         algorithms.any(|it| key.verify_signature(*it, message, signature).is_ok())
     })
+}
+
+/// Returns whether a name has exactly one colon, which no host name and no address has.
+fn is_instance(name: &[u8]) -> bool {
+    name.split(|byte| *byte == b':').count() == 2
 }

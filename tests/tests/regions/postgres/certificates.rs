@@ -75,7 +75,9 @@ async fn a_node_connects_with_the_urls_and_certificates_of_providers() {
             TLS_1_2,
             "user=certified&sslcert=./client.crt&sslkey=./client.key",
         ),
+        ("misnamed", "", "sslmode=verify-ca"),
         ("unnamed", "", "sslmode=verify-ca"),
+        ("unnamed", "", "sslmode=require"),
         ("own", "", "sslmode=verify-full"),
         ("common", "", "sslmode=verify-full"),
         (
@@ -105,10 +107,11 @@ async fn a_node_refuses_a_server_that_its_authorities_have_not_certified() {
     let node = cluster.node("east", 0);
     add(node, "ann", "tea").await;
     for (certificate, parameters) in [
-        // Only `verify-ca` gives up the check of the host name.
-        ("unnamed", "sslmode=require"),
+        ("unnamed", "sslmode=verify-full"),
         ("misnamed", ""),
-        ("signed-misnamed", ""),
+        // Only `verify-ca` accepts the name of another host.
+        ("misnamed", "sslmode=require"),
+        ("signed-misnamed", "sslmode=require"),
         ("forged", "sslmode=verify-ca"),
         ("expired", "sslmode=verify-ca"),
         ("client", "sslmode=verify-ca"),
