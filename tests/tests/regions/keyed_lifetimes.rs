@@ -6,6 +6,8 @@ use quorate_regions::{ClusterBuilder, KeyedActors};
 use tests::PATIENCE;
 use tokio::task::JoinSet;
 
+use crate::operator::until_it_says;
+
 static SESSIONS: Name<Session> = Name::new("sessions");
 const LIFETIME: Duration = Duration::from_mins(15);
 const HOUR: Duration = Duration::from_hours(1);
@@ -136,4 +138,14 @@ async fn a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idempotency_keys
     }
     assert_eq!(list(&sessions).await, keys);
     assert_eq!(list(&pass_stopped(&site, 2 * HOUR).await).await, [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_by_an_operator_does_not_end_the_lifetime_of_a_running_key() {
+    let site = start().await;
+    let node = site.node("solo", 0);
+    visit(&node.keyed(SESSIONS), "ann").await;
+    site.pass(2 * LIFETIME).await;
+    until_it_says(node, "restart sessions ann", "was restarted").await;
+    assert_eq!(visits(&node.keyed(SESSIONS), "ann").await, 1);
 }

@@ -242,7 +242,18 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
     fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>> {
         Box::pin(async move {
             let turn = self.turns.lock(&key).await;
+            let records = &self.data().records;
+            // A mistyped key must neither start an actor, nor look like one that was deleted.
+            if !self.actors.has(&key)
+                && records.load(&key).await.is_ok_and(|it| it.record.is_none())
+            {
+                let why =
+                    "the key has no record and no running actor; `quorate keys` lists the keys";
+                return Err(Refused::NotStarted(why.to_owned()));
+            }
             self.data().check_action(&key, &action).await?;
+            // Otherwise a state that is older than its lifetime would end between the two actors.
+            let _running = records.keep_running(&key);
             self.actors.force_stop(&key).await?;
             match action {
                 KeyAction::Restart => {

@@ -136,9 +136,13 @@ impl ShardRecords {
     ) -> Result<(LoadedRecord, RunningKey), SaveError> {
         let (_gate, layout) = self.enter().await?;
         let _turn = self.locks.lock(key).await;
-        let loaded = self.read(&layout, key, layout.map.is_some()).await?;
-        let loaded = self.expire(&layout, key, loaded).await?;
+        let loaded = self.read_live(&layout, key).await?;
         self.if_valid((loaded, self.running.add(key)))
+    }
+
+    /// Lets the key of a running actor count as running until the result is dropped.
+    pub(crate) fn keep_running(&self, key: &str) -> Option<impl Send + use<>> {
+        self.running.has(key).then(|| self.running.add(key))
     }
 
     /// Loads a record, with the JSON that the spec of its key makes of the state.
@@ -283,6 +287,11 @@ impl ShardRecords {
         key: &str,
     ) -> Result<LoadedRecord, SaveError> {
         let _turn = self.locks.lock(key).await;
+        self.read_live(layout, key).await
+    }
+
+    /// Reads a record, and ends its lifetime unless its actor runs. The caller has the key's lock.
+    async fn read_live(&self, layout: &StoreLayout, key: &str) -> Result<LoadedRecord, SaveError> {
         let loaded = self.read(layout, key, layout.map.is_some()).await?;
         if self.running.has(key) {
             return Ok(loaded);

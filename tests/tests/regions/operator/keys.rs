@@ -245,6 +245,9 @@ async fn a_key_or_a_child_that_hangs_starts_anew_from_its_state_and_serves_waiti
         let (waiting, ()) = tokio::join!(read(&lamp), succeeds(node, &restart));
         assert_eq!(waiting, (7, 1));
     }
+    for mistyped in ["restart lamps eve", "forget lamps eve --yes"] {
+        is_refused(node, mistyped, "no record and no running actor").await;
+    }
     is_refused(node, "restart fitted eve", "no child with this id").await;
     succeeds(node, "forget fitted ann --yes").await;
     assert!(fitted.children().await.expect("a list").is_empty());
