@@ -311,7 +311,7 @@ impl Sleeper {
 
     #[undelivered]
     fn lost(message: SleeperMessage) {
-        UNDELIVERED.add_permits(matches!(message, SleeperMessage::Wake { .. }).into());
+        UNDELIVERED.add_permits(matches!(message, SleeperMessage::Wake).into());
     }
 }
 
