@@ -1,24 +1,21 @@
 //! Refs to keyed actors, which find their actor by its key.
 
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use quorate::__private::{CastLimits, is_in_actor, is_in_stopping_actor};
-use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
+use quorate::__private::CastLimits;
+#[cfg(doc)]
+use quorate::CallError;
+use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
-use crate::hosting::{KEY_BYTES_MAX, KeyAddress, NamedRecords, Opened, Shard, too_long};
+use crate::hosting::{KEY_BYTES_MAX, KeyAddress, NamedRecords, Shard, too_long};
 use crate::id::shard_of;
 
+use super::key_lookup::key_redirector;
 use super::known_keys::KnownKeys;
 use super::ref_names::RefNames;
-
-/// Time limit for one request to a shard. It includes the start of the actor.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
-/// The pause after a request to a shard that had no result.
-const OPEN_RETRY: Duration = Duration::from_millis(50);
 
 /// The actors of one type, one for each key. [`Cluster::keyed`](super::Cluster::keyed) returns it.
 /// A clone costs one reference count.
@@ -130,30 +127,9 @@ impl<A: Actor> KeyedName<A> {
 
     /// Creates the redirector of a ref that looks for a key's actor.
     fn redirector(&self, key: &str) -> Redirector<A> {
-        let lookup = Arc::new(KeyLookup {
-            name: self.name,
-            key: key.to_owned(),
-            shard: self.shard(key).clone(),
-            system: self.system.clone(),
-            is_running: AtomicBool::new(false),
-            is_for_actor: AtomicBool::new(false),
-            is_for_stopping: AtomicBool::new(false),
-        });
-        let runtime = self.runtime.clone();
-        let (redirector, actor) = ActorRef::located_by(move |redirector: Redirector<A>| {
-            // The waiting call runs this function, so the current actor is the caller.
-            if is_in_actor() {
-                lookup.is_for_actor.store(true, Ordering::SeqCst);
-            }
-            if is_in_stopping_actor() {
-                lookup.is_for_stopping.store(true, Ordering::SeqCst);
-            }
-            if !lookup.is_running.swap(true, Ordering::SeqCst) {
-                runtime.spawn(Arc::clone(&lookup).run(redirector));
-            }
-        });
-        self.names.of(key).give_to(&actor);
-        redirector.move_with(self.shard(key));
+        let redirector =
+            key_redirector(self.name, key, self.shard(key), &self.system, &self.runtime);
+        self.names.of(key).give_to(&redirector.actor());
         if let Some(limits) = self.cast_limits.get() {
             redirector.hold_casts(limits);
         }
@@ -185,75 +161,5 @@ impl<A: Actor> fmt::Debug for KeyedActors<A> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.registered().map_or("", |it| it.name);
         write!(f, "KeyedActors({name:?})")
-    }
-}
-
-/// Looks for the actor of one key: once, and again while calls or casts wait for it.
-struct KeyLookup {
-    name: &'static str,
-    key: String,
-    shard: ActorRef<Shard>,
-    system: System,
-    is_running: AtomicBool,
-    /// Whether an actor has waited since the last answer. A shard that moves may wait for it.
-    is_for_actor: AtomicBool,
-    /// Whether such an actor was told to end.
-    is_for_stopping: AtomicBool,
-}
-
-impl KeyLookup {
-    async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
-        loop {
-            if let Some(found) = self.ask().await {
-                self.is_for_actor.store(false, Ordering::SeqCst);
-                self.is_for_stopping.store(false, Ordering::SeqCst);
-                // Before the calls go on: one that is refused there begins the next lookup.
-                self.is_running.store(false, Ordering::SeqCst);
-                return match found {
-                    Ok((actor, epoch)) => redirector.set(&actor, epoch),
-                    Err(reason) => redirector.fail(reason),
-                };
-            }
-            tokio::time::sleep(OPEN_RETRY).await;
-            self.is_running.store(false, Ordering::SeqCst);
-            // A call that came before the line above has begun no lookup, so this one goes on.
-            if !redirector.is_awaited() || self.is_running.swap(true, Ordering::SeqCst) {
-                return;
-            }
-        }
-    }
-
-    /// Asks the shard once. `None` when it should be asked again.
-    async fn ask<A: Actor>(&self) -> Option<Result<(ActorRef<A>, u64), ExitReason>> {
-        let failed = match self.open().await {
-            Ok(Opened::Running(KeyAddress { actor, epoch })) => {
-                let actor = actor.into_ref(&self.system);
-                let other = || ExitReason::error("the key's actor has another type on its node");
-                return Some(actor.map(|actor| (actor, epoch)).ok_or_else(other));
-            }
-            Ok(Opened::Failed(why)) => why,
-            Err(error @ (CallError::UnknownMessage { .. } | CallError::SchemaMismatch { .. })) => {
-                error.to_string()
-            }
-            Ok(Opened::Moving) | Err(_) => return None,
-        };
-        tracing::debug!(
-            name = self.name,
-            key = self.key,
-            reason = failed,
-            "an actor could not be reached by its key"
-        );
-        Some(Err(ExitReason::error(failed)))
-    }
-
-    async fn open(&self) -> Result<Opened, CallError> {
-        let (shard, key) = (&self.shard, || self.key.clone());
-        let opened = shard.open(key()).timeout(OPEN_TIMEOUT).await?;
-        if !matches!(opened, Opened::Moving) || !self.is_for_actor.load(Ordering::SeqCst) {
-            return Ok(opened);
-        }
-        // A holder of an older release does not know this message, and is asked again later.
-        let again = shard.open_for_actor(key(), self.is_for_stopping.load(Ordering::SeqCst));
-        Ok(again.timeout(OPEN_TIMEOUT).await.unwrap_or(Opened::Moving))
     }
 }

@@ -49,6 +49,7 @@ mod group_leader;
 mod guard;
 mod identity;
 mod in_cluster;
+mod key_lookup;
 mod keyed;
 mod keyed_records;
 mod known_keys;
