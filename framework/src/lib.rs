@@ -226,7 +226,7 @@ pub use quorate_macros::{actor, message, supervisor};
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
 pub use crate::actor::names::Name;
-pub use crate::actor::once::OnceCall;
+pub use crate::actor::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::raw_ref::RawRef;
 pub use crate::actor::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;

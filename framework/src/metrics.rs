@@ -24,6 +24,7 @@ const SLOW_HANDLER: &str = "quorate_slow_handler_seconds";
 const MAILBOX_WAIT: &str = "quorate_mailbox_wait_seconds";
 const MAILBOX: &str = "quorate_mailbox_messages";
 const MAILBOX_FULL: &str = "quorate_mailbox_full_total";
+const GATE_WAITS: &str = "quorate_gate_waits_total";
 const CALL_ERRORS: &str = "quorate_call_errors_total";
 const LOST: &str = "quorate_lost_messages_total";
 const EXITS: &str = "quorate_failed_actors_total";
@@ -32,6 +33,9 @@ const SENT: &str = "quorate_session_sent_bytes_total";
 const RECEIVED: &str = "quorate_session_received_bytes_total";
 const QUEUED: &str = "quorate_session_queued_bytes";
 const ROUND_TRIP: &str = "quorate_session_round_trip_seconds";
+
+/// Stands for the method, when a tick, a reminder or another hook runs.
+pub(crate) const HOOK: &str = "(hook)";
 
 /// The labels of all [`CallError`](crate::CallError)s.
 const ERRORS: &[&str] = &[
@@ -74,6 +78,7 @@ const LOSSES: &[&str] = &[
     "delayed",
     "sender_ended",
     "idle_tick",
+    "pipelined",
 ];
 /// The reasons for which another node refuses a cast.
 const REMOTE_LOSSES: &[&str] = &[
@@ -96,6 +101,11 @@ pub(crate) fn describe() {
         MESSAGES,
         count,
         "Messages that were handled, by actor type."
+    );
+    describe_counter!(
+        GATE_WAITS,
+        count,
+        "Times that an actor stood still for the saves of its pipelined methods, by actor type and the method that waited."
     );
     describe_histogram!(
         HANDLER,
@@ -297,6 +307,12 @@ pub(crate) fn found_waiting(actor: &'static str, messages: usize) {
 #[cold]
 pub(crate) fn found_full(actor: &'static str) {
     counter!(MAILBOX_FULL, "actor" => actor).increment(1);
+}
+
+/// Counts a wait of an actor for its own gate.
+#[cold]
+pub(crate) fn waited_for_gate(actor: &'static str, method: &'static str) {
+    counter!(GATE_WAITS, "actor" => actor, "method" => method).increment(1);
 }
 
 /// Counts a call without a reply.

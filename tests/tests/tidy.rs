@@ -23,7 +23,8 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 28] = [
+const PURE: [&str; 29] = [
+    "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",

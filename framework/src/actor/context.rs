@@ -17,6 +17,7 @@ use crate::actor::cell::ActorCell;
 use crate::actor::cell::exit_hooks::{ExitHook, ExitHooks, IncarnationId};
 use crate::actor::cell::sampler::Sampler;
 use crate::actor::names::Name;
+use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::saved::{StateStore, Storage};
 use crate::actor::system::System;
@@ -159,6 +160,8 @@ impl<A: Actor> Context<A> {
     /// stopped when the actor's lease expires. It may call the actor. When the incarnation ends,
     /// the task is dropped at its next await.
     ///
+    /// The task of a `#[pipelined]` method begins when the saves so far are confirmed, or never.
+    ///
     /// A panic ends only the task. It is logged at once, as an error.
     ///
     /// # Errors
@@ -174,7 +177,11 @@ impl<A: Actor> Context<A> {
         if tasks.len() >= TASKS_MAX {
             return Err(TooManyTasks);
         }
+        let permission = pipeline::permission();
         tasks.spawn(async move {
+            if permission.await.is_err() {
+                return;
+            }
             let mut task = pin!(current.scope_beside(future));
             let polled = std::future::poll_fn(|cx| {
                 let _running = current.lease().and_then(Lease::begin_code);

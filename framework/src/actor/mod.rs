@@ -10,6 +10,7 @@
 //! redirect, names              refs that follow a singleton; names that are unique in a system
 //! request/                     the sender's side: calls, casts, reply ports
 //! once/                        calls that may be repeated, on both sides
+//! pipeline/                    methods whose replies and casts wait for their saves
 //! cell/                        the receiver's side: state, message loop, incarnations
 //! context, handler             the rights of a handler; the future of one async method
 //! spec, start_fn, start_error  how an actor is started
@@ -25,6 +26,7 @@ pub(crate) mod context;
 pub(crate) mod handler;
 pub(crate) mod names;
 pub(crate) mod once;
+pub(crate) mod pipeline;
 pub(crate) mod raw_ref;
 pub(crate) mod redirect;
 pub(crate) mod request;
@@ -107,6 +109,17 @@ pub trait Actor: Sized + Send + 'static {
 
     /// The periods of the `#[tick(every = "...")]` methods.
     const TICKS: &'static [Duration] = &[];
+
+    /// Whether any method has `#[pipelined]`.
+    #[doc(hidden)]
+    const HAS_PIPELINED: bool = false;
+
+    /// Returns whether the method of this envelope has `#[pipelined]`.
+    #[doc(hidden)]
+    fn is_pipelined(envelope: &Self::Envelope) -> bool {
+        let _ = envelope;
+        false
+    }
 
     /// Returns whether the method of this envelope is async. If so, [`handle`](Self::handle) runs
     /// it, and else [`handle_now`](Self::handle_now).

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::cell::{ActorCell, NoRoom};
+use crate::actor::pipeline;
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
@@ -239,6 +240,9 @@ impl<A: Actor> RawRef<A> {
         let Ok(token) = current::token_for_effect() else {
             return Err(CastError::LeaseExpired(message_of(method)));
         };
+        if current::is_pipelined() {
+            return pipeline::hold_cast(self, method);
+        }
         match &self.to {
             To::Local(cell) => self.cast_local(cell, method, enveloped, token),
             To::Remote(remote) => cast_remote(remote, method, token),
@@ -249,6 +253,7 @@ impl<A: Actor> RawRef<A> {
     /// Casts a message of the public enum to an actor in this process.
     pub(crate) fn send_message(&self, message: A::Message) -> Result<(), CastError<A::Message>> {
         match current::token_for_effect() {
+            Ok(_) if current::is_pipelined() => pipeline::hold_message(self, message),
             Ok(token) => self.send_message_as(message, token),
             Err(_) => Err(CastError::LeaseExpired(message)),
         }
@@ -314,7 +319,7 @@ fn came_back<A: Actor>(item: MessageNode<Item<A>>) -> Result<(), CastError<A::Me
 }
 
 #[cold]
-fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Message> {
+pub(crate) fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Message> {
     let message = A::into_message(envelope);
     match no_room {
         NoRoom::Full => {
@@ -326,7 +331,7 @@ fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Me
 }
 
 /// Returns the public message of a method that was not sent.
-fn message_of<M: Method>(method: M) -> <M::Actor as Actor>::Message {
+pub(crate) fn message_of<M: Method>(method: M) -> <M::Actor as Actor>::Message {
     <M::Actor as Actor>::into_message(enveloped(method))
 }
 

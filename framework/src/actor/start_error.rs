@@ -53,6 +53,16 @@ pub enum StartError {
     LeaseExpired,
 }
 
+impl StartError {
+    /// Returns the error for a pipelined method whose saves fail before the start (G4).
+    #[cold]
+    pub(crate) fn not_saved(error: impl fmt::Display) -> Self {
+        Self::Failed(ExitReason::error(format_args!(
+            "the method that starts it has failed: {error}"
+        )))
+    }
+}
+
 impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -18,6 +18,7 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::inline_start::LIFE_STEP;
 use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
+use crate::actor::pipeline;
 use crate::actor::raw_ref::RawRef;
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
@@ -100,6 +101,9 @@ impl System {
     /// # Cancel safety
     /// When this future is dropped, the actor may start nevertheless.
     pub async fn spawn<S: Spec>(&self, spec: S) -> Result<ActorRef<S::Actor>, StartError> {
+        if let Some(flushing) = pipeline::flush() {
+            flushing.await.map_err(StartError::not_saved)?;
+        }
         // A loop of spawns lets other tasks run.
         poll_fn(|cx| budget::poll_charge(cx, LIFE_STEP)).await;
         let Built {

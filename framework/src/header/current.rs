@@ -32,11 +32,24 @@ struct ActorFrame {
     /// The header of `actor`.
     header: NonNull<Header>,
     incarnation: u64,
-    /// Whether this is a task beside the actor's own turns. Such a task may call the actor.
-    is_beside: bool,
+    role: Role,
+}
+
+/// The kind of code that runs on behalf of an actor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Turn,
+    /// A turn whose effects wait in the actor's gate.
+    Pipelined,
+    /// A task beside the actor's own turns. Such a task may call the actor.
+    Beside,
 }
 
 impl ActorFrame {
+    fn is_turn(&self) -> bool {
+        self.role != Role::Beside
+    }
+
     fn actor(&self) -> &dyn ActingActor {
         // SAFETY: frames are reached through `with` only, which runs while the function that made
         // the frame borrows the actor.
@@ -68,7 +81,7 @@ pub(crate) fn enter<W: ActingActor, R>(actor: &W, f: impl FnOnce() -> R) -> R {
         actor: NonNull::from(actor),
         header: NonNull::from(header),
         incarnation: header.incarnation(),
-        is_beside: false,
+        role: Role::Turn,
     };
     enter_frame(frame, f)
 }
@@ -122,35 +135,35 @@ impl Current {
 
     /// Runs a future on behalf of this incarnation, as its own turn.
     pub(crate) async fn scope<F: Future>(&self, future: F) -> F::Output {
-        self.scope_as(false, future).await
+        self.scope_as(Role::Turn, future).await
     }
 
     /// Runs a future on behalf of this incarnation, beside its turns.
     pub(crate) async fn scope_beside<F: Future>(&self, future: F) -> F::Output {
-        self.scope_as(true, future).await
+        self.scope_as(Role::Beside, future).await
     }
 
-    async fn scope_as<F: Future>(&self, is_beside: bool, future: F) -> F::Output {
+    async fn scope_as<F: Future>(&self, role: Role, future: F) -> F::Output {
         /// Drops the future on behalf of the actor, too.
         struct Scoped<'a, F> {
             current: &'a Current,
-            is_beside: bool,
+            role: Role,
             future: Pin<&'a mut Option<F>>,
         }
 
         impl<F> Drop for Scoped<'_, F> {
             fn drop(&mut self) {
-                enter_frame(self.current.frame(self.is_beside), || self.future.set(None));
+                enter_frame(self.current.frame(self.role), || self.future.set(None));
             }
         }
 
         let mut scoped = Scoped {
             current: self,
-            is_beside,
+            role,
             future: pin!(Some(future)),
         };
         poll_fn(|cx| {
-            enter_frame(scoped.current.frame(scoped.is_beside), || {
+            enter_frame(scoped.current.frame(scoped.role), || {
                 let future = scoped.future.as_mut().as_pin_mut();
                 future
                     .expect("the future is there until this is dropped")
@@ -160,13 +173,13 @@ impl Current {
         .await
     }
 
-    fn frame(&self, is_beside: bool) -> ActorFrame {
+    fn frame(&self, role: Role) -> ActorFrame {
         let actor: &dyn ActingActor = &self.header;
         ActorFrame {
             actor: NonNull::from(actor),
             header: NonNull::from(&*self.header),
             incarnation: self.incarnation,
-            is_beside,
+            role,
         }
     }
 
@@ -218,9 +231,34 @@ pub(crate) fn is_stopping() -> bool {
     with(|header, _| header.signals.signal().is_some()).unwrap_or(false)
 }
 
+/// True in a pipelined method, but not in other actors that run within it.
+#[inline]
+pub(crate) fn is_pipelined() -> bool {
+    with(|_, frame| frame.role == Role::Pipelined).unwrap_or(false)
+}
+
+/// Runs `f` as a part of the present turn, in which [`is_pipelined`] has this value.
+pub(crate) fn with_pipelined<R>(is_pipelined: bool, f: impl FnOnce() -> R) -> R {
+    let role = if is_pipelined {
+        Role::Pipelined
+    } else {
+        Role::Turn
+    };
+    // The maker of the outer frame borrows the actor until after this has returned.
+    match with(|_, frame| frame).filter(ActorFrame::is_turn) {
+        Some(outer) => enter_frame(ActorFrame { role, ..outer }, f),
+        None => f(),
+    }
+}
+
+/// Returns the type of the running actor, and its method.
+pub(crate) fn handling() -> Option<(&'static str, &'static str)> {
+    with(|header, _| (header.type_name(), header.handling()))
+}
+
 /// True in a turn of this actor.
 pub(crate) fn is(actor: ActorId) -> bool {
-    with(|header, frame| !frame.is_beside && header.id == actor).unwrap_or(false)
+    with(|header, frame| frame.is_turn() && header.id == actor).unwrap_or(false)
 }
 
 /// True while the caller runs on behalf of the actor with this name.
@@ -236,14 +274,15 @@ pub(crate) fn id() -> Option<ActorId> {
 /// Returns the actor whose turn this is, then its supervisors below the root. None of them can stop
 /// while the turn waits. Empty outside of a turn.
 pub(crate) fn lineage() -> Vec<HeaderRef> {
-    let actor = with(|_, frame| (!frame.is_beside).then(|| frame.header_ref()));
+    let actor = with(|_, frame| frame.is_turn().then(|| frame.header_ref()));
     std::iter::successors(actor.flatten(), |child| child.supervisor()).collect()
 }
 
 /// Notes that the current turn waits for a call to `target`. `None` outside of a turn.
 pub(crate) fn wait_for(target: impl FnOnce() -> Callee, method: &'static str) -> Option<WaitEdge> {
     with(|_, frame| {
-        (!frame.is_beside)
+        frame
+            .is_turn()
             .then(|| WaitEdge::new(frame.header_ref(), target(), method))
             .flatten()
     })

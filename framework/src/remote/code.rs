@@ -48,6 +48,13 @@ pub mod refusal {
     /// The reply is longer than a frame may be. The value is its length in bytes, or less when
     /// archiving stopped before the end.
     pub const REPLY_TOO_LONG: u32 = 25;
+    /// The state on which the reply rests may not be saved, for the reason in the text. Without a
+    /// text, the store has not answered.
+    pub const NOT_SAVED: u32 = 26;
+    /// The same, because the store is full.
+    pub const STORE_FULL: u32 = 27;
+    /// The same, because the state has more bytes than the value.
+    pub const STATE_TOO_LARGE: u32 = 28;
 }
 
 /// Codes in a `Down`.

@@ -10,6 +10,7 @@ use super::code;
 use super::code::{exit, refusal};
 use super::frame::{ARCHIVE_BYTES_MAX, Outcome, Refused};
 use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::saved::SaveError;
 use crate::header::exit::ExitReason;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.
@@ -35,6 +36,7 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
             detail: refused.outcome.detail.clone(),
         })
     };
+    let not_saved = |error| Failure::Lost(CallError::NotSaved(error));
     let not_handled = |refusal| Failure::Refused(refusal);
     match refused.outcome.code {
         refusal::UNKNOWN_MESSAGE => not_handled(Refusal::UnknownMessage),
@@ -57,6 +59,10 @@ pub(crate) fn failure(refused: &Refused) -> Failure {
         refusal::REPLY_FAILED => Failure::Lost(CallError::Unencodable(
             refused.outcome.detail.as_str().into(),
         )),
+        refusal::NOT_SAVED if refused.outcome.detail.is_empty() => not_saved(SaveError::InDoubt),
+        refusal::NOT_SAVED => not_saved(SaveError::Failed(refused.outcome.detail.clone())),
+        refusal::STORE_FULL => not_saved(SaveError::Full),
+        refusal::STATE_TOO_LARGE => not_saved(SaveError::TooLarge(refused.value)),
         // A code of a newer peer. The message may have been handled.
         _ => Failure::Lost(CallError::Malformed),
     }
@@ -156,6 +162,12 @@ fn error_code(error: &CallError) -> (u32, u64, String) {
             (refusal::REPLY_TOO_LONG, *length as u64, String::new())
         }
         CallError::Unencodable(why) => (refusal::REPLY_FAILED, 0, why.to_string()),
+        CallError::NotSaved(error) => match error {
+            SaveError::InDoubt => (refusal::NOT_SAVED, 0, String::new()),
+            SaveError::Failed(why) => (refusal::NOT_SAVED, 0, why.clone()),
+            SaveError::Full => (refusal::STORE_FULL, 0, String::new()),
+            SaveError::TooLarge(bytes_max) => (refusal::STATE_TOO_LARGE, *bytes_max, String::new()),
+        },
         other => (refusal::REPLY_FAILED, 0, other.to_string()),
     }
 }

@@ -11,6 +11,7 @@ use super::state::SupervisorKind;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::child::Child;
+use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::spec::Spec;
 use crate::actor::start_error::StartError;
@@ -33,6 +34,9 @@ impl SupervisorClient {
         id: Option<&str>,
         spec: C,
     ) -> Result<ActorRef<C::Actor>, StartError> {
+        if let Some(flushing) = pipeline::flush() {
+            flushing.await.map_err(StartError::not_saved)?;
+        }
         if !current::may_act() {
             return Err(StartError::LeaseExpired);
         }

@@ -95,7 +95,7 @@ pub(crate) fn build(
                 items.push(tokens.clone());
                 continue;
             }
-            ItemInput::Method(method) => method,
+            ItemInput::Method(method) => &checked_pipelined(method, problems),
         };
         match with_names(&method.attrs, HOOKS)[..] {
             [] if is_message(method) => {
@@ -143,6 +143,23 @@ pub(crate) fn build(
         },
         items,
     )
+}
+
+/// Checks `#[pipelined]`, and removes it where it has no place, so that there is one error.
+fn checked_pipelined(method: &MethodInput, problems: &mut Problems) -> MethodInput {
+    let mut checked = method.clone();
+    for attribute in with_names(&method.attrs, &["pipelined"]) {
+        if !is_message(method) || !with_names(&method.attrs, HOOKS).is_empty() {
+            problems.at(
+                attribute,
+                "only a message can be pipelined, and no hook or private method: remove this",
+            );
+            checked.attrs.retain(|it| it != attribute);
+        } else if attribute.meta.require_path_only().is_err() {
+            problems.at(attribute, "`#[pipelined]` takes no arguments: remove them");
+        }
+    }
+    checked
 }
 
 fn is_message(method: &MethodInput) -> bool {
@@ -226,7 +243,9 @@ fn add_hook(hooks: &mut Hooks, hook: Hook, problems: &mut Problems) {
 /// arguments and have a receiver.
 fn as_message(method: &MethodInput) -> TokenStream {
     let mut method = allow_unused_context(method.clone());
-    method.attrs.retain(|it| !it.path().is_ident("reminded"));
+    method
+        .attrs
+        .retain(|it| !it.path().is_ident("reminded") && !it.path().is_ident("pipelined"));
     quote!(#[allow(unreachable_pub, clippy::needless_pass_by_value, clippy::unnecessary_wraps, clippy::unused_self)] #method)
 }
 

@@ -4,7 +4,12 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 4] = [
+const PAGES: [(char, &[&str], &str); 5] = [
+    (
+        'G',
+        &["framework/src", "tests/tests"],
+        "framework/src/actor/pipeline/rules.md",
+    ),
     (
         'K',
         &["regions/src", "tests/tests"],

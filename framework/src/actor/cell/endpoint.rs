@@ -100,7 +100,7 @@ impl<A: Actor> ActorCell<A> {
         let ext = ext();
         // The message takes the room that its sender has waited for, once that is dropped. Or
         // another sender has just taken the last place, and the message gets the next one.
-        self.was_sent(self.mailbox.send_beyond(Item::Message { envelope, ext }));
+        self.send_beyond(Item::Message { envelope, ext });
         Ok(())
     }
 }

@@ -236,7 +236,7 @@ impl<A: Actor> ActorCell<A> {
 
     #[inline]
     fn allows_inline(&self) -> bool {
-        self.header.lease().is_none() && self.handler_time.allows_inline()
+        !A::HAS_PIPELINED && self.header.lease().is_none() && self.handler_time.allows_inline()
     }
 
     /// Returns the policy by which the supervisor restarts and stops the actor.
@@ -312,6 +312,12 @@ impl<A: Actor> ActorCell<A> {
     #[inline]
     pub(crate) fn send_now(&self, item: MessageNode<Item<A>>) -> Result<(), MessageNode<Item<A>>> {
         self.mailbox.try_send(item).map(|sent| self.was_sent(sent))
+    }
+
+    /// Sends an item even if the mailbox is full. The caller bounds the number of such items.
+    #[inline]
+    pub(crate) fn send_beyond(&self, item: Item<A>) {
+        self.was_sent(self.mailbox.send_beyond(item));
     }
 
     /// Sends an item for which room was granted. If no successor is coming, the item is answered.

@@ -11,6 +11,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Attempt, AttemptAnswer, ID};
 use crate::actor::Actor;
+use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{
     Answer, Encode, MessageHead, NodeLink, ReceivedReply, ReplySender, RequestId, SendError,
@@ -33,6 +34,9 @@ use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::sync::{Mutex, lock};
 use crate::trace;
 
+/// The timeout of a call with a [key](Request::once) that sets none. It outlasts a fail-over.
+pub const DEFAULT_ONCE_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// The pause before the second attempt. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_millis(500);
@@ -54,7 +58,8 @@ impl<'a, M: Method> Request<'a, M> {
     ///   [store](crate::ChildSpec::store); the actors of a cluster have one.
     /// - A repetition gets the first reply, and the method does not run. After a plain
     ///   [`save`](crate::Context::save) it gets [`CallError::AlreadyHandled`]; use
-    ///   [`save_with_reply`](crate::Context::save_with_reply). A reply that is an `Err` counts too.
+    ///   [`save_with_reply`](crate::Context::save_with_reply) or `#[pipelined]`. A reply that is an
+    ///   `Err` counts too.
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
     /// - An actor keeps a key for 24 h. It keeps at most 1,000, and refuses further ones. A key has
@@ -95,7 +100,7 @@ impl<'a, M: Method> Request<'a, M> {
     /// ```
     pub fn once(self, key: impl Into<String>) -> OnceCall<'a, M> {
         OnceCall {
-            request: self,
+            request: self.or_timeout(DEFAULT_ONCE_TIMEOUT),
             key: key.into(),
             earlier: Duration::ZERO,
         }
@@ -119,7 +124,7 @@ pub struct OnceCall<'a, M: Method> {
 
 impl<M: Method> OnceCall<'_, M> {
     /// Sets the time for all attempts together, as [`Request::timeout`] does. It should be longer
-    /// than a fail-over.
+    /// than a fail-over. The default is [`DEFAULT_ONCE_TIMEOUT`].
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.request = self.request.timeout(timeout);
         self
@@ -190,6 +195,12 @@ async fn repeat<A: Actor>(
 ) -> Result<ReceivedReply, CallError> {
     let (began, earlier) = (Instant::now(), attempt.age);
     let (deadline, mut to) = (began + timeout, to.clone());
+    if let Some(flushing) = pipeline::flush() {
+        let flushed = timeout_at(deadline, flushing).await;
+        flushed
+            .map_err(|_| CallError::Timeout)?
+            .map_err(CallError::NotSaved)?;
+    }
     // The version of the last location that has no actor, and the last error that leaves doubt.
     let (mut outdated, mut doubt, mut pause) = (0, None, PAUSE_MIN);
     let (mut failed_starts, mut lost_nodes) = (0, 0);

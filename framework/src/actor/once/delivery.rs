@@ -11,9 +11,10 @@ use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::handler::run_method;
 use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId};
-use crate::actor::request::reply::RemotePort;
+use crate::actor::request::reply::{Answerer, Port, RemotePort, ReplyPort};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError, Saving, StoredState};
+use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
@@ -37,6 +38,8 @@ struct ReplyRoute {
     /// Whether a reply must wait, because the key is not saved yet.
     holds: bool,
     held: Option<Vec<u8>>,
+    /// Set if the answer must pass a gate.
+    gated: Option<Answerer>,
 }
 
 impl OnceDelivery {
@@ -67,6 +70,7 @@ impl OnceDelivery {
                 caller,
                 holds,
                 held,
+                gated: None,
             }),
         };
         let (id, shape) = (attempt.id, attempt.shape);
@@ -92,18 +96,27 @@ impl OnceDelivery {
     fn release<A: Actor>(&self, cx: &Context<A>, answer: Option<AttemptAnswer>) {
         let mut route = lock(&self.route);
         route.holds = false;
+        route.gated = cx
+            .pipeline()
+            .map(|it| Answerer(cx.cell().header_ref(), Some(Arc::clone(it))));
         let held = route.held.take().map(AttemptAnswer::Reply);
         match answer.or(held) {
             Some(_) if !cx.may_act() => route.caller.fail(Failure::Lost(CallError::LeaseExpired)),
-            Some(answer) => route.send(cx.header().token(), &answer),
+            Some(answer) => route.send(cx.header().token(), answer),
             None => {}
         }
     }
 }
 
 impl ReplyRoute {
-    fn send(&mut self, token: FencingToken, answer: &AttemptAnswer) {
-        self.caller.reply(token, &mut |buf| encode(answer, buf));
+    fn send(&mut self, token: FencingToken, answer: AttemptAnswer) {
+        let Some(answerer) = self.gated.take() else {
+            return self.caller.reply(token, &mut |buf| encode(&answer, buf));
+        };
+        let caller = std::mem::replace(&mut self.caller, RemotePort::none());
+        let mut port = ReplyPort::remote(caller, encode::<AttemptAnswer>);
+        port.bind(&answerer);
+        port.send(answer);
     }
 }
 
@@ -123,7 +136,7 @@ impl Answer for OnceDelivery {
         if route.holds {
             route.held = Some(reply);
         } else {
-            route.send(token, &AttemptAnswer::Reply(reply));
+            route.send(token, AttemptAnswer::Reply(reply));
         }
     }
 
@@ -170,7 +183,8 @@ async fn save_request<A: Actor>(
     if has_failed {
         return Err(request.error());
     }
-    if request.finish(reply) {
+    // The reply of a pipelined method costs no further write, so it is always saved.
+    if request.finish(reply) || current::is_pipelined() {
         Saving::new(cx, Vec::new()).await?;
     }
     if let Some(storage) = cx.storage() {

@@ -13,7 +13,7 @@ mod delivery;
 
 use std::time::Duration;
 
-pub use self::call::OnceCall;
+pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver};
 use crate::actor::request::CallError;
 use crate::actor::saved::SaveError;

@@ -10,9 +10,11 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use super::inline_calls::{BoxedResult, InlineCall};
-use super::queued::{Queued, answer};
+use super::method::answer;
+use super::queued::Queued;
 use super::{CallError, LONGEST, Method, Request};
 use crate::actor::Actor;
+use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::reply::ReplyPort;
 use crate::header::current;
@@ -100,11 +102,10 @@ impl<M: Method> From<BoxedResult<M::Reply>> for Step<'_, M> {
 /// Runs the method inline if that is allowed, and else queues the call.
 #[inline]
 fn run_or_queue<'a, M: Method>(request: Request<'a, M>, cx: &mut Context<'_>) -> Step<'a, M> {
-    let Request {
-        to,
-        method,
-        timeout,
-    } = request;
+    let (to, method, timeout) = request.into_parts();
+    if let Some(flushing) = pipeline::flush() {
+        return Step::Queued(Queued::after(flushing, to, method, timeout));
+    }
     if let To::Local(cell) = &to.to
         && !timeout.is_zero()
         && cell.may_run_inline(cx.waker())

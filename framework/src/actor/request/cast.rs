@@ -3,7 +3,7 @@
 
 use std::fmt;
 use std::future::poll_fn;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
@@ -16,7 +16,8 @@ use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
-use crate::actor::raw_ref::{RawRef, To, method_of};
+use crate::actor::pipeline::{self, Flushing};
+use crate::actor::raw_ref::{RawRef, To, message_of, method_of};
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::mailbox::MessageNode;
@@ -57,11 +58,11 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         let State::Ready(request) = std::mem::replace(&mut self.0, State::Done) else {
             return Poll::Ready(None);
         };
-        let Request {
-            to,
-            method,
-            timeout,
-        } = request;
+        let (to, method, timeout) = request.into_parts();
+        if let Some(flushing) = pipeline::flush() {
+            self.0 = State::Waiting(send_after(flushing, to, method, timeout));
+            return Poll::Ready(None);
+        }
         Poll::Ready(match to.cast(method) {
             Ok(()) => Some(Ok(())),
             Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => {
@@ -103,6 +104,43 @@ impl<M: Method> fmt::Debug for CastWhenRoom<'_, M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("CastWhenRoom").field(&M::NAME).finish()
     }
+}
+
+/// Sends the cast of a pipelined method when its gate is empty (G4).
+#[cold]
+fn send_after<M: Method>(
+    flushing: Flushing,
+    to: &RawRef<M::Actor>,
+    method: M,
+    timeout: Duration,
+) -> PooledFuture<'_, CastResult<M>> {
+    let deadline = Instant::now() + timeout.min(LONGEST);
+    PooledFuture::new(async move {
+        match timeout_at(deadline, flushing).await {
+            Ok(Ok(())) => {}
+            // The gate has failed. It drops this cast like all others of the method.
+            Ok(Err(_)) => return to.cast(method),
+            Err(_) => return Err(CastError::Overloaded(message_of(method))),
+        }
+        let request = Request::new(to, method).timeout(deadline - Instant::now());
+        let mut cast = pin!(request.cast_when_room());
+        poll_fn(|cx| current::with_pipelined(false, || cast.as_mut().poll(cx))).await
+    })
+}
+
+/// Sends a message of the public enum, and waits for room without a limit.
+pub(crate) async fn send_patiently<A: Actor>(
+    to: RawRef<A>,
+    message: A::Message,
+) -> Result<(), CastError<()>> {
+    let located = to.located();
+    let sent = match (to.send_message(message), &located.to) {
+        (Err(CastError::Full(message)), To::Local(cell)) => {
+            send_local(&located, cell, message, Instant::now() + LONGEST, false).await
+        }
+        (sent, _) => sent,
+    };
+    sent.map_err(|error| error.map(drop))
 }
 
 /// Sends the message of a cast that has found no room. A redirected ref may lead to another

@@ -112,8 +112,10 @@ pub enum CallError {
     TooManyKeys,
     /// The actor has no store for the key. Not handled.
     NoStore,
-    /// The method of a call with a key has run, and a save has failed. The actor starts again from
-    /// its last saved state. A repetition with the same key is safe.
+    /// A `#[pipelined]` method or that of a call with a key has run, and a save has failed. The
+    /// actor starts again from its last saved state. A repetition with the same key is safe.
+    ///
+    /// A pipelined method also gets this for a call that was not sent because its own saves failed.
     NotSaved(SaveError),
 }
 
@@ -260,7 +262,9 @@ impl fmt::Display for CallError {
                  `reminder_store`",
             ),
             Self::NotSaved(error @ SaveError::TooLarge(_)) => error.fmt(f),
-            Self::NotSaved(error) => write!(f, "{error}; repeat the request with the same key"),
+            Self::NotSaved(error) => {
+                write!(f, "{error}; only a request with a key is safe to repeat")
+            }
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use tokio::time::Instant;
 
-use super::{Method, Request};
+use super::{Failure, Method, Request};
 use crate::actor::Actor;
+use crate::actor::pipeline;
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::header::current;
 
@@ -51,7 +52,7 @@ impl<M: Method> Request<'_, M> {
     ///     }
     /// }
     /// ```
-    pub fn forward(self, reply: ReplyPort<M::Reply>) {
+    pub fn forward(self, mut reply: ReplyPort<M::Reply>) {
         let Some(deadline) = Port::deadline(&reply) else {
             if let Err(error) = self.cast() {
                 failed::<M>(&error);
@@ -59,9 +60,12 @@ impl<M: Method> Request<'_, M> {
             return;
         };
         let (to, method) = (self.to.clone(), self.method);
-        let timeout = deadline.saturating_duration_since(Instant::now());
-        let sender = current::get();
+        let (sender, permission) = (current::get(), pipeline::permission());
         tokio::spawn(async move {
+            if let Err(error) = permission.await {
+                return reply.answer_failure(Failure::Lost(error));
+            }
+            let timeout = deadline.saturating_duration_since(Instant::now());
             let call = Request::new(&to, method).timeout(timeout).into_future();
             let result = match &sender {
                 Some(sender) => sender.scope_beside(call).await,

@@ -5,7 +5,8 @@ use std::fmt;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::request::reply::{RemotePort, ReplyPort};
+use crate::actor::request::CallError;
+use crate::actor::request::reply::{LocalReply, RemotePort, ReplyPort};
 use crate::message::{Body, DecodeError, EncodeError, FrameBuf};
 
 /// The arguments of one call of a message method, as a value. `#[actor]` generates a type for each
@@ -105,4 +106,22 @@ impl<A: Actor> fmt::Debug for ActorWire<A> {
             .entries(self.methods.iter().map(|method| method.name))
             .finish()
     }
+}
+
+/// Returns the result of a call from what came through its reply channel.
+#[inline]
+pub(super) fn answer<M: Method>(
+    reply: Option<LocalReply<M::Reply>>,
+) -> Result<M::Reply, CallError> {
+    match reply {
+        Some(Ok(reply)) => Ok(reply),
+        Some(Err(failure)) => Err(failure.into_error(<M::Actor as Actor>::NAME, M::NAME)),
+        None => Err(CallError::NoReply),
+    }
+}
+
+/// Returns the result of a call from the reply of another node.
+pub(super) fn decode<M: Method>(body: &Body) -> Result<M::Reply, CallError> {
+    let wire = M::WIRE.ok_or(CallError::Malformed)?;
+    (wire.decode_reply)(body).map_err(|_| CallError::Malformed)
 }

@@ -14,8 +14,8 @@
 
 mod call;
 mod call_timer;
-mod cast;
-mod delayed;
+pub(crate) mod cast;
+pub(crate) mod delayed;
 mod error;
 mod forward;
 mod handler_error;
@@ -59,7 +59,8 @@ pub(crate) const LONGEST: Duration = Duration::from_hours(24 * 365);
 pub struct Request<'a, M: Method> {
     to: &'a RawRef<M::Actor>,
     method: M,
-    timeout: Duration,
+    /// `None` for the default, which depends on the kind of the request.
+    timeout: Option<Duration>,
 }
 
 impl<'a, M: Method> Request<'a, M> {
@@ -69,7 +70,7 @@ impl<'a, M: Method> Request<'a, M> {
         Self {
             to,
             method,
-            timeout: DEFAULT_CALL_TIMEOUT,
+            timeout: None,
         }
     }
 
@@ -86,7 +87,7 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// A reply that is there when the caller looks is given, also after the deadline.
     pub fn timeout(mut self, timeout: Duration) -> Self {
-        self.timeout = timeout;
+        self.timeout = Some(timeout);
         self
     }
 
@@ -145,8 +146,19 @@ impl<'a, M: Method> Request<'a, M> {
         delayed::cast_after(self.to, self.method, delay)
     }
 
+    /// Sets the timeout, unless the program has set one.
+    pub(crate) fn or_timeout(mut self, default: Duration) -> Self {
+        self.timeout.get_or_insert(default);
+        self
+    }
+
+    #[inline]
     pub(crate) fn into_parts(self) -> (&'a RawRef<M::Actor>, M, Duration) {
-        (self.to, self.method, self.timeout)
+        (
+            self.to,
+            self.method,
+            self.timeout.unwrap_or(DEFAULT_CALL_TIMEOUT),
+        )
     }
 }
 

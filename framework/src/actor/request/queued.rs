@@ -19,10 +19,12 @@ use tokio::sync::oneshot as remote_reply;
 use tokio::task::coop;
 use tokio::time::Instant;
 
+use super::method::{answer, decode};
 use super::{CallError, Failure, LONGEST, Method, Refusal};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom, Unsent};
+use crate::actor::pipeline::Flushing;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::{Located, RedirectTarget};
 use crate::actor::request::call_timer::CallTimer;
@@ -33,9 +35,9 @@ use crate::actor::request::reply::{LocalReply, ReplyPort};
 use crate::header::current;
 use crate::header::deadlock::{Callee, WaitEdge};
 use crate::lease::fencing::FencingToken;
-use crate::message::Body;
 use crate::metrics;
 use crate::runtime::mailbox::MessageNode;
+use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::{oneshot, stopwatch};
 use crate::trace;
 
@@ -58,6 +60,8 @@ pub(super) struct Queued<'a, M: Method> {
 }
 
 enum State<M: Method> {
+    /// Waits for the saves of the pipelined method that calls (G4).
+    Flushing(M, Flushing),
     Ready(M),
     /// Waits for room in the mailbox.
     Room {
@@ -99,6 +103,18 @@ impl<'a, M: Method> Queued<'a, M> {
     pub(super) fn new(to: &'a RawRef<M::Actor>, method: M, timeout: Duration) -> Self {
         let deadline = stopwatch::deadline_after(timeout.min(LONGEST));
         Self::at(State::Ready(method), to, deadline)
+    }
+
+    /// Begins a call of a pipelined method.
+    #[cold]
+    pub(super) fn after(
+        flushing: Flushing,
+        to: &'a RawRef<M::Actor>,
+        method: M,
+        timeout: Duration,
+    ) -> PoolBox<Self> {
+        let deadline = stopwatch::deadline_after(timeout.min(LONGEST));
+        PoolBox::new(Self::at(State::Flushing(method, flushing), to, deadline))
     }
 
     /// Goes on with a call whose method runs already, and has not answered yet.
@@ -187,6 +203,11 @@ impl<'a, M: Method> Queued<'a, M> {
         }
         match std::mem::replace(&mut self.state, State::Done) {
             State::Ready(method) => self.send(method),
+            State::Flushing(method, mut flushing) => match flushing.as_mut().poll(cx) {
+                Poll::Pending => self.wait(State::Flushing(method, flushing)),
+                Poll::Ready(Ok(())) => self.next(State::Ready(method)),
+                Poll::Ready(Err(error)) => Step::Done(Err(CallError::NotSaved(error))),
+            },
             State::Room {
                 method,
                 cell,
@@ -461,21 +482,4 @@ fn locate<M: Method>(target: &Arc<RedirectTarget<M::Actor>>, after: u64, method:
         method,
         next: Box::pin(Arc::clone(target).next_for_call(after)),
     }
-}
-
-/// Returns the result of a call from what came through its reply channel.
-#[inline]
-pub(super) fn answer<M: Method>(
-    reply: Option<LocalReply<M::Reply>>,
-) -> Result<M::Reply, CallError> {
-    match reply {
-        Some(Ok(reply)) => Ok(reply),
-        Some(Err(failure)) => Err(failure.into_error(<M::Actor as Actor>::NAME, M::NAME)),
-        None => Err(CallError::NoReply),
-    }
-}
-
-fn decode<M: Method>(body: &Body) -> Result<M::Reply, CallError> {
-    let wire = M::WIRE.ok_or(CallError::Malformed)?;
-    (wire.decode_reply)(body).map_err(|_| CallError::Malformed)
 }

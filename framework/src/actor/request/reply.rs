@@ -11,6 +11,7 @@ use tokio::time::Instant;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
+use crate::actor::pipeline::{Effect, Pipeline};
 use crate::actor::request::handler_error::text_of;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
@@ -52,12 +53,22 @@ enum PortTarget<T> {
     Ext(PoolBox<PortExt<T>>),
 }
 
-/// A port of a message from another node, or for an actor with a lease.
+/// A port of a message from another node, or for an actor with a lease or a gate.
 struct PortExt<T> {
     caller: Caller<T>,
     /// The incarnation with a lease that got the message. Any task that holds the port answers in
     /// the name of that incarnation.
     answerer: Option<HeaderRef>,
+    gate: Option<Box<PortGate<T>>>,
+}
+
+/// The gate that a reply must pass (G5).
+struct PortGate<T> {
+    pipeline: Arc<Pipeline>,
+    /// Makes the effect of a reply. That needs `T: Send`, which [`ReplyPort::send`] lacks.
+    effect: fn(PortExt<T>, T) -> Effect,
+    /// Whether the reply is an `Err` that the method has returned.
+    is_returned_error: bool,
 }
 
 enum Caller<T> {
@@ -167,11 +178,12 @@ impl<T> ReplyPort<T> {
                     deadline,
                 },
                 answerer: None,
+                gate: None,
             }));
         }
     }
 
-    fn answer_failure(&mut self, failure: Failure) {
+    pub(super) fn answer_failure(&mut self, failure: Failure) {
         match std::mem::replace(&mut self.0, PortTarget::None) {
             PortTarget::None | PortTarget::Unattached(_) => {}
             PortTarget::Local(sender) => sender.send(Err(Box::new(failure))),
@@ -181,8 +193,17 @@ impl<T> ReplyPort<T> {
 }
 
 impl<T> PortExt<T> {
-    fn send(self, reply: T) {
-        let Self { caller, answerer } = self;
+    fn send(mut self, reply: T) {
+        if let Some(gate) = self.gate.take()
+            && !gate.pipeline.is_open()
+        {
+            return gate
+                .pipeline
+                .hold((gate.effect)(self, reply), gate.is_returned_error);
+        }
+        let Self {
+            caller, answerer, ..
+        } = self;
         // Most often the answerer itself runs, and one look at its lease is enough.
         let other = answerer.as_ref().filter(|it| !current::is(it.id));
         if !other.is_none_or(|answerer| answerer.may_act()) || !current::may_act() {
@@ -201,6 +222,15 @@ impl<T> PortExt<T> {
     }
 }
 
+impl<T: Send + 'static> PortExt<T> {
+    fn into_effect(self, reply: T) -> Effect {
+        Effect::Answer(Box::new(|released| match released {
+            Ok(()) => self.send(reply),
+            Err(error) => self.caller.fail(Failure::Lost(error)),
+        }))
+    }
+}
+
 impl<T> Caller<T> {
     fn fail(self, failure: Failure) {
         match self {
@@ -215,7 +245,7 @@ impl<U, E: 'static> ReplyPort<Result<U, E>> {
     /// in `Err`, as no caller gets the error. A reminder that ends in `Err` comes again.
     #[doc(hidden)]
     pub fn __finish_result<A: Actor>(
-        self,
+        mut self,
         cx: &mut Context<A>,
         method: &'static str,
         reply: Result<U, E>,
@@ -229,6 +259,12 @@ impl<U, E: 'static> ReplyPort<Result<U, E>> {
             && let Some(last_10s) = LIMITER.count()
         {
             tracing::warn!(target: "quorate::cast", last_10s, actor = A::NAME, method, "a cast ended in an error");
+        }
+        if A::HAS_PIPELINED
+            && let PortTarget::Ext(ext) = &mut self.0
+            && let Some(gate) = &mut ext.gate
+        {
+            gate.is_returned_error = reply.is_err();
         }
         self.send(reply);
     }
@@ -265,15 +301,15 @@ pub trait Port {
     fn deadline(&self) -> Option<Instant>;
     /// Gives a decoded message the port of its request, and the caller's deadline.
     fn attach(&mut self, port: RemotePort, deadline: Option<Instant>);
-    /// Notes that an incarnation with a lease handles the message.
+    /// Notes that an incarnation with a lease or a gate handles the message.
     fn bind(&mut self, answerer: &Answerer);
     /// Answers that the message was not handled.
     fn refuse(&mut self, refusal: Refusal);
 }
 
-/// An incarnation with a lease. After the lease has expired, ports answer nothing in its name.
+/// An incarnation, and its gate. After its lease has expired, ports answer nothing in its name.
 #[doc(hidden)]
-pub struct Answerer(pub(crate) HeaderRef);
+pub struct Answerer(pub(crate) HeaderRef, pub(crate) Option<Arc<Pipeline>>);
 
 impl fmt::Debug for Answerer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -281,7 +317,7 @@ impl fmt::Debug for Answerer {
     }
 }
 
-impl<T> Port for ReplyPort<T> {
+impl<T: Send + 'static> Port for ReplyPort<T> {
     fn is_call(&self) -> bool {
         ReplyPort::is_call(self)
     }
@@ -306,14 +342,22 @@ impl<T> Port for ReplyPort<T> {
     }
 
     fn bind(&mut self, answerer: &Answerer) {
+        let gate = answerer.1.clone().map(|pipeline| {
+            Box::new(PortGate {
+                pipeline,
+                effect: PortExt::into_effect,
+                is_returned_error: false,
+            })
+        });
         let answerer = Some(answerer.0.clone());
         self.0 = match std::mem::replace(&mut self.0, PortTarget::None) {
             PortTarget::Local(sender) => PortTarget::Ext(PoolBox::new(PortExt {
                 caller: Caller::Local(sender),
                 answerer,
+                gate,
             })),
             PortTarget::Ext(mut ext) => {
-                ext.answerer = answerer;
+                (ext.answerer, ext.gate) = (answerer, gate);
                 PortTarget::Ext(ext)
             }
             to @ (PortTarget::None | PortTarget::Unattached(_)) => to,
@@ -388,7 +432,7 @@ impl fmt::Debug for RemotePort {
 
 /// Returns the error of a port that is dropped without a reply. The actor panics or ends now, or
 /// its handler has dropped the port.
-fn why_dropped() -> CallError {
+pub(crate) fn why_dropped() -> CallError {
     match panics::unwinding().or_else(current::ending) {
         Some(reason) => {
             current::mark_end();

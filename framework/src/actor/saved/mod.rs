@@ -40,6 +40,7 @@ pub use self::facts::ReminderFacts;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
+pub(crate) use self::saving::log_not_saved;
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::store::{FileStore, MemoryStore, StateStore, Storing};
@@ -166,6 +167,9 @@ impl<A: Actor> Context<A> {
     ///
     /// Save before you answer: then a caller never hears of a change that is lost later.
     /// Reminders stay as they are, unless the methods of [`Saving`] change them.
+    ///
+    /// In a method with [`#[pipelined]`](macro@crate::actor#pipelined-methods), `Ok` comes at once
+    /// and means that the save is accepted. The method's reply and messages wait for it instead.
     ///
     /// A singleton of `quorate-regions` saves in a majority of the regions, within a lease term.
     ///

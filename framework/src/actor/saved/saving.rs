@@ -12,9 +12,10 @@ use super::{SaveError, Storing};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
-use crate::actor::request::{Method, Request};
-use crate::header::Header;
+use crate::actor::pipeline;
+use crate::actor::request::{CallError, Method, Request};
 use crate::header::exit::log_failure;
+use crate::header::{Header, current};
 
 /// The longest name of a reminder.
 const NAME_BYTES_MAX: usize = 256;
@@ -125,13 +126,21 @@ impl<'c, A: Actor> Saving<'c, A> {
         self
     }
 
+    fn fail(&mut self, error: SaveError) {
+        self.cx.start_anew();
+        if let Some(pipeline) = pipeline::running() {
+            pipeline.fail_method(CallError::NotSaved(error));
+        }
+    }
+
     fn poll_write(&mut self, task: &mut task::Context<'_>) -> Poll<Result<(), SaveError>> {
         let is_in_doubt = self.cx.starts_anew();
         let storage = self.cx.storage().ok_or_else(no_store)?;
         if let Progress::Collecting(changes) = &mut self.progress {
             let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
             if let Some(request) = &mut storage.request {
-                if self.waits_for_reply {
+                // A pipelined method may flush, which must cover this save.
+                if self.waits_for_reply && !current::is_pipelined() {
                     request.stage(changes);
                     return Poll::Ready(Ok(()));
                 }
@@ -166,7 +175,7 @@ impl<A: Actor> Future for Saving<'_, A> {
         }
         if let Err(error) = &saved {
             log_not_saved(self.cx.header(), error);
-            self.cx.start_anew();
+            self.fail(error.clone());
         }
         Poll::Ready(saved)
     }
@@ -178,14 +187,14 @@ fn no_store() -> SaveError {
     SaveError::Failed(why.to_owned())
 }
 
-fn log_not_saved(header: &Header, error: &SaveError) {
+pub(crate) fn log_not_saved(header: &Header, error: &SaveError) {
     log_failure!(header, WARN, "an actor starts again from its last saved state", %error);
 }
 
 impl<A: Actor> Drop for Saving<'_, A> {
     fn drop(&mut self) {
         if !matches!(self.progress, Progress::Ended) {
-            self.cx.start_anew();
+            self.fail(SaveError::InDoubt);
             if let Some(storage) = self.cx.storage() {
                 storage.store.abandon();
             }

@@ -11,6 +11,7 @@ use super::requests::OpenRequest;
 use super::watch::HookWatch;
 use super::{SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::once::AttemptAnswer;
+use crate::actor::pipeline::{self, Writer};
 use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
@@ -19,6 +20,7 @@ pub const REMINDERS_MAX: usize = 1_024;
 pub(crate) struct Storage {
     pub(super) store: Arc<dyn StateStore>,
     /// A write that changes only reminders must repeat the state, so the state is kept too.
+    /// Pipelined methods see their saves here before those are confirmed.
     pub(super) saved: Contents,
     /// The number of the reminder whose handler runs.
     pub(super) serving: Option<u64>,
@@ -30,6 +32,8 @@ pub(crate) struct Storage {
     /// The call with a key whose method runs, or has not come to a confirmed write.
     pub(crate) request: Option<OpenRequest>,
     pub(super) watch: Option<HookWatch>,
+    /// Set for an actor with a pipelined method.
+    pub(crate) writer: Option<Writer>,
 }
 
 /// The timer of an actor's next reminder.
@@ -49,6 +53,7 @@ impl Storage {
             unsaved_attempts: 0,
             request: None,
             watch: None,
+            writer: None,
         }
     }
 
@@ -80,7 +85,8 @@ impl Storage {
         Ok(())
     }
 
-    /// Writes these changes at once. The future returns the new contents.
+    /// Writes these changes at once, or collects them in a pipelined method. The future returns the
+    /// new contents.
     pub(super) fn write(&self, changes: Vec<Change>) -> Storing<Contents> {
         let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
@@ -104,7 +110,11 @@ impl Storage {
                      and one reminder for the earliest entry"
                 )));
             }
-            store.save(next.pack()).await.map(|()| next)
+            match pipeline::running() {
+                Some(pipeline) => pipeline.save(next.pack(), store.bytes_max())?,
+                None => store.save(next.pack()).await?,
+            }
+            Ok(next)
         })
     }
 

@@ -24,6 +24,29 @@ pub trait StateStore: Send + Sync + 'static {
     /// state or a later one. After an error it may return this one or the one before.
     fn save(&self, state: Option<StoredState>) -> Storing<()>;
 
+    /// Begins a save of a `#[pipelined]` method. The actor begins its next save when the outer
+    /// future has completed, and the inner future has the result. The default completes only after
+    /// [`save`](Self::save), so that the store gets one save at a time.
+    ///
+    /// A store that takes several at once completes the outer future as soon as this save has its
+    /// place in the order: it must never overwrite a later save, nor take effect after a later
+    /// [`load`](Self::load), even if its future is dropped. The inner futures are awaited one after
+    /// the other, so the save should go on without being polled.
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
+        let saving = self.save(state);
+        Box::pin(async move {
+            saving
+                .await
+                .map(|()| Box::pin(std::future::ready(Ok(()))) as _)
+        })
+    }
+
+    /// Returns the size of the largest state that the store takes. A `#[pipelined]` method that
+    /// saves more gets [`SaveError::TooLarge`] at once, and no other call fails for it.
+    fn bytes_max(&self) -> usize {
+        usize::MAX
+    }
+
     /// Notes that a save was dropped before its end, by a handler that may go on. A store for an
     /// actor with a lease ends the lease, so that no reply leaves which rests on this state.
     fn abandon(&self) {}

@@ -223,6 +223,12 @@ impl<T> NodeList<T> {
         Self(reversed)
     }
 
+    pub(super) fn first(&self) -> Option<&T> {
+        // SAFETY: the pointer is null, or that of an initialised node which the list owns. No node
+        // leaves the list while the list is borrowed.
+        unsafe { self.0.as_ref() }.map(|node| &node.message)
+    }
+
     /// Takes the first message off.
     #[inline]
     pub(super) fn pop(&mut self) -> Option<MessageNode<T>> {

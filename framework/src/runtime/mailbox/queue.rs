@@ -215,6 +215,17 @@ impl<T> Mailbox<T> {
         next
     }
 
+    /// As [`next_or_idle`](Self::next_or_idle), but the message stays the next one.
+    pub(crate) fn peek_or_idle<'a>(&self, batch: &'a mut Batch<T>) -> Option<&'a T> {
+        if batch.is_empty() {
+            self.take(batch);
+        }
+        if batch.is_empty() {
+            self.intent.set_idle(std::mem::take(&mut batch.begun));
+        }
+        batch.messages.first()
+    }
+
     /// Takes all messages into an empty batch, and gives back the room of those that it has begun,
     /// in one step.
     #[cold]

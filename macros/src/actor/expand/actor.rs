@@ -37,6 +37,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         .map(|message| message.ident.unraw().to_string());
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::POLICY);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
+    let pipelined = pipelined(actor);
     let saved_shapes = super::start::saved_shapes(actor);
     let where_send = where_send(actor);
     let addressable =
@@ -53,6 +54,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const POLICY: ::quorate::Policy = #policy;
             const METHODS: &'static [&'static str] = &[#(#names),*];
             #saved_shapes
+            #pipelined
             #dispatch
             #conversions
             #hooks
@@ -101,6 +103,27 @@ fn dispatch(actor: &Actor) -> TokenStream {
             }
         }
     }
+}
+
+/// Generates `is_pipelined`, if any method has `#[pipelined]`.
+fn pipelined(actor: &Actor) -> Option<TokenStream> {
+    let envelope = envelope_ident(actor);
+    let is_marked = |message: &Message| !message.attributes(&["pipelined"]).is_empty();
+    let arms = actor.messages.iter().map(|message| {
+        let (cfgs, variant, is_marked) = (cfgs(message), &message.variant, is_marked(message));
+        quote!(#cfgs #envelope::#variant { .. } => #is_marked,)
+    });
+    actor.messages.iter().any(is_marked).then(|| {
+        quote! {
+            const HAS_PIPELINED: bool = true;
+
+            fn is_pipelined(__envelope: &#envelope) -> bool {
+                match *__envelope {
+                    #(#arms)*
+                }
+            }
+        }
+    })
 }
 
 pub(super) fn is_async(message: &Message) -> bool {

@@ -22,6 +22,9 @@
 //! 9. **The next item of the mailbox** is handled. `Down`s and exit signals are items, so they
 //!    never overtake the messages of their actor. Without an item, the loop becomes idle.
 //!
+//! In an actor with a [pipelined](crate::actor::pipeline) method, the steps 5 to 9 may first wait
+//! for the gate. An item stays in the mailbox meanwhile, so a stop can still send it elsewhere.
+//!
 //! An inline call takes the place of step 9 for an idle actor. It checks step 4 before its method.
 //! Afterwards it wakes the loop if step 2, 3, 5 or 6 applies.
 
@@ -36,12 +39,14 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::cell::state::Turn;
 use crate::actor::cell::{self, Inbox};
 use crate::actor::context::AfterSave;
-use crate::actor::once;
+use crate::actor::handler::run_method;
 use crate::actor::request::Refusal;
 use crate::actor::saved::{reminders, watch};
+use crate::actor::{once, pipeline};
 use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::header::signals::Signal;
+use crate::metrics;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Mailbox, MessageNode};
 use crate::runtime::memory::pooled_future::PooledFuture;
@@ -63,6 +68,10 @@ enum Next<A: Actor> {
     Idle,
     /// Do the work that a save has left.
     AfterSave,
+    /// Wait until the gate lets such code begin.
+    Gate {
+        is_pipelined: bool,
+    },
     Continue,
     Tick(usize),
     Reminder,
@@ -159,6 +168,9 @@ impl MessageLoop {
             if let Some(signal) = runner.end_signal() {
                 return Some(Next::Interrupted(signal));
             }
+            if state.cx.pipeline().is_some_and(|it| it.has_failed()) {
+                state.cx.start_anew();
+            }
             if state.cx.after_save != AfterSave::Nothing {
                 return Some(Next::AfterSave);
             }
@@ -175,6 +187,14 @@ impl MessageLoop {
                 match timers.poll(!mailbox.is_empty(inbox), task) {
                     Some(Due::Tick(index)) => return Some(Next::Tick(index)),
                     Some(Due::Reminder) => return Some(Next::Reminder),
+                    Some(Due::Stop)
+                        if state.cx.pipeline().is_some_and(|it| !it.may_begin(false)) =>
+                    {
+                        timers.end_idle();
+                        return Some(Next::Gate {
+                            is_pipelined: false,
+                        });
+                    }
                     Some(Due::Stop) => return Some(Next::Idle),
                     Some(Due::Hibernate) => {
                         Mailbox::<Item<A>>::trim();
@@ -188,6 +208,19 @@ impl MessageLoop {
                 mailbox.release_capacity(inbox);
                 mailbox.run_again();
                 return None;
+            }
+            if let Some(pipeline) = state.cx.pipeline() {
+                let (is_pipelined, method) = match mailbox.peek_or_idle(inbox)? {
+                    Item::Message { envelope, .. } => (
+                        A::is_pipelined(envelope),
+                        A::METHODS.get(A::method_index(envelope)),
+                    ),
+                    Item::Down(_) | Item::Exit(_) | Item::End(_) => (false, None),
+                };
+                if !pipeline.may_begin(is_pipelined) {
+                    metrics::waited_for_gate(A::NAME, method.unwrap_or(&metrics::HOOK));
+                    return Some(Next::Gate { is_pipelined });
+                }
             }
             let Some(mut item) = mailbox.next_or_idle(inbox) else {
                 self.left = time.messages_a_turn();
@@ -217,7 +250,7 @@ impl MessageLoop {
                     continue;
                 }
             }
-            if ext.as_ref().is_some_and(|ext| ext.once.is_some()) {
+            if A::is_pipelined(envelope) || ext.as_ref().is_some_and(|ext| ext.once.is_some()) {
                 return Some(Next::Item(item));
             }
             let span = ext.take().and(notes.message_span.as_deref());
@@ -281,14 +314,27 @@ fn begin_hook<A: Actor>(
             cx.after_save = AfterSave::Nothing;
             Timers::set_alarm(&mut notes.timers, cx.storage().and_then(|it| it.alarm()));
         }
+        Next::Gate { is_pipelined } => {
+            if let Some(pipeline) = state.get().cx.pipeline().cloned() {
+                // The next pass of the loop finds a failure.
+                let ready = async move { drop(pipeline.ready(is_pipelined).await) };
+                state.begin_handler(|_, _| PooledFuture::new(ready));
+            }
+        }
         Next::Reminder => {
-            state.begin_handler(|actor, cx| PooledFuture::new(reminders::deliver(actor, cx)));
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, |cx| PooledFuture::new(reminders::deliver(actor, cx)))
+            });
         }
         Next::Continue => {
-            state.begin_handler(|actor, cx| watch::hook(cx, |cx| actor.continued(cx)));
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, |cx| watch::hook(cx, |cx| actor.continued(cx)))
+            });
         }
         Next::Tick(index) => {
-            state.begin_handler(|actor, cx| watch::hook(cx, |cx| actor.tick(index, cx)));
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, move |cx| watch::hook(cx, |cx| actor.tick(index, cx)))
+            });
         }
         Next::Item(item) => match item.into_inner() {
             Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {
@@ -300,15 +346,25 @@ fn begin_hook<A: Actor>(
                     state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
                 }
             }
-            // Only a call with a key comes here. Other messages are handled above.
+            // Only calls with a key and pipelined methods come here. Others are handled above.
             Item::Message { envelope, ext } => {
-                if let Some(call) = ext.and_then(|ext| ext.into_inner().once) {
-                    let sample = state.get().cx.sampler.begin::<A>();
-                    notes.sample = runner.cell.suspend_sample(sample);
-                    state.begin_handler(|actor, cx| {
-                        PooledFuture::new(once::deliver(actor, cx, envelope, call))
-                    });
-                }
+                let call = ext.and_then(|ext| ext.into_inner().once);
+                let sample = state.get().cx.sampler.begin::<A>();
+                notes.sample = runner.cell.suspend_sample(sample);
+                state.begin_handler(|actor, cx| {
+                    let pipeline = cx
+                        .pipeline()
+                        .filter(|_| A::is_pipelined(&envelope))
+                        .cloned();
+                    let method = match call {
+                        Some(call) => PooledFuture::new(once::deliver(actor, cx, envelope, call)),
+                        None => PooledFuture::new(run_method(actor, envelope, cx)),
+                    };
+                    match pipeline {
+                        Some(pipeline) => PooledFuture::new(pipeline::run(pipeline, method)),
+                        None => method,
+                    }
+                });
             }
             // An end mark is that of an earlier incarnation, or of an end that did not come.
             Item::Down(_) | Item::End(_) => {}

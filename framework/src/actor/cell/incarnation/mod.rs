@@ -179,7 +179,7 @@ impl<A: Actor> Incarnation<A> {
     #[inline]
     pub(super) unsafe fn stop_if_idle(&mut self, cell: &ActorCell<A>) -> bool {
         let header = &cell.header;
-        let is_idle = !A::STOPPED
+        let is_idle = !A::STOPPED && !A::HAS_PIPELINED
             && header.signals.signal() == Some(Signal::Stop)
             && matches!(self.stage, Stage::Running(_))
             && header.lease().is_none()
@@ -223,7 +223,11 @@ impl<A: Actor> Incarnation<A> {
                     // SAFETY: the turn is the loop's, and the `Turn` above has been dropped.
                     let has_tasks = unsafe { Turn::new(cell) }.state.get().cx.has_tasks();
                     // A state with a lease drops in `Stopping`, where that counts as running code.
-                    if !A::STOPPED && !has_tasks && cell.header.lease().is_none() {
+                    if !A::STOPPED
+                        && !A::HAS_PIPELINED
+                        && !has_tasks
+                        && cell.header.lease().is_none()
+                    {
                         return Poll::Ready(exit);
                     }
                     self.stage = Stage::Stopping(PooledFuture::new(stop(Arc::clone(cell), exit)));
@@ -350,6 +354,9 @@ async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
     };
     let ActorState { mut actor, mut cx } = state;
     let runner = Runner::new(&cell);
+    if A::HAS_PIPELINED {
+        Box::pin(end_pipeline(&runner, &mut cx, exit.reason())).await;
+    }
     // The state may have the effect of a request whose key is not saved, and would get it twice.
     if A::STOPPED && cx.storage().is_some_and(|it| it.request.is_some()) {
         cx.end_saves();
@@ -365,6 +372,25 @@ async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
     drop_state::<A>(actor);
     cx.end_tasks().await;
     exit
+}
+
+/// Waits for an empty gate, unless the actor is killed or loses its lease (G9).
+async fn end_pipeline<A: Actor>(
+    runner: &Runner<'_, A>,
+    cx: &mut crate::actor::context::Context<A>,
+    reason: &ExitReason,
+) {
+    let Some(writer) = cx.storage().and_then(|it| it.writer.take()) else {
+        return;
+    };
+    let pipeline = Arc::clone(writer.pipeline());
+    let emptied = runner.run(pipeline.emptied(), Signal::LeaseExpired).await;
+    writer
+        .end(emptied.err().unwrap_or_else(|| reason.clone()))
+        .await;
+    if pipeline.has_failed() {
+        cx.end_saves();
+    }
 }
 
 /// Counts the next run of each `#[tick]` method as lost, at an idle end.

@@ -93,8 +93,12 @@ impl<'a, A: Actor> Runner<'a, A> {
             Some(ext) => self.admit_ext(cx, envelope, ext, notes)?,
         };
         self.header.set_handling(A::method_index(envelope));
-        if self.header.lease().is_some() {
-            A::port(envelope).bind(&Answerer(self.cell.header_ref()));
+        // A call with a key saves its reply first, and then passes the gate by itself (G6).
+        let pipeline = cx
+            .pipeline()
+            .filter(|_| ext.is_none_or(|ext| ext.once.is_none()));
+        if self.header.lease().is_some() || pipeline.is_some() {
+            A::port(envelope).bind(&Answerer(self.cell.header_ref(), pipeline.cloned()));
         }
         Ok(token)
     }

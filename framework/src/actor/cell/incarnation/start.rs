@@ -119,6 +119,10 @@ pub(super) async fn start_anew<A: Actor>(
     actor: &mut A,
     cx: &mut Context<A>,
 ) {
+    if let Some(pipeline) = cx.pipeline().cloned() {
+        // A write that is still under way could appear after the load (G7).
+        pipeline.emptied().await;
+    }
     cx.begin_anew().await;
     // After the end of the tasks, so that each `Down` follows all messages of the old state.
     cx.header().tell_of_lost_state();

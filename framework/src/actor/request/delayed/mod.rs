@@ -26,6 +26,7 @@ use tokio::time::{Instant, sleep, timeout};
 use self::lane::LanePlace;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
+use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To, method_of};
 use crate::header::current::{self, Current};
 use crate::metrics;
@@ -103,6 +104,7 @@ impl Progress {
 enum Loss {
     SenderEnded,
     LaneFull,
+    NotSaved,
     Refused(CastError<()>),
 }
 
@@ -122,7 +124,11 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
         due,
         progress: Arc::clone(&progress),
     };
+    let permission = pipeline::permission();
     let deliver = async move {
+        if permission.await.is_err() {
+            return report::<M>(&Loss::NotSaved);
+        }
         delay.await;
         if !place.until_first().await {
             return report::<M>(&Loss::LaneFull);
@@ -134,6 +140,23 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
     };
     let task = tokio::spawn(deliver).abort_handle();
     Delayed { task, progress }
+}
+
+/// Casts at the first poll, or else waits for room and for a location as a cast that is due.
+pub(crate) async fn cast_patiently<M: Method>(
+    to: RawRef<M::Actor>,
+    method: M,
+) -> Result<(), CastError<()>> {
+    let Err(error) = to.cast(method) else {
+        return Ok(());
+    };
+    let cast = DueCast {
+        to,
+        sender: None,
+        due: Instant::now(),
+        progress: Arc::new(Progress(AtomicU8::new(Progress::PLANNED))),
+    };
+    cast.send(method_of::<M>(error.into_message())).await
 }
 
 /// A delayed cast without its message.
@@ -207,6 +230,7 @@ fn report<M: Method>(loss: &Loss) {
             );
         }
         Loss::LaneFull => &"too many delayed casts wait for this actor; check why it is so slow",
+        Loss::NotSaved => &"the pipelined method that planned it was not saved",
         Loss::Refused(error) => error,
     };
     metrics::lost(actor, "delayed");

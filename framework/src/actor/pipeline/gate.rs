@@ -1,0 +1,257 @@
+//! [`Gate`]: decides when the saves of pipelined methods are written, and when their effects leave.
+//! Pure code. The rules G1 to G10 are in `rules.md`.
+//!
+//! ```text
+//!               the method returns, or waits      a write begins             the store confirms
+//!   a save:     collected ----------------> joined ------------> under way ---------> confirmed
+//!   an effect:  collected ----------------> held -----------------------------------> leaving
+//! ```
+//! A save has the whole state, so a later one replaces an earlier one that is not under way yet.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use crate::actor::request::CallError;
+use crate::actor::saved::SaveError;
+
+/// The number of effects in the gate from which the actor takes no further message.
+pub(super) const HELD_MAX: usize = 16_384;
+/// The most writes under way.
+pub(super) const WRITES_MAX: usize = 64;
+/// The most bytes under way. A larger state is written alone.
+pub(super) const WRITE_BYTES_MAX: usize = 256 << 10;
+/// The shortest time between two writes that overlap. Without it, a burst of saves would use up
+/// all writes at once, and the rest of the burst would wait for a whole write.
+pub(super) const WRITE_SPACING: Duration = Duration::from_millis(4);
+
+/// The saves `S` and the effects `E` of one actor, from one load of its state on.
+pub(super) struct Gate<S, E> {
+    /// The part of the pipelined method that runs.
+    collected: Option<Collected<S, E>>,
+    /// The state for the next write, with its size.
+    unwritten: Option<(S, usize)>,
+    joined: u64,
+    confirmed: u64,
+    /// The count of joined saves that each write covers, and its size. The oldest is first.
+    under_way: VecDeque<(u64, usize)>,
+    last_write_at: Duration,
+    /// Each effect with the count of saves that it waits for.
+    held: VecDeque<(u64, E)>,
+    /// The released effects that the driver has not carried out yet.
+    leaving: usize,
+    health: Health,
+}
+
+struct Collected<S, E> {
+    state: Option<(S, usize)>,
+    effects: Vec<E>,
+}
+
+enum Health {
+    Sound,
+    /// A method has failed. The methods before it are still written and answered (G8).
+    Closed(CallError),
+    /// A write has failed, or the actor has ended (G7, G9).
+    Broken(CallError),
+}
+
+/// Effects that must never take place, and the error for their callers.
+pub(super) type Dropped<E> = (Vec<E>, CallError);
+
+impl<S, E> Gate<S, E> {
+    pub(super) fn new() -> Self {
+        Self {
+            collected: None,
+            unwritten: None,
+            joined: 0,
+            confirmed: 0,
+            under_way: VecDeque::new(),
+            last_write_at: Duration::ZERO,
+            held: VecDeque::new(),
+            leaving: 0,
+            health: Health::Sound,
+        }
+    }
+
+    /// Returns whether code of the actor may begin now (G1, G10).
+    pub(super) fn may_begin(&self, is_pipelined: bool) -> bool {
+        self.failure().is_none()
+            && if is_pipelined {
+                self.effects() < HELD_MAX
+            } else {
+                self.is_empty()
+            }
+    }
+
+    /// Returns whether a further cast may be held (G10).
+    pub(super) fn has_room(&self) -> bool {
+        self.effects() < 2 * HELD_MAX
+    }
+
+    /// Returns whether all that has joined is over, for better or worse.
+    pub(super) fn is_empty(&self) -> bool {
+        self.unwritten.is_none() && !self.is_writing() && self.held.is_empty() && self.leaving == 0
+    }
+
+    pub(super) fn is_writing(&self) -> bool {
+        !self.under_way.is_empty()
+    }
+
+    /// Returns whether a reply may leave without being held (G5).
+    pub(super) fn is_open(&self) -> bool {
+        self.collected.is_none() && self.may_begin(false)
+    }
+
+    /// Returns the reason why the state in memory may never be saved.
+    pub(super) fn failure(&self) -> Option<&CallError> {
+        match &self.health {
+            Health::Sound => None,
+            Health::Closed(error) | Health::Broken(error) => Some(error),
+        }
+    }
+
+    /// As [`failure`](Self::failure), for a save or a flush.
+    pub(super) fn check(&self) -> Result<(), SaveError> {
+        match self.failure() {
+            None => Ok(()),
+            Some(CallError::NotSaved(error)) => Err(error.clone()),
+            Some(_) => Err(SaveError::InDoubt),
+        }
+    }
+
+    pub(super) fn begin_method(&mut self) {
+        self.collected = Some(Collected {
+            state: None,
+            effects: Vec::new(),
+        });
+    }
+
+    /// Collects a save of the running method (G2).
+    pub(super) fn save(&mut self, state: S, bytes: usize) -> Result<(), SaveError> {
+        self.check()?;
+        self.collected.as_mut().ok_or(SaveError::InDoubt)?.state = Some((state, bytes));
+        Ok(())
+    }
+
+    /// Holds an effect (G3, G5). Of a method that has failed, only the `Err` that it returns is
+    /// held, because any other reply may rest on a save that was dropped (G8).
+    pub(super) fn hold(&mut self, effect: E, is_returned_error: bool) -> Result<(), Dropped<E>> {
+        match &self.health {
+            Health::Sound => {}
+            Health::Closed(_) if is_returned_error => {}
+            Health::Closed(error) | Health::Broken(error) => {
+                return Err((vec![effect], error.clone()));
+            }
+        }
+        match &mut self.collected {
+            Some(collected) => collected.effects.push(effect),
+            None => self.held.push_back((self.joined, effect)),
+        }
+        Ok(())
+    }
+
+    /// Lets all that the running method has collected join (G4).
+    pub(super) fn join(&mut self) {
+        let Some(collected) = &mut self.collected else {
+            return;
+        };
+        if let Some(state) = collected.state.take() {
+            self.unwritten = Some(state);
+            self.joined += 1;
+        }
+        let effects = collected.effects.drain(..);
+        self.held
+            .extend(effects.map(|effect| (self.joined, effect)));
+    }
+
+    pub(super) fn end_method(&mut self) {
+        self.join();
+        self.collected = None;
+    }
+
+    /// Drops all that the running method has collected (G8).
+    pub(super) fn fail_method(&mut self, error: CallError) -> Dropped<E> {
+        if self.failure().is_none() {
+            self.health = Health::Closed(error.clone());
+        }
+        (
+            self.collected.take().map_or_else(Vec::new, |it| it.effects),
+            error,
+        )
+    }
+
+    /// Returns the time of the next write; `None` while there is no state or no room for one.
+    pub(super) fn next_write_at(&self) -> Option<Duration> {
+        let (_, bytes) = self.unwritten.as_ref()?;
+        if !self.is_writing() {
+            return Some(Duration::ZERO);
+        }
+        let bytes = bytes + self.under_way.iter().map(|(_, bytes)| bytes).sum::<usize>();
+        let has_room = self.under_way.len() < WRITES_MAX && bytes <= WRITE_BYTES_MAX;
+        has_room.then_some(self.last_write_at + WRITE_SPACING)
+    }
+
+    /// Returns the state to write now. The store must order it after the earlier ones (G2).
+    pub(super) fn poll_write(&mut self, now: Duration) -> Option<S> {
+        self.next_write_at().filter(|at| *at <= now)?;
+        let (state, bytes) = self.unwritten.take()?;
+        self.under_way.push_back((self.joined, bytes));
+        self.last_write_at = now;
+        Some(state)
+    }
+
+    /// Handles the success of the oldest write.
+    pub(super) fn confirm_write(&mut self) {
+        if let Some((covered, _)) = self.under_way.pop_front() {
+            self.confirmed = covered;
+        }
+    }
+
+    /// Handles the failure of any write (G7).
+    pub(super) fn fail_write(&mut self, mut error: SaveError) -> Dropped<E> {
+        self.under_way.pop_front();
+        if self.is_writing() && !error.may_have_been_saved() {
+            // Another write may have the same changes.
+            error = SaveError::InDoubt;
+        }
+        let confirmed = self
+            .held
+            .partition_point(|(needed, _)| *needed <= self.confirmed);
+        self.break_from(confirmed, CallError::NotSaved(error))
+    }
+
+    /// Drops all that is left, when the driver has dropped its writes and effects (G9).
+    pub(super) fn abort(&mut self, error: CallError) -> Dropped<E> {
+        self.under_way.clear();
+        self.leaving = 0;
+        self.break_from(0, error)
+    }
+
+    /// Returns the next effect whose saves are confirmed. [`left`](Self::left) must follow.
+    pub(super) fn poll_release(&mut self) -> Option<E> {
+        let (_, effect) = self
+            .held
+            .pop_front_if(|(needed, _)| *needed <= self.confirmed)?;
+        self.leaving += 1;
+        Some(effect)
+    }
+
+    /// Notes that so many released effects were carried out.
+    pub(super) fn left(&mut self, count: usize) {
+        self.leaving = self.leaving.saturating_sub(count);
+    }
+
+    fn break_from(&mut self, first_dropped: usize, error: CallError) -> Dropped<E> {
+        if !matches!(self.health, Health::Broken(_)) {
+            self.health = Health::Broken(error.clone());
+        }
+        self.unwritten = None;
+        let held = self.held.drain(first_dropped..).map(|(_, effect)| effect);
+        let collected = self.collected.take().into_iter().flat_map(|it| it.effects);
+        (held.chain(collected).collect(), error)
+    }
+
+    fn effects(&self) -> usize {
+        self.held.len() + self.leaving + self.collected.as_ref().map_or(0, |it| it.effects.len())
+    }
+}

@@ -1,0 +1,135 @@
+//! Runs a pipelined method, and lets other code of the actor wait for an empty gate.
+
+use std::cell::RefCell;
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use super::Pipeline;
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::request::reply::why_dropped;
+use crate::actor::saved::SaveError;
+use crate::header::current;
+use crate::metrics;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+thread_local! {
+    /// The pipeline of the innermost pipelined method on this thread. Other actors may run within
+    /// that method, so it counts only while [`current::is_pipelined`].
+    static RUNNING: RefCell<Option<Arc<Pipeline>>> = const { RefCell::new(None) };
+}
+
+/// The wait of a pipelined method for an empty gate.
+pub(crate) type Flushing = Pin<Box<dyn Future<Output = Result<(), SaveError>> + Send>>;
+
+impl<A: Actor> Context<A> {
+    /// Waits until all saves of a `#[pipelined]` method and of those before it are confirmed, and
+    /// their replies and casts have left. In any other code this returns at once.
+    ///
+    /// Call this before an effect that Quorate cannot hold back, such as an HTTP request. The actor
+    /// takes no message meanwhile; a task of [`spawn`](Self::spawn) waits without that cost.
+    ///
+    /// # Errors
+    /// As for [`save`](Self::save).
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time. The saves go on.
+    pub async fn flush(&mut self) -> Result<(), SaveError> {
+        match flush() {
+            Some(flushing) => flushing.await,
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the pipeline of an actor that has a pipelined method and a store.
+    #[inline]
+    pub(crate) fn pipeline(&self) -> Option<&Arc<Pipeline>> {
+        if !A::HAS_PIPELINED {
+            return None;
+        }
+        Some(self.storage_ref()?.writer.as_ref()?.pipeline())
+    }
+}
+
+/// Returns the pipeline if the caller is a pipelined method.
+#[inline]
+pub(crate) fn running() -> Option<Arc<Pipeline>> {
+    current::is_pipelined().then(innermost)?
+}
+
+#[cold]
+fn innermost() -> Option<Arc<Pipeline>> {
+    RUNNING.with_borrow(Clone::clone)
+}
+
+/// Returns the wait of G4 if the caller is a pipelined method.
+#[inline]
+pub(crate) fn flush() -> Option<Flushing> {
+    running().map(join_and_wait)
+}
+
+#[cold]
+fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
+    pipeline.gate().join();
+    if !pipeline.may_begin(false)
+        && let Some((actor, method)) = current::handling()
+    {
+        metrics::waited_for_gate(actor, method);
+    }
+    pipeline.work.notify_one();
+    Box::pin(async move { pipeline.ready(false).await })
+}
+
+/// Runs a pipelined method.
+pub(crate) async fn run(pipeline: Arc<Pipeline>, mut method: PooledFuture<'_, ()>) {
+    /// Fails a method that panics or is interrupted.
+    struct Unfinished<'a>(&'a Pipeline);
+
+    impl Drop for Unfinished<'_> {
+        fn drop(&mut self) {
+            self.0.fail_method(why_dropped());
+        }
+    }
+
+    /// Restores the pipeline of an outer method, after a panic too.
+    struct Restore(Option<Arc<Pipeline>>);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            RUNNING.set(self.0.take());
+        }
+    }
+
+    pipeline.gate().begin_method();
+    let unfinished = Unfinished(&pipeline);
+    poll_fn(|task| {
+        let _restore = Restore(RUNNING.replace(Some(Arc::clone(&pipeline))));
+        current::with_pipelined(true, || method.as_mut().poll(task))
+    })
+    .await;
+    std::mem::forget(unfinished);
+    pipeline.gate().end_method();
+    pipeline.work.notify_one();
+}
+
+/// Makes the future of a hook that no message starts. It begins when the gate is empty (G1), and
+/// not at all if the actor is made anew instead.
+#[inline]
+pub(crate) fn hook<'a, A: Actor>(
+    cx: &'a mut Context<A>,
+    hook: impl FnOnce(&'a mut Context<A>) -> PooledFuture<'a, ()> + Send + 'a,
+) -> PooledFuture<'a, ()> {
+    // The constant spares other actors the code below.
+    if A::HAS_PIPELINED
+        && let Some(pipeline) = cx.pipeline().filter(|it| !it.may_begin(false)).cloned()
+    {
+        metrics::waited_for_gate(A::NAME, metrics::HOOK);
+        return PooledFuture::new(async move {
+            if pipeline.ready(false).await.is_ok() {
+                hook(cx).as_mut().await;
+            }
+        });
+    }
+    hook(cx)
+}

@@ -1,0 +1,125 @@
+//! Methods with `#[pipelined]`: their saves return at once, and their effects wait instead.
+//!
+//! ```text
+//! gate      decides when saves are written and effects leave                      (pure)
+//! method    runs a pipelined method, and tells the code within it about its gate
+//! effects   replies, casts and the starts of tasks while they are held
+//! writer    the task that writes, and carries out released effects
+//! ```
+//! The actor, its writer and the tasks with its reply ports share the gate under one lock. No code
+//! of users runs under that lock.
+//!
+#![doc = include_str!("rules.md")]
+
+mod effects;
+mod gate;
+mod method;
+#[cfg(test)]
+mod simulation;
+mod writer;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::Notify;
+
+pub(crate) use self::effects::{Effect, hold_cast, hold_message, permission};
+use self::gate::{Dropped, Gate};
+pub(crate) use self::method::{Flushing, flush, hook, run, running};
+pub(crate) use self::writer::Writer;
+use crate::actor::request::CallError;
+use crate::actor::saved::{SaveError, StoredState};
+
+/// A save of `None` deletes the state.
+type ActorGate = Gate<Option<StoredState>, Effect>;
+
+/// The gate of an actor, with the means to wait for it.
+pub(crate) struct Pipeline {
+    gate: Mutex<ActorGate>,
+    /// Wakes the writer.
+    work: Notify,
+    /// Wakes those that wait for the writer.
+    progress: Notify,
+}
+
+impl Pipeline {
+    fn new() -> Self {
+        Self {
+            gate: Mutex::new(Gate::new()),
+            work: Notify::new(),
+            progress: Notify::new(),
+        }
+    }
+
+    /// See [`Gate::may_begin`].
+    pub(crate) fn may_begin(&self, is_pipelined: bool) -> bool {
+        self.gate().may_begin(is_pipelined)
+    }
+
+    /// See [`Gate::is_open`].
+    pub(crate) fn is_open(&self) -> bool {
+        self.gate().is_open()
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.gate().failure().is_some()
+    }
+
+    /// Waits until such code may begin, or the gate has failed.
+    pub(crate) async fn ready(&self, is_pipelined: bool) -> Result<(), SaveError> {
+        self.until(|gate| gate.may_begin(is_pipelined) || gate.failure().is_some())
+            .await;
+        self.gate().check()
+    }
+
+    /// Waits until all writes have ended, and all effects have left or are dropped.
+    pub(crate) async fn emptied(&self) {
+        self.until(Gate::is_empty).await;
+    }
+
+    /// Collects a save of the running method, for a store that takes up to `bytes_max`.
+    pub(crate) fn save(
+        &self,
+        state: Option<StoredState>,
+        bytes_max: usize,
+    ) -> Result<(), SaveError> {
+        let bytes = state.as_ref().map_or(0, |it| it.bytes.len());
+        if bytes > bytes_max {
+            return Err(SaveError::TooLarge(bytes_max as u64));
+        }
+        self.gate().save(state, bytes)
+    }
+
+    /// See [`Gate::hold`].
+    pub(crate) fn hold(&self, effect: Effect, is_returned_error: bool) {
+        let held = self.gate().hold(effect, is_returned_error);
+        match held {
+            Ok(()) => self.work.notify_one(),
+            Err(dropped) => effects::fail(dropped),
+        }
+    }
+
+    /// See [`Gate::fail_method`].
+    pub(crate) fn fail_method(&self, error: CallError) {
+        self.fail(|gate| gate.fail_method(error));
+    }
+
+    fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<Effect>) {
+        let dropped = change(&mut self.gate());
+        effects::fail(dropped);
+        self.progress.notify_waiters();
+    }
+
+    async fn until(&self, holds: impl Fn(&ActorGate) -> bool) {
+        loop {
+            let progress = self.progress.notified();
+            if holds(&self.gate()) {
+                return;
+            }
+            progress.await;
+        }
+    }
+
+    fn gate(&self) -> MutexGuard<'_, ActorGate> {
+        self.gate.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,226 @@
+//! [`Writer`]: the task that writes the saves of a gate, and carries out the released effects.
+
+use std::collections::{HashMap, VecDeque};
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tokio::time::{Instant, Sleep, sleep, sleep_until};
+use tracing::Instrument;
+
+use super::Pipeline;
+use super::effects::{Effect, Sending};
+use crate::actor::request::CallError;
+use crate::actor::saved::{SaveError, StateStore, Storing, log_not_saved};
+use crate::header::current::Current;
+use crate::header::exit::ExitReason;
+use crate::header::{HeaderRef, panics};
+use crate::id::ActorId;
+
+/// The casts to an actor are given up when it has taken none for so long. Otherwise two actors with
+/// full mailboxes that cast to each other would wait for ever.
+const STALL_MAX: Duration = Duration::from_mins(1);
+
+/// The owner of a pipeline and of its task. Dropping it aborts both.
+pub(crate) struct Writer {
+    pipeline: Arc<Pipeline>,
+    store: Arc<dyn StateStore>,
+    task: JoinSet<()>,
+}
+
+impl Writer {
+    /// Starts the writer of a state that was just loaded. `wake` wakes the actor's message loop.
+    pub(crate) fn start(
+        header: HeaderRef,
+        store: Arc<dyn StateStore>,
+        wake: Box<dyn Fn() + Send + Sync>,
+    ) -> Self {
+        let (pipeline, mut task) = (Arc::new(Pipeline::new()), JoinSet::new());
+        let current = Current::of(&header);
+        let writing = Writing {
+            pipeline: Arc::clone(&pipeline),
+            store: Arc::clone(&store),
+            header,
+            wake,
+        };
+        task.spawn(async move { current.scope_beside(writing.run()).await }.in_current_span());
+        Self {
+            pipeline,
+            store,
+            task,
+        }
+    }
+
+    pub(crate) fn pipeline(&self) -> &Arc<Pipeline> {
+        &self.pipeline
+    }
+
+    /// Ends the task. Calls that are still held end for this reason (G9).
+    pub(crate) async fn end(mut self, reason: ExitReason) {
+        self.task.shutdown().await;
+        self.abort(match reason {
+            ExitReason::LeaseExpired => CallError::LeaseExpired,
+            reason => CallError::Exited(reason),
+        });
+    }
+
+    fn abort(&self, error: CallError) {
+        if self.pipeline.gate().is_writing() {
+            self.store.abandon();
+        }
+        // An empty gate stays open for the ports that outlive their actor.
+        if !self.pipeline.is_open() {
+            self.pipeline.fail(|gate| gate.abort(error));
+        }
+    }
+}
+
+impl Drop for Writer {
+    fn drop(&mut self) {
+        self.abort(CallError::Exited(ExitReason::Killed));
+    }
+}
+
+/// The parts that the task has.
+struct Writing {
+    pipeline: Arc<Pipeline>,
+    store: Arc<dyn StateStore>,
+    header: HeaderRef,
+    wake: Box<dyn Fn() + Send + Sync>,
+}
+
+impl Writing {
+    async fn run(self) {
+        let (pipeline, origin) = (&*self.pipeline, Instant::now());
+        // The write that waits for its place in the store's order, and those that have theirs.
+        let mut beginning: Option<Storing<Storing<()>>> = None;
+        let mut begun: VecDeque<Storing<()>> = VecDeque::new();
+        let mut lanes = CastLanes::default();
+        loop {
+            if beginning.is_none() {
+                let state = pipeline.gate().poll_write(origin.elapsed());
+                let store = Arc::clone(&self.store);
+                beginning =
+                    state.map(|state| Box::pin(async move { store.begin_save(state).await }) as _);
+            }
+            poll_fn(|task| {
+                self.release(&mut lanes, task);
+                Poll::Ready(())
+            })
+            .await;
+            pipeline.progress.notify_waiters();
+            let next_write = pipeline
+                .gate()
+                .next_write_at()
+                .filter(|_| beginning.is_none());
+            tokio::select! {
+                biased;
+                written = outcome(begun.front_mut()) => {
+                    begun.pop_front();
+                    match written {
+                        Ok(()) => pipeline.gate().confirm_write(),
+                        Err(error) => self.fail(error),
+                    }
+                }
+                ordered = outcome(beginning.as_mut()) => {
+                    beginning = None;
+                    match ordered {
+                        Ok(write) => begun.push_back(write),
+                        Err(error) => self.fail(error),
+                    }
+                }
+                count = poll_fn(|task| lanes.poll(task)) => pipeline.gate().left(count),
+                () = pipeline.work.notified() => {}
+                () = sleep_until(origin + next_write.unwrap_or_default()), if next_write.is_some() => {}
+            }
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    fn release(&self, lanes: &mut CastLanes, task: &mut Context<'_>) {
+        let released: Vec<_> = {
+            let mut gate = self.pipeline.gate();
+            std::iter::from_fn(|| gate.poll_release()).collect()
+        };
+        let mut left = released.len();
+        for effect in released {
+            match effect {
+                // A panic of a hand-written encoder loses only its own reply.
+                Effect::Answer(answer) => drop(panics::caught(|| answer(Ok(())))),
+                Effect::Cast(to, cast) => {
+                    left -= usize::from(lanes.send(to, cast, task).is_pending());
+                }
+            }
+        }
+        self.pipeline.gate().left(left);
+    }
+
+    fn fail(&self, error: SaveError) {
+        if !self.pipeline.has_failed() {
+            log_not_saved(&self.header, &error);
+        }
+        self.pipeline.fail(|gate| gate.fail_write(error));
+        (self.wake)();
+    }
+}
+
+/// Waits for a step of the store, or for ever without one. A panic of the store is a failure.
+async fn outcome<T>(step: Option<&mut Storing<T>>) -> Result<T, SaveError> {
+    let Some(step) = step else {
+        return std::future::pending().await;
+    };
+    let polled = poll_fn(|task| panics::poll_caught(step.as_mut(), task)).await;
+    polled.unwrap_or_else(|panic| Err(SaveError::Failed(format!("the store {panic}"))))
+}
+
+/// The released casts that wait for room, by their actor. They count for the bounds of the gate.
+#[derive(Default)]
+struct CastLanes(HashMap<ActorId, CastLane>);
+
+struct CastLane {
+    casts: VecDeque<Sending>,
+    stalled: Pin<Box<Sleep>>,
+}
+
+impl CastLanes {
+    /// Sends a cast, or keeps it.
+    fn send(&mut self, to: ActorId, mut cast: Sending, task: &mut Context<'_>) -> Poll<()> {
+        if !self.0.contains_key(&to) && is_over(&mut cast, task) {
+            return Poll::Ready(());
+        }
+        let lane = self.0.entry(to).or_insert_with(|| CastLane {
+            casts: VecDeque::new(),
+            stalled: Box::pin(sleep(STALL_MAX)),
+        });
+        lane.casts.push_back(cast);
+        Poll::Pending
+    }
+
+    /// Returns the number of casts that were sent or given up, as soon as there are any.
+    fn poll(&mut self, task: &mut Context<'_>) -> Poll<usize> {
+        let mut count = 0;
+        self.0.retain(|_, CastLane { casts, stalled }| {
+            let before = casts.len();
+            while casts.pop_front_if(|cast| is_over(cast, task)).is_some() {}
+            if casts.len() < before {
+                stalled.as_mut().reset(Instant::now() + STALL_MAX);
+            } else if stalled.as_mut().poll(task).is_ready() {
+                drop(panics::caught(|| casts.clear()));
+            }
+            count += before - casts.len();
+            !casts.is_empty()
+        });
+        if count > 0 {
+            Poll::Ready(count)
+        } else {
+            Poll::Pending
+        }
+    }
+}
+
+fn is_over(cast: &mut Sending, task: &mut Context<'_>) -> bool {
+    panics::poll_caught(cast.as_mut(), task).is_ready()
+}
