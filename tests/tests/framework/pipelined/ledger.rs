@@ -1,0 +1,227 @@
+//! An actor with pipelined methods, and a store whose writes end when the test says so.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex};
+
+use quorate::prelude::*;
+use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
+use tokio::sync::oneshot;
+
+pub(super) const LEDGER: Name<Ledger> = Name::new("ledger");
+
+/// The numbers that have left the ledger in any other way than a reply.
+pub(super) type Seen = Arc<Mutex<Vec<u64>>>;
+
+#[actor(mailbox = 2)]
+pub(super) struct Audit(pub(super) Seen);
+
+#[actor]
+impl Audit {
+    pub fn note(&mut self, count: u64) -> u64 {
+        self.0.lock().unwrap().push(count);
+        count
+    }
+
+    pub async fn stall(&mut self, time: Duration) {
+        tokio::time::sleep(time).await;
+    }
+}
+
+/// A way in which a method tells others of its state.
+#[message]
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Way {
+    Cast,
+    Send,
+    Delayed,
+    Task,
+    Call,
+    CastWhenRoom,
+    Flush,
+    Spawn,
+}
+
+#[actor]
+pub(super) struct Ledger {
+    entries: Vec<u8>,
+    audit: ActorRef<Audit>,
+    seen: Seen,
+    watcher: Option<ReplyPort<u64>>,
+}
+
+#[actor]
+impl Ledger {
+    #[init]
+    pub(super) fn open(
+        #[saved] entries: Option<Vec<u8>>,
+        audit: ActorRef<Audit>,
+        seen: Seen,
+    ) -> Self {
+        Self {
+            entries: entries.unwrap_or_default(),
+            audit,
+            seen,
+            watcher: None,
+        }
+    }
+
+    #[pipelined]
+    pub async fn add(&mut self, count: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.entries.extend(vec![0; count as usize]);
+        if let Some(watcher) = self.watcher.take() {
+            let count = self.read();
+            std::thread::spawn(move || watcher.send(count))
+                .join()
+                .unwrap();
+        }
+        cx.save(&self.entries).await?;
+        assert_ne!(count, 13, "an unlucky entry");
+        Ok(self.read())
+    }
+
+    #[pipelined]
+    pub async fn add_and_tell(&mut self, way: Way, cx: &mut Context<Self>) {
+        let (count, seen) = (self.add(1, cx).await.unwrap(), self.seen.clone());
+        let (note, see) = (self.audit.note(count), move || {
+            Audit(seen.clone()).note(count)
+        });
+        match way {
+            Way::Cast => note.cast().unwrap(),
+            Way::Send => ActorRef::send(&self.audit, AuditMessage::Note { count }).unwrap(),
+            Way::Delayed => drop(note.after(Duration::ZERO)),
+            Way::Task => cx
+                .spawn(async move {
+                    see();
+                })
+                .unwrap(),
+            Way::Call => drop(note.await),
+            Way::CastWhenRoom => note.cast_when_room().await.unwrap(),
+            Way::Flush => drop(cx.flush().await.map(|()| see())),
+            Way::Spawn => {
+                let spec = Audit::spec_with(move || {
+                    see();
+                    Audit(Seen::default())
+                });
+                drop(cx.system().spawn(spec).await);
+            }
+        }
+    }
+
+    #[pipelined]
+    pub async fn add_and_forward(&mut self, reply: ReplyPort<u64>, cx: &mut Context<Self>) {
+        self.audit.note(self.read() + 1).forward(reply);
+        self.add(1, cx).await.unwrap();
+    }
+
+    /// Ignores that its second save is too large.
+    #[pipelined]
+    pub async fn add_carelessly(&mut self, cx: &mut Context<Self>) -> u64 {
+        let count = self.add(1, cx).await.unwrap();
+        drop(self.add(1 << 20, cx).await);
+        count
+    }
+
+    #[pipelined]
+    pub async fn remind(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind("report", |me| me.report(), Duration::ZERO).await
+    }
+
+    /// Returns the number of casts that were accepted.
+    #[pipelined]
+    pub fn flood(&mut self, casts: u64) -> u64 {
+        (0..casts)
+            .filter(|it| self.audit.note(*it).cast().is_ok())
+            .count() as u64
+    }
+
+    #[pipelined]
+    pub fn flood_itself(&mut self, casts: u64, cx: &mut Context<Self>) {
+        (0..casts).for_each(|_| cx.me().report().cast().unwrap());
+    }
+
+    #[pipelined]
+    pub fn read(&self) -> u64 {
+        self.entries.len() as u64
+    }
+
+    pub fn report(&mut self) {
+        self.seen.lock().unwrap().push(self.read());
+    }
+
+    /// Answers from another thread, within the next `add`.
+    pub fn watch(&mut self, reply: ReplyPort<u64>) {
+        self.watcher = Some(reply);
+    }
+
+    #[stopped]
+    fn stopped(&mut self) {
+        self.report();
+    }
+}
+
+type Write = (Option<StoredState>, oneshot::Sender<Result<(), SaveError>>);
+
+/// A store that takes one write at a time.
+#[derive(Clone, Default)]
+pub(super) struct ManualStore {
+    memory: MemoryStore,
+    writes: Arc<Mutex<VecDeque<Write>>>,
+}
+
+impl ManualStore {
+    pub(super) fn under_way(&self) -> usize {
+        self.writes.lock().unwrap().len()
+    }
+
+    /// Ends the oldest write.
+    pub(super) async fn end(&self, result: Result<(), SaveError>) {
+        let (state, done) = self.writes.lock().unwrap().pop_front().expect("a write");
+        if result.is_ok() {
+            self.memory.save(state).await.unwrap();
+        }
+        drop(done.send(result));
+        settle().await;
+    }
+}
+
+impl StateStore for ManualStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.memory.load()
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        let (done, result) = oneshot::channel();
+        self.writes.lock().unwrap().push_back((state, done));
+        Box::pin(async move { result.await.unwrap() })
+    }
+
+    fn bytes_max(&self) -> usize {
+        1_000
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        self.memory.clock()
+    }
+}
+
+/// The same store, which takes several writes at once.
+pub(super) struct Overlapping(pub(super) ManualStore);
+
+impl StateStore for Overlapping {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.0.load()
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        self.0.save(state)
+    }
+
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
+        Box::pin(std::future::ready(Ok(self.save(state))))
+    }
+}
+
+/// Lets all tasks run until they wait. Virtual time passes only then.
+pub(super) async fn settle() {
+    tokio::time::sleep(Duration::from_millis(10)).await;
+}
