@@ -149,6 +149,8 @@ pub enum Mutation {
     KeepsItsSet,
     /// A holder relies on a copy that a source has imported while it settles (breaks L39).
     TrustsCopies,
+    /// The confirmation of a save counts for later saves that are under way (breaks K9 and L32).
+    ConfirmsLaterSaves,
 }
 
 /// The faults of one state machine: none, or one.

@@ -29,6 +29,12 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
     /// also if their futures are dropped. After `InDoubt`, the caller loads the key again.
     fn save(&self, key: &str, record: Option<Record>) -> Storing<()>;
 
+    /// Returns whether a save of a key may begin while earlier ones are under way. A load must then
+    /// return the last of them.
+    fn overlaps_saves(&self) -> bool {
+        false
+    }
+
     /// Lists up to `limit` keys that have a record, in byte order, from the key `from` on.
     fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage>;
 

@@ -4,11 +4,11 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::{StateStore, StoredState, Storing, WallClock};
-use tokio::sync::watch;
+use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
+use tokio::sync::{oneshot, watch};
 
 use crate::hosting::lease::KeyValidity;
-use crate::lease::State;
+use crate::lease::{STATE_BYTES_MAX, State};
 use crate::records::{Record, WallTime};
 
 use super::expiry::RunningKey;
@@ -92,6 +92,24 @@ impl KeyStore {
 }
 
 impl Shared {
+    async fn save(
+        self: Arc<Self>,
+        state: Option<StoredState>,
+        ordered: Option<oneshot::Sender<()>>,
+    ) -> Result<(), SaveError> {
+        self.records.note_reminders(&self.key, state.as_ref());
+        let record = record_of(state, self.loaded().arguments.clone());
+        let due = DueTimes {
+            remind_at: record.remind_at,
+            expires_at: self
+                .records
+                .save_in_order(&self.key, record, self.lifetime, ordered)
+                .await?,
+        };
+        self.due.send_replace(Some(due));
+        Ok(())
+    }
+
     fn loaded(&self) -> MutexGuard<'_, Loaded> {
         self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -120,17 +138,29 @@ impl StateStore for KeyStore {
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        let own = Arc::clone(&self.shared);
+        Box::pin(Arc::clone(&self.shared).save(state, None))
+    }
+
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
+        let (ordered, is_ordered) = oneshot::channel();
+        let mut saving: Storing<()> = Box::pin(Arc::clone(&self.shared).save(state, Some(ordered)));
         Box::pin(async move {
-            own.records.note_reminders(&own.key, state.as_ref());
-            let record = record_of(state, own.loaded().arguments.clone());
-            let due = DueTimes {
-                remind_at: record.remind_at,
-                expires_at: own.records.save(&own.key, record, own.lifetime).await?,
-            };
-            own.due.send_replace(Some(due));
-            Ok(())
+            tokio::select! {
+                biased;
+                Ok(()) = is_ordered => Ok(saving),
+                saved = &mut saving => saved.map(|()| Box::pin(std::future::ready(Ok(()))) as _),
+            }
         })
+    }
+
+    fn bytes_max(&self) -> usize {
+        let arguments = self
+            .shared
+            .loaded()
+            .arguments
+            .as_ref()
+            .map_or(0, |it| it.bytes.len());
+        STATE_BYTES_MAX.saturating_sub(arguments)
     }
 
     fn abandon(&self) {

@@ -160,14 +160,33 @@ impl ShardRecords {
         record: Record,
         lifetime: Option<Duration>,
     ) -> Result<Option<WallTime>, SaveError> {
+        self.save_in_order(key, record, lifetime, None).await
+    }
+
+    /// As [`save`](Self::save). If the store takes several saves of a key at once, this tells
+    /// `ordered` as soon as the next one may begin.
+    pub(super) async fn save_in_order(
+        &self,
+        key: &str,
+        record: Record,
+        lifetime: Option<Duration>,
+        ordered: Option<oneshot::Sender<()>>,
+    ) -> Result<Option<WallTime>, SaveError> {
         let (_gate, layout) = self.enter().await?;
-        let _turn = self.locks.lock(key).await;
+        let turn = self.locks.lock(key).await;
         let mut record = Some(record).filter(|it| !is_blank(it));
         if let Some(unstamped) = record.take_if(|_| layout.marker.is_some()) {
             record = Some(stamped(unstamped, self.backend.now().await, lifetime));
         }
         let expires_at = record.as_ref().and_then(|it| it.expires_at);
-        self.write(&layout, key, record).await?;
+        let writing = self.begin_write(&layout, key, record)?;
+        if let Some(ordered) = ordered.filter(|_| layout.store.overlaps_saves()) {
+            drop(turn);
+            let _ = ordered.send(());
+            // The caller must end its saves in their order, so this one must not end in this poll.
+            tokio::task::yield_now().await;
+        }
+        writing.await?;
         self.if_valid(expires_at)
     }
 
@@ -330,19 +349,32 @@ impl ShardRecords {
         key: &str,
         record: Option<Record>,
     ) -> Result<(), SaveError> {
+        self.begin_write(layout, key, record)?.await
+    }
+
+    /// Gives a record to the store, and returns the rest of [`write`](Self::write).
+    fn begin_write(
+        &self,
+        layout: &StoreLayout,
+        key: &str,
+        record: Option<Record>,
+    ) -> Result<impl Future<Output = Result<(), SaveError>>, SaveError> {
         let size = record.as_ref().map_or(0, Record::size);
         if size > STATE_BYTES_MAX {
             return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
         }
         let large = (size > LARGE_BYTES).then(String::new);
         self.problems().set(ActorProblem::LargeState, key, large);
-        if record.is_some() {
-            return layout.store.save(key, record).await;
-        }
+        let is_delete = record.is_none();
         let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
-        layout.store.save(key, hides.then(blank)).await?;
-        self.problems().note_deletion(key);
-        Ok(())
+        let saving = layout.store.save(key, record.or_else(|| hides.then(blank)));
+        Ok(async move {
+            saving.await?;
+            if is_delete {
+                self.problems().note_deletion(key);
+            }
+            Ok(())
+        })
     }
 
     pub(super) fn access(&self) -> StoreAccess {

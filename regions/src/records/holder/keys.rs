@@ -7,7 +7,9 @@
 //!  save --> Saving -- a majority has it --> Spreading -- no answer is missing --> Resting
 //! ```
 //!
-//! A save replaces the work in any state. A resting key is forgotten when it has no pin.
+//! A save replaces the work in any state. Only the round of an earlier save goes on beside it,
+//! because a key that is saved without a pause would otherwise confirm nothing. A resting key
+//! is forgotten when it has no pin.
 
 use crate::lease::{Mutation, Time};
 use crate::records::message::{RecordReply, ShardOp, ShardRead};
@@ -25,6 +27,8 @@ pub(super) struct KeyEntry {
     /// The number of loads whose callers rely on the record.
     pins: usize,
     waiters: Vec<Waiter>,
+    /// The rounds of replaced saves whose callers still wait, oldest first. None is begun again.
+    earlier: Vec<u64>,
     /// Whether a comparison waits for this key to reach all regions.
     is_in_repair: bool,
 }
@@ -43,10 +47,16 @@ enum KeyStage {
 struct Waiter {
     ticket: RecordTicket,
     deadline: Time,
-    is_load: bool,
+    /// The first round of a save; `None` for a load.
+    saved_in: Option<u64>,
 }
 
 impl KeyEntry {
+    /// Returns whether saves of a record overlap. A load may then wait for ever.
+    pub(super) fn is_busy(&self) -> bool {
+        !self.earlier.is_empty() && self.record.is_some()
+    }
+
     /// Returns whether a region may still lack a save.
     pub(super) fn is_written(&self) -> bool {
         matches!(self.stage, KeyStage::Saving(_) | KeyStage::Spreading(_))
@@ -62,7 +72,7 @@ impl ShardHolder {
             }
             self.begin_load(now, key);
         }
-        self.add_waiter(now, ticket, key, true);
+        self.add_waiter(now, ticket, key, None);
         if let KeyStage::Resting | KeyStage::Spreading(_) = self.entry(key).stage {
             self.complete_waiters(key);
         }
@@ -90,7 +100,7 @@ impl ShardHolder {
         // A save that replaces another needs no further room. So a stuck key can be deleted.
         if self.keys.get(key).is_some_and(KeyEntry::is_written) || self.admit(ticket) {
             self.begin_save(now, key, record);
-            self.add_waiter(now, ticket, key, false);
+            self.add_waiter(now, ticket, key, Some(self.last_round));
             // A key that is saved all the time never rests, and needs no repair either.
             self.end_repair_of(now, key);
         }
@@ -171,6 +181,11 @@ impl ShardHolder {
         if found.replies().count() < self.quorum() {
             return;
         }
+        let is_earlier = self.is_earlier_save(key, round);
+        self.drop_earlier_saves(key, round);
+        if is_earlier {
+            return self.confirm_earlier_saves(key, round);
+        }
         self.entry(key).stage = KeyStage::Spreading(round);
         self.complete_waiters(key);
         if !is_waiting {
@@ -178,8 +193,42 @@ impl ShardHolder {
         }
     }
 
+    /// Returns whether a later save has replaced the one of this round.
+    pub(super) fn is_earlier_save(&self, key: &str, round: u64) -> bool {
+        self.keys
+            .get(key)
+            .is_some_and(|it| it.earlier.contains(&round))
+    }
+
+    /// Ends the rounds of replaced saves up to this one. Their callers wait for a later round.
+    pub(super) fn drop_earlier_saves(&mut self, key: &str, up_to: u64) {
+        let earlier = self.keys.get_mut(key).into_iter();
+        for round in earlier.flat_map(|it| it.earlier.extract_if(.., |round| *round <= up_to)) {
+            self.rounds.remove(&round);
+        }
+    }
+
+    /// Answers the saves up to this round. Loads wait for the last save, from which an actor must
+    /// go on.
+    fn confirm_earlier_saves(&mut self, key: &str, round: u64) {
+        let confirms_all = self.mutations.has(Mutation::ConfirmsLaterSaves);
+        let is_confirmed =
+            |it: &mut Waiter| it.saved_in.is_some_and(|own| own <= round || confirms_all);
+        let confirmed: Vec<_> = self
+            .entry(key)
+            .waiters
+            .extract_if(.., is_confirmed)
+            .collect();
+        for waiter in confirmed {
+            self.complete(waiter.ticket, Ok(RecordOutcome::Saved));
+        }
+    }
+
     /// Handles a round that has lasted for a term.
     pub(super) fn expire_key(&mut self, now: Time, round: u64, key: &str) {
+        if self.is_earlier_save(key, round) {
+            return self.drop_earlier_saves(key, round);
+        }
         let goes_back = self.mutations.has(Mutation::ForgetsFailedSaves);
         let entry = self.entry(key);
         match entry.stage {
@@ -238,12 +287,19 @@ impl ShardHolder {
             record: record.clone(),
         });
         let round = self.begin_round(now, RoundPurpose::Save(key.to_owned()), op);
+        let has_room = self.has_room();
         let entry = self.entry(key);
         entry.record = record;
-        if let KeyStage::Loading(old) | KeyStage::Saving(old) | KeyStage::Spreading(old) =
-            std::mem::replace(&mut entry.stage, KeyStage::Saving(round))
-        {
-            self.rounds.remove(&old);
+        match std::mem::replace(&mut entry.stage, KeyStage::Saving(round)) {
+            KeyStage::Saving(old)
+                if has_room && entry.waiters.iter().any(|it| it.saved_in.is_some()) =>
+            {
+                entry.earlier.push(old)
+            }
+            KeyStage::Loading(old) | KeyStage::Saving(old) | KeyStage::Spreading(old) => {
+                self.rounds.remove(&old);
+            }
+            KeyStage::Resting => {}
         }
     }
 
@@ -266,18 +322,18 @@ impl ShardHolder {
         }
     }
 
-    fn add_waiter(&mut self, now: Time, ticket: RecordTicket, key: &str, is_load: bool) {
+    fn add_waiter(&mut self, now: Time, ticket: RecordTicket, key: &str, saved_in: Option<u64>) {
         let deadline = now.after(self.timing.term);
         self.entry(key).waiters.push(Waiter {
             ticket,
             deadline,
-            is_load,
+            saved_in,
         });
     }
 
     fn complete_waiters(&mut self, key: &str) {
         for waiter in std::mem::take(&mut self.entry(key).waiters) {
-            let outcome = if waiter.is_load {
+            let outcome = if waiter.saved_in.is_none() {
                 let pins = usize::from(!self.mutations.has(Mutation::PinsNothing));
                 let entry = self.entry(key);
                 entry.pins += pins;

@@ -88,9 +88,13 @@ impl ShardHolder {
         RecordOp::Write(self.shard.clone(), self.epoch, op)
     }
 
+    pub(super) fn has_room(&self) -> bool {
+        self.rounds.len() < ROUNDS_MAX
+    }
+
     /// Refuses a request if the shard has too many. Returns whether the request may go on.
     pub(super) fn admit(&mut self, ticket: RecordTicket) -> bool {
-        let has_room = self.rounds.len() < ROUNDS_MAX;
+        let has_room = self.has_room();
         if !has_room {
             self.complete(ticket, Err(RecordFailure::Overloaded));
         }
@@ -119,6 +123,9 @@ impl ShardHolder {
             return;
         };
         match &purpose {
+            RoundPurpose::Save(key) if self.is_earlier_save(key, round) => {
+                self.drop_earlier_saves(key, round)
+            }
             RoundPurpose::Load(key) | RoundPurpose::Save(key) => {
                 let round = self.begin_round(now, purpose.clone(), op);
                 self.note_restart(key, round);
@@ -134,7 +141,9 @@ impl ShardHolder {
             return;
         };
         if !self.is_expired(now, found) {
-            return self.ask(round, true);
+            // The repetition of the last save of a key stands for the earlier ones.
+            let is_replaced = matches!(&found.purpose, RoundPurpose::Save(key) if self.is_earlier_save(key, round));
+            return self.ask(round, !is_replaced);
         }
         match found.purpose.clone() {
             RoundPurpose::Load(key) | RoundPurpose::Save(key) => self.expire_key(now, round, &key),

@@ -184,6 +184,10 @@ impl ShardStore for RegionsShard {
         Box::pin(async move { saving.await.map(drop) })
     }
 
+    fn overlaps_saves(&self) -> bool {
+        true
+    }
+
     fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage> {
         let (driver, from) = (Arc::clone(&self.0), from.to_owned());
         Box::pin(async move {

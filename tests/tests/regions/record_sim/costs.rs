@@ -132,3 +132,23 @@ fn records_stop_growing_when_no_majority_has_room_and_go_on_when_there_is() {
     world.pass(4 * TICK);
     assert!(succeeds(&mut world, World::save, "newer"));
 }
+
+#[test]
+fn k9_a_key_that_is_saved_without_a_pause_confirms_each_save_after_one_round_trip() {
+    let mut world = World::new(3, None);
+    world.take_over(0);
+    world.start("k");
+    world.settle();
+    world.save("k");
+    for _ in 0..10 {
+        let (older, before) = (world.take(|_| true), world.successes);
+        world.save("k");
+        for packet in older {
+            let answer = world.deliver(packet.region, &packet.request);
+            world.answer(&packet, Some(answer));
+        }
+        assert_eq!(world.successes, before + 1);
+    }
+    world.calm();
+    assert_eq!(world.violation, None);
+}

@@ -241,6 +241,7 @@ fn walks_find_deliberate_faults() {
         Mutation::ReadsStaleReplicas,
         Mutation::ServesWhileRecovering,
         Mutation::ImportsNothing,
+        Mutation::ConfirmsLaterSaves,
     ];
     let is_found = |fault| {
         let mut seeds = 0..FAULT_SEEDS;
