@@ -7,6 +7,7 @@ use std::time::SystemTime;
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
+use crate::lease::STATE_BYTES_MAX;
 use crate::os::clock::ValidityCell;
 use crate::storage::RegionsClock;
 
@@ -91,9 +92,23 @@ impl StateStore for LeaseStore {
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        let begun = self.begin_save(state);
+        Box::pin(async move { begun.await?.await })
+    }
+
+    /// The queue of the lease's keeper orders the saves.
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
         self.problems.note_singleton(state.as_ref());
-        let save = |done| StoreRequest::Save(state, done);
-        self.ask(save, Err(SaveError::InDoubt))
+        let (done, answer) = oneshot::channel();
+        let queued = (self.send)(StoreRequest::Save(state, done));
+        Box::pin(async move {
+            queued.await;
+            Ok(Box::pin(async { answer.await.unwrap_or(Err(SaveError::InDoubt)) }) as _)
+        })
+    }
+
+    fn bytes_max(&self) -> usize {
+        STATE_BYTES_MAX
     }
 
     fn clock(&self) -> Arc<dyn WallClock> {

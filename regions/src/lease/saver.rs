@@ -11,21 +11,20 @@
 //! The driver creates a [`Saver`] from the attempt that won the lease. It starts the actor at
 //! [`SaverCommand::Loaded`], and passes each state that the actor saves to [`Saver::save`].
 
+mod send_due;
+
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::id::{Epoch, GroupId, ProcessId, RegionName, ResourceId};
 
 use super::attempt::WonAttempt;
-use super::message::{Answer, Reply, Request, RequestKind, Seq};
+use super::message::{Answer, Reply, Request, Seq};
 use super::mutations::{Mutation, Mutations};
 use super::op::{Binding, Outcome, Refusal};
 use super::region_set::RegionSet;
 use super::saved::{SaveFailure, SaveLabel, State};
 use super::time::Time;
 use super::timing::Timing;
-
-/// How often the pause before a repeated request is doubled at most, for a region that is down.
-const DOUBLINGS_MAX: u32 = 4;
 
 /// Loads and saves the state of one resource under one lease.
 #[derive(Debug)]
@@ -36,6 +35,8 @@ pub struct Saver {
     config: RegionSet,
     regions: BTreeMap<RegionName, RegionCopy>,
     newest: NewState,
+    /// The saves before the newest one that are under way, oldest first. The actor bounds them.
+    earlier: VecDeque<NewState>,
     /// The state that a majority of the regions had last, with all of its labels. A restarted actor
     /// begins with it.
     acknowledged: (Vec<SaveLabel>, Option<State>),
@@ -105,9 +106,10 @@ pub enum SaverCommand {
     },
     /// An instance may start with this state.
     Loaded(Option<State>),
-    /// A majority of the regions has the state with this version.
+    /// A majority of the regions has the state with this version. Earlier saves count as saved.
     Saved(u64),
-    /// It is not known whether the regions have the state with this version. The instance must end.
+    /// It is not known whether the regions have the state with this version, and the earlier ones
+    /// that are not answered yet. The instance must end.
     Failed(u64, SaveFailure),
 }
 
@@ -171,6 +173,7 @@ impl Saver {
                 progress: Progress::Pending,
                 is_start: true,
             },
+            earlier: VecDeque::new(),
             acknowledged: (Vec::new(), None),
             near: near.clone(),
             loads: 0,
@@ -322,7 +325,7 @@ impl Saver {
         if is_start && self.mutations.has(Mutation::RepeatsVersions) {
             version = same.last().map_or(1, |label| label.version + 1);
         }
-        self.newest = NewState {
+        let newest = NewState {
             label: SaveLabel { version, ..label },
             same,
             state,
@@ -331,31 +334,73 @@ impl Saver {
             progress: Progress::Pending,
             is_start,
         };
+        let replaced = std::mem::replace(&mut self.newest, newest);
+        if is_start {
+            self.earlier.clear();
+        } else if replaced.progress == Progress::Pending && !replaced.is_start {
+            self.earlier.push_back(replaced);
+        }
         let soon = now.after(self.timing.retry_interval());
         for copy in self.regions.values_mut() {
             copy.refusal = None;
             // A region that was down may be back.
             copy.sent = copy.sent.map(|(seq, at)| (seq, at.min(soon)));
+            if !self.earlier.is_empty() {
+                // A save that overlaps others does not wait for their answers.
+                (copy.sent, copy.unanswered) = (None, 0);
+            }
         }
         self.advance(now, true);
         version
     }
 
-    /// The latest time at which answers about the newest state count (L32).
+    /// The latest time at which answers about the oldest open save count (L32).
     fn deadline(&self) -> Time {
-        self.newest.since.after(self.timing.term)
+        self.earlier
+            .front()
+            .unwrap_or(&self.newest)
+            .since
+            .after(self.timing.term)
+    }
+
+    /// Returns whether a majority has answered in time that it has this state or a later one.
+    fn is_confirmed(&self, now: Time, state: &NewState) -> bool {
+        let confirmed = self
+            .regions
+            .values()
+            .filter(|it| it.confirmed >= state.label.version);
+        now < self.deadline() && confirmed.count() >= self.config.quorum(&self.resource)
+    }
+
+    fn acknowledge_earlier(&mut self, now: Time) {
+        while self
+            .earlier
+            .front()
+            .is_some_and(|it| self.is_confirmed(now, it))
+            && let Some(NewState {
+                mut label, state, ..
+            }) = self.earlier.pop_front()
+        {
+            self.acknowledged = (vec![label], state);
+            if self.mutations.has(Mutation::ConfirmsLaterSaves) {
+                label = self.newest.label;
+            }
+            self.commands.push_back(SaverCommand::Saved(label.version));
+        }
     }
 
     fn advance(&mut self, now: Time, is_valid: bool) {
         let is_valid = is_valid || self.mutations.has(Mutation::SavesAfterLeaseEnd);
         self.is_over = !is_valid;
         if !self.is_settled() {
+            if is_valid {
+                self.acknowledge_earlier(now);
+            }
             let version = self.newest.label.version;
-            let confirmed = self.regions.values().filter(|it| it.confirmed >= version);
             let quorum = self.config.quorum(&self.resource);
             let is_early = now < self.deadline();
             let skips = self.newest.is_start && self.mutations.has(Mutation::StartsWithoutSaving);
-            let is_confirmed = is_early && confirmed.count() >= quorum;
+            let is_confirmed = self.is_confirmed(now, &self.newest);
             if self.newest.is_loaded && is_valid && (is_confirmed || skips) {
                 let state = self.newest.state.clone();
                 self.newest.progress = Progress::Acknowledged;
@@ -399,72 +444,9 @@ impl Saver {
                 .for_each(|copy| copy.refusal = None);
         } else {
             newest.progress = Progress::Failed;
+            self.earlier.clear();
             let failed = SaverCommand::Failed(newest.label.version, failure);
             self.commands.push_back(failed);
-        }
-    }
-
-    /// Sends the newest state to each region that lacks it. One request to a region is under way at
-    /// a time.
-    fn send_due(&mut self, now: Time) {
-        let interval = self.timing.retry_interval();
-        let NewState {
-            label,
-            same,
-            state,
-            is_loaded,
-            ..
-        } = &self.newest;
-        let mut requests = Vec::new();
-        for (region, copy) in &mut self.regions {
-            let is_waiting = copy.sent.is_some_and(|(_, at)| at > now);
-            if is_waiting || copy.confirmed >= label.version {
-                continue;
-            }
-            let resource = self.resource.clone();
-            let known = copy.label.filter(|known| same.contains(known));
-            let kind = match known {
-                Some(of) => RequestKind::Relabel {
-                    resource,
-                    label: *label,
-                    of,
-                },
-                None if *is_loaded => RequestKind::Save {
-                    resource,
-                    label: *label,
-                    state: state.clone(),
-                },
-                None => continue,
-            };
-            self.last_seq += 1;
-            let pause = interval * 2u32.pow(copy.unanswered.min(DOUBLINGS_MAX));
-            copy.sent = Some((Seq(self.last_seq), now.after(pause)));
-            copy.unanswered += 1;
-            requests.push((region.clone(), copy.group, self.last_seq, kind));
-        }
-        if !is_loaded && self.load_at <= now {
-            self.load_at = now.after(interval);
-            let has_it = |copy: &RegionCopy| copy.label.is_some_and(|it| self.newest.is(it));
-            let sources = self.regions.iter().filter(|(_, copy)| has_it(copy));
-            let mut sources: Vec<_> = sources.collect();
-            sources.sort_by_key(|(region, _)| **region != self.near);
-            if let Some((region, copy)) = sources.get(self.loads % sources.len().max(1)) {
-                self.last_seq += 1;
-                let kind = RequestKind::Load(self.resource.clone());
-                requests.push(((*region).clone(), copy.group, self.last_seq, kind));
-            }
-            self.loads += 1;
-        }
-        for (region, group, seq, kind) in requests {
-            let config = self.config.version;
-            let request = Request {
-                binding: Binding { config, group },
-                process: self.process,
-                seq: Seq(seq),
-                kind,
-            };
-            self.commands
-                .push_back(SaverCommand::Send { region, request });
         }
     }
 }

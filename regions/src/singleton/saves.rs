@@ -4,7 +4,7 @@
 //! one only when a region has saved data of it, or at its first reminder. Until then its start
 //! costs no request.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use quorate::{SaveError, StoredState};
 
@@ -42,8 +42,8 @@ struct LeaseState {
     start: Start,
     /// The state that was loaded or saved last.
     last: Summary,
-    /// The save under way, with its version.
-    saving: Option<(u64, Done<()>)>,
+    /// The saves under way with their versions, oldest first.
+    saving: VecDeque<(u64, Done<()>)>,
 }
 
 /// The facts about a state that the status and the search for a holder need.
@@ -92,7 +92,7 @@ impl Saves {
             saver,
             start,
             last: Summary::default(),
-            saving: None,
+            saving: VecDeque::new(),
         };
         self.states.insert(won.resource.clone(), state);
     }
@@ -107,7 +107,7 @@ impl Saves {
         if let Start::Awaited(done) = state.start {
             cx.respond(done, Err(SaveError::InDoubt));
         }
-        if let Some((_, done)) = state.saving {
+        for (_, done) in state.saving {
             cx.respond(done, Err(SaveError::InDoubt));
         }
     }
@@ -127,7 +127,10 @@ impl Saves {
         };
         match std::mem::replace(&mut state.start, Start::Taken) {
             Start::Loaded(loaded) => return cx.respond(done, Ok(loaded)),
-            Start::Taken => state.saver.restart(cx.now()),
+            Start::Taken => {
+                state.saving.clear();
+                state.saver.restart(cx.now());
+            }
             Start::Loading | Start::Awaited(_) => {}
         }
         state.start = Start::Awaited(done);
@@ -156,7 +159,9 @@ impl Saves {
                 bytes: it.bytes.into(),
             });
             state.last = last;
-            state.saving = Some((state.saver.save(cx.now(), saved), done));
+            state
+                .saving
+                .push_back((state.saver.save(cx.now(), saved), done));
         }
     }
 
@@ -208,14 +213,14 @@ impl Saves {
                     cx.send(region, Requester::Saver(resource), request);
                 }
                 SaverCommand::Loaded(loaded) => state.loaded(cx, loaded),
-                SaverCommand::Saved(version) => state.saved(cx, version, Ok(())),
+                SaverCommand::Saved(version) => state.saved(cx, version, &Ok(())),
                 SaverCommand::Failed(version, failure) => {
                     let error = match failure {
                         SaveFailure::Unconfirmed => SaveError::InDoubt,
                         SaveFailure::TooLarge => TOO_LARGE,
                         SaveFailure::Full => SaveError::Full,
                     };
-                    state.saved(cx, version, Err(error));
+                    state.saved(cx, version, &Err(error));
                 }
             }
         }
@@ -290,9 +295,9 @@ impl LeaseState {
         }
     }
 
-    fn saved(&mut self, cx: &mut ManagerContext, version: u64, result: Result<(), SaveError>) {
-        if let Some((_, done)) = self.saving.take_if(|(own, _)| *own == version) {
-            cx.respond(done, result);
+    fn saved(&mut self, cx: &mut ManagerContext, version: u64, result: &Result<(), SaveError>) {
+        while let Some((_, done)) = self.saving.pop_front_if(|(own, _)| *own <= version) {
+            cx.respond(done, result.clone());
         }
     }
 }
