@@ -33,6 +33,7 @@ pub use crate::message::{
     Archive, Archived, Argument, Arguments, Body, Bytes, DecodeError, EncodeError, FrameBuf,
     IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,
 };
+pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };

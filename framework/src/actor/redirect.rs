@@ -10,12 +10,15 @@
 //! Casts and monitors cannot wait for a location. So they also use an instance that came with a ref
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
 
+mod early;
+
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use tokio::sync::watch;
 
+use self::early::Awake;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::{RawRef, To};
@@ -53,11 +56,14 @@ pub(crate) struct Located<A: Actor> {
     pub(crate) failure: Option<ExitReason>,
     /// Grows with each new location. A call that was refused waits for a higher one.
     pub(crate) version: u64,
-    epoch: u64,
+    pub(crate) epoch: u64,
     /// A copy of `epoch` for the refs that move with this one, which read it without a lock.
     shared_epoch: Option<Arc<AtomicU64>>,
     /// An instance from a message, for as long as it is a better guess than `raw`.
     heard: Option<(RawRef<A>, Rank)>,
+    /// The location for calls while the actor's node is being asked, with its epoch.
+    early: Option<(RawRef<A>, u64)>,
+    awake: Option<Arc<Awake>>,
 }
 
 impl<A: Actor> Located<A> {
@@ -80,6 +86,8 @@ impl<A: Actor> Clone for Located<A> {
             epoch: self.epoch,
             shared_epoch: self.shared_epoch.clone(),
             heard: self.heard.clone(),
+            early: self.early.clone(),
+            awake: self.awake.clone(),
         }
     }
 }
@@ -93,6 +101,8 @@ impl<A: Actor> RedirectTarget<A> {
             epoch: 0,
             shared_epoch: None,
             heard: None,
+            early: None,
+            awake: None,
         });
         Arc::new(Self {
             id: ActorId::next(),
@@ -174,10 +184,7 @@ impl<A: Actor> RedirectTarget<A> {
         }
         let least = self.least_epoch();
         let located = self.location.borrow();
-        let at = located
-            .raw
-            .as_ref()
-            .filter(|_| located.is_next(after, least))?;
+        let at = located.for_call(after, least)?;
         Some((at.clone(), located.version))
     }
 
@@ -186,25 +193,36 @@ impl<A: Actor> RedirectTarget<A> {
         if let Some(casts) = self.held_casts.get() {
             casts.flushed().await;
         }
-        self.next(after).await
+        self.next(after, true).await
     }
 
     /// Waits for a location that is found from now on, or for a failure.
     pub(crate) async fn look_again(self: &Arc<Self>) -> Located<A> {
         let known = self.location.borrow().version;
-        self.next(known).await
+        self.next(known, false).await
     }
 
     /// Waits for a location with a higher version than `after`, or for a failure.
-    fn next(self: &Arc<Self>, after: u64) -> impl Future<Output = Located<A>> + Send + use<A> {
+    fn next(
+        self: &Arc<Self>,
+        after: u64,
+        is_call: bool,
+    ) -> impl Future<Output = Located<A>> + Send + use<A> {
         let mut locations = self.location.subscribe();
         let cell = Arc::clone(self);
         let first = locations.borrow().version;
         async move {
             loop {
                 let located = locations.borrow_and_update().clone();
-                if located.raw.is_some() && located.is_next(after, cell.least_epoch()) {
-                    return located;
+                let least = cell.least_epoch();
+                let is_found = || located.early.is_none() && located.is_next(after, least);
+                let raw = if is_call {
+                    located.for_call(after, least).cloned()
+                } else {
+                    located.raw.clone().filter(|_| is_found())
+                };
+                if raw.is_some() {
+                    return Located { raw, ..located };
                 }
                 if located.failure.is_some() && located.version > first {
                     return located;
@@ -277,6 +295,8 @@ impl<A: Actor> Redirector<A> {
                 shared_epoch: located.shared_epoch.take(),
                 heard: heard.filter(|(at, rank)| rank.is_after(own) && at.is_reachable()),
                 raw: Some(raw.clone()),
+                early: None,
+                awake: None,
                 failure: None,
                 version: located.version + 1,
                 epoch,
@@ -329,6 +349,7 @@ impl<A: Actor> Redirector<A> {
         self.0.location.send_modify(|located| {
             located.raw = None;
             located.heard = None;
+            located.early = None;
             located.failure = Some(reason);
             located.version += 1;
         });

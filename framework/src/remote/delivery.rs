@@ -3,6 +3,7 @@
 //! It never waits. A message that finds a full mailbox is parked in the [backlog](Backlogs) of its
 //! actor. For each backlog a task waits for room, in one queue with the senders of this node, and
 //! hands the room back to the reader. So only the reader delivers, and the order needs no lock.
+//! Calls to an actor that is being [opened by its key](by_key) wait in the same way.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
+use super::by_key::{self, KeyAnswer, Promises};
 use super::convert;
 use super::flow::{Backlogs, Parked, RefusedCasts};
 use super::frame::{Frame, Refused, RequestHead};
@@ -31,10 +33,12 @@ const MESSAGES_AT_ONCE_MAX: usize = 1_024;
 /// Refusals of casts wait while the send buffer has so many bytes, to leave room for replies.
 const REFUSALS_WAIT_FROM: usize = OUTGOING_BYTES_MAX / 2;
 
-/// Room in the mailbox of an actor that has a backlog.
-pub(super) struct FoundRoom {
-    to: Arc<dyn Endpoint>,
-    room: Reservation,
+/// The end of a wait, after which messages can go on.
+pub(super) enum FoundRoom {
+    /// Room in the mailbox of an actor that has a backlog.
+    Mailbox(Arc<dyn Endpoint>, Reservation),
+    /// The answer about the actor for which this number was promised.
+    Key(u64, KeyAnswer),
 }
 
 /// The requests that one session has read.
@@ -48,7 +52,8 @@ pub(super) struct Delivery {
     backlogs: Backlogs,
     /// The actor of each backlog, which the node's table forgets when the actor ends.
     recipients: BTreeMap<u64, Arc<dyn Endpoint>>,
-    /// One task for each backlog.
+    promises: Promises,
+    /// One task for each backlog, and for each open promise.
     waits: JoinSet<FoundRoom>,
     /// The `Down`s that wait behind casts, by their recipient. Each took a monitor of the session,
     /// and its recipient sets no further ones while its mailbox does not move.
@@ -79,6 +84,7 @@ impl Delivery {
             last_target: None,
             backlogs,
             recipients,
+            promises: Promises::default(),
             waits,
             downs: BTreeMap::new(),
             has_parked: false,
@@ -90,22 +96,57 @@ impl Delivery {
     /// Delivers, parks or refuses a request.
     #[inline]
     pub(super) fn handle_request(&mut self, head: &RequestHead, body: &Body) {
+        if !self.handle_for_actor(head, body) {
+            self.handle_for_promise(head, body);
+        }
+    }
+
+    /// Returns false if no actor has the number of the target.
+    #[inline(always)]
+    fn handle_for_actor(&mut self, head: &RequestHead, body: &Body) -> bool {
         if head.request == 0 {
             self.backlogs.count_cast(body.as_bytes().len());
         }
         if (self.last_target.as_ref()).is_none_or(|(target, _)| *target != head.target) {
             if self.backlogs.has(head.target) {
-                return self.handle_refusal(head, body, Refusal::Full);
+                self.handle_refusal(head, body, Refusal::Full);
+                return true;
             }
             let to = self.system.nodes().exported(head.target);
             self.last_target = to.map(|to| (head.target, to));
         }
         let delivered = match &self.last_target {
             Some((_, to)) => self.deliver(&**to, head, body, None),
-            None => Err(Refusal::Gone),
+            None => return false,
         };
         if let Err(refusal) = delivered {
             self.handle_refusal(head, body, refusal);
+        }
+        true
+    }
+
+    #[cold]
+    fn handle_for_promise(&mut self, head: &RequestHead, body: &Body) {
+        let promised = head.target;
+        let handled = if head.id == by_key::ID {
+            self.promises
+                .begin(&self.system, head, body)
+                .map(|opening| {
+                    self.waits
+                        .spawn(async move { FoundRoom::Key(promised, opening.await) });
+                })
+        } else {
+            match self.promises.route(now(), head, body) {
+                Ok(Some(target))
+                    if !self.handle_for_actor(&RequestHead { target, ..*head }, body) =>
+                {
+                    Err(Refusal::Gone)
+                }
+                routed => routed.map(drop),
+            }
+        };
+        if let Err(refusal) = handled {
+            self.refuse(head, refusal);
         }
     }
 
@@ -169,8 +210,21 @@ impl Delivery {
         }
     }
 
+    /// Delivers the messages that have waited.
+    pub(super) fn use_room(&mut self, found: FoundRoom) {
+        match found {
+            FoundRoom::Mailbox(to, room) => self.deliver_backlog(to, room),
+            FoundRoom::Key(promised, answer) => {
+                let ends = (&self.system, &*self.answer);
+                for (head, body) in self.promises.settle(now(), ends, promised, answer) {
+                    self.handle_for_promise(&head, &body);
+                }
+            }
+        }
+    }
+
     /// Delivers the backlog of an actor, until its mailbox is full again.
-    pub(super) fn use_room(&mut self, FoundRoom { to, room }: FoundRoom) {
+    fn deliver_backlog(&mut self, to: Arc<dyn Endpoint>, room: Reservation) {
         let (target, now, mut room) = (to.number(), now(), Some(room));
         for _ in 0..MESSAGES_AT_ONCE_MAX {
             let Some((head, archive)) = self.backlogs.first(now, target) else {
@@ -219,6 +273,9 @@ impl Delivery {
     /// Refuses all messages that wait.
     pub(super) fn refuse_backlogs(&mut self, refusal: &Refusal) {
         self.waits = JoinSet::new();
+        for head in self.promises.take_all() {
+            self.refuse(&head, Refusal::Gone);
+        }
         let now = now();
         for (target, to) in std::mem::take(&mut self.recipients) {
             while let Some((head, archive)) = self.backlogs.first(now, target) {
@@ -245,8 +302,11 @@ impl Delivery {
         };
         tokio::spawn(system.receiving(async move {
             while let Some(found) = self.next_room().await {
-                let target = found.to.number();
-                self.use_room(found);
+                let FoundRoom::Mailbox(to, room) = found else {
+                    continue;
+                };
+                let target = to.number();
+                self.deliver_backlog(to, room);
                 self.send_answers();
                 if !self.backlogs.has(target) {
                     kept.delivered(target);
@@ -371,7 +431,7 @@ impl Delivery {
 
 async fn find_room(to: Arc<dyn Endpoint>) -> FoundRoom {
     let room = Arc::clone(&to).wait_for_room().await;
-    FoundRoom { to, room }
+    FoundRoom::Mailbox(to, room)
 }
 
 /// Returns the time of the clock by which the deadlines in mailboxes pass.

@@ -73,6 +73,7 @@
 //! connect, listener, tcp           connecting, accepting, and the exchange of hellos
 //! peer                             looking up actors on another node
 //! refs, node_table                 refs in messages, and the sessions that they lead through
+//! by_key                           calls that travel with the request for their actor
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
 //! driver, reader, writer           the tasks of an open session
@@ -90,6 +91,7 @@
 
 mod action;
 mod busy_poll;
+pub(crate) mod by_key;
 pub mod code;
 mod connect;
 mod convert;

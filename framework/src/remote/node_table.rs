@@ -14,6 +14,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use super::busy_poll::BUSY_POLL;
+use super::by_key::KeyOpener;
 use super::connect::{ConnectOptions, Connected, connect_first};
 use super::driver;
 use super::ended_sessions::EndedSessions;
@@ -79,6 +80,7 @@ pub(crate) struct NodeTable {
     /// The argument of [`System::set_busy_poll`].
     busy_poll: OnceLock<Duration>,
     pub(super) resolvers: Resolvers,
+    pub(super) key_opener: OnceLock<KeyOpener>,
     pub(super) ended_sessions: EndedSessions,
     /// Refs in messages that lead nowhere.
     unreachable: LogLimiter,

@@ -84,6 +84,21 @@ impl ActorAddress {
         self.into_raw(system, named).map(ActorRef::from_raw)
     }
 
+    /// Returns the address of the actor with this number in `system`.
+    pub(super) fn own(system: &System, target: u64) -> Self {
+        Self {
+            node: system.node().name.as_ref().to_owned(),
+            incarnation: system.node().incarnation,
+            target,
+        }
+    }
+
+    /// Returns the actor's number, if the actor is on this node.
+    pub(super) fn number_on(&self, node: &NodeId) -> Option<u64> {
+        let name = self.node.split(SEPARATOR).next();
+        (name == Some(&node.name) && self.incarnation == node.incarnation).then_some(self.target)
+    }
+
     /// Returns a ref that leads to this address only. It keeps its name for the next reader.
     fn into_raw<A: Actor>(self, system: &System, named: Option<Named>) -> Option<RawRef<A>> {
         let node = NodeId {

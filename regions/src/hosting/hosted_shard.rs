@@ -38,6 +38,7 @@ impl HostedShard {
         actors: Option<Arc<dyn ShardFactory>>,
         system: &System,
     ) -> Self {
+        system.open_keys_by(Shard::open_ahead);
         let held = HeldActors::default();
         let spec = actors.as_ref().map(|_| Shard::spec(held.clone()));
         Self {

@@ -45,6 +45,8 @@ pub(crate) use name::{HostedName, NodeStores};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub(crate) use saved::{ShapedBytes, stored};
 pub use shapes::Shapes;
-pub(crate) use shard::{KEY_BYTES_MAX, KeyAddress, Opened, Refused, Shard, ShardFactory};
+pub(crate) use shard::{
+    KEY_BYTES_MAX, KeyAddress, OPEN_TIMEOUT, Opened, Refused, Shard, ShardFactory,
+};
 pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StoreRequest};

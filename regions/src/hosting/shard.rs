@@ -9,7 +9,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::SharedLog;
+use quorate::__private::{KeyAnswer, SharedLog};
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use quorate::{CallError, ExitReason, SaveError};
@@ -34,6 +34,9 @@ use super::store::Task;
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
 /// The time between two full lists of an agenda, in which a save in doubt may have appeared.
 pub(super) const RELIST_INTERVAL: Duration = Duration::from_mins(1);
+
+/// Time limit for one request to open a key. It includes the start of the actor.
+pub(crate) const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// An answer in the encoding of [`format::encode`].
 pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
@@ -105,6 +108,16 @@ impl From<SaveError> for Refused {
         match error {
             SaveError::InDoubt => Self::InDoubt,
             error => Self::NotSaved(error),
+        }
+    }
+}
+
+impl From<KeyAnswer> for Opened {
+    fn from(answer: KeyAnswer) -> Self {
+        match answer {
+            KeyAnswer::Running(actor, epoch) => Self::Running(KeyAddress { actor, epoch }),
+            KeyAnswer::Failed(why) => Self::Failed(why),
+            KeyAnswer::Later | KeyAnswer::Ended => Self::Moving,
         }
     }
 }
@@ -346,6 +359,20 @@ impl Shard {
 }
 
 impl Shard {
+    /// Answers a node whose calls have followed its request for a key.
+    pub(super) fn open_ahead(shard: ActorRef<Self>, key: String) -> Task<KeyAnswer> {
+        Box::pin(async move {
+            match shard.open(key).timeout(OPEN_TIMEOUT).await {
+                Ok(Opened::Running(KeyAddress { actor, epoch })) => {
+                    KeyAnswer::Running(actor, epoch)
+                }
+                Ok(Opened::Failed(why)) => KeyAnswer::Failed(why),
+                Err(CallError::Gone) => KeyAnswer::Ended,
+                Ok(Opened::Moving) | Err(_) => KeyAnswer::Later,
+            }
+        })
+    }
+
     fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
         if let Err(refused) = self.held.data().gate.admit(&key, caller) {
             return reply.send(refused.into());

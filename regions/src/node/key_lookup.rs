@@ -1,17 +1,19 @@
 //! Leads the ref of one key to its actor, by asking the key's shard.
+//!
+//! Calls to a holder in another region travel with that request. Within a region they wait for its
+//! answer, which costs little, and lets them outlast the loss of the holder.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::{is_in_actor, is_in_stopping_actor};
-use quorate::{Actor, ActorRef, CallError, ExitReason, Redirector, System};
+use quorate::__private::{EarlyCalls, is_in_actor, is_in_stopping_actor};
+use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
 use tokio::runtime::Handle;
 
-use crate::hosting::{KeyAddress, Opened, Shard};
+use crate::hosting::{KeyAddress, OPEN_TIMEOUT, Opened, Shard};
+use crate::id::{MemberName, RegionName};
 
-/// Time limit for one request to a shard. It includes the start of the actor.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause after a request to a shard that had no result.
 const OPEN_RETRY: Duration = Duration::from_millis(50);
 
@@ -65,7 +67,8 @@ struct KeyLookup {
 impl KeyLookup {
     async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
         loop {
-            if let Some(found) = self.ask().await {
+            let (opened, early_calls) = self.open(&redirector).await;
+            if let Some(found) = self.found(opened) {
                 self.is_for_actor.store(false, Ordering::SeqCst);
                 self.is_for_stopping.store(false, Ordering::SeqCst);
                 // Before the calls go on: one that is refused there begins the next lookup.
@@ -75,6 +78,7 @@ impl KeyLookup {
                     Err(reason) => redirector.fail(reason),
                 };
             }
+            drop(early_calls);
             tokio::time::sleep(OPEN_RETRY).await;
             self.is_running.store(false, Ordering::SeqCst);
             // A call that came before the line above has begun no lookup, so this one goes on.
@@ -84,9 +88,12 @@ impl KeyLookup {
         }
     }
 
-    /// Asks the shard once. `None` when it should be asked again.
-    async fn ask<A: Actor>(&self) -> Option<Result<(ActorRef<A>, u64), ExitReason>> {
-        let failed = match self.open().await {
+    /// Reads the answer of the shard. `None` when it should be asked again.
+    fn found<A: Actor>(
+        &self,
+        opened: Result<Opened, CallError>,
+    ) -> Option<Result<(ActorRef<A>, u64), ExitReason>> {
+        let failed = match opened {
             Ok(Opened::Running(KeyAddress { actor, epoch })) => {
                 let actor = actor.into_ref(&self.system);
                 let other = || ExitReason::error("the key's actor has another type on its node");
@@ -107,14 +114,33 @@ impl KeyLookup {
         Some(Err(ExitReason::error(failed)))
     }
 
-    async fn open(&self) -> Result<Opened, CallError> {
+    /// Asks the shard once.
+    async fn open<A: Actor>(
+        &self,
+        redirector: &Redirector<A>,
+    ) -> (Result<Opened, CallError>, Option<EarlyCalls<A>>) {
         let (shard, key) = (&self.shard, || self.key.clone());
-        let opened = shard.open(key()).timeout(OPEN_TIMEOUT).await?;
-        if !matches!(opened, Opened::Moving) || !self.is_for_actor.load(Ordering::SeqCst) {
-            return Ok(opened);
+        let is_far = |holder: &NodeId| region_of(holder) != region_of(self.system.node());
+        let ahead = redirector.open_key(shard, &self.key, is_far);
+        // Longer than the holder's own limit, whose answer says what became of the early calls.
+        let (opened, early_calls) = match tokio::time::timeout(2 * OPEN_TIMEOUT, ahead).await {
+            Ok(Some((answer, early_calls))) => (Ok(answer.into()), Some(early_calls)),
+            Ok(None) => (shard.open(key()).timeout(OPEN_TIMEOUT).await, None),
+            Err(_) => (Err(CallError::Timeout), None),
+        };
+        if !matches!(opened, Ok(Opened::Moving)) || !self.is_for_actor.load(Ordering::SeqCst) {
+            return (opened, early_calls);
         }
+        drop(early_calls);
         // A holder of an older release does not know this message, and is asked again later.
         let again = shard.open_for_actor(key(), self.is_for_stopping.load(Ordering::SeqCst));
-        Ok(again.timeout(OPEN_TIMEOUT).await.unwrap_or(Opened::Moving))
+        (
+            Ok(again.timeout(OPEN_TIMEOUT).await.unwrap_or(Opened::Moving)),
+            None,
+        )
     }
+}
+
+fn region_of(node: &NodeId) -> Option<RegionName> {
+    Some(node.name.parse::<MemberName>().ok()?.region)
 }

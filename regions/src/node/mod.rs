@@ -5,6 +5,7 @@
 //! - `events`: tells the program which nodes and regions come and go.
 //! - `keyed`: refs to actors that are found by a key; `supervisor` starts and stops actors anywhere
 //!   in the cluster, and `arguments` reads their saved arguments.
+//! - `key_lookup`: leads the ref of one key to its actor.
 //! - `known_keys`: remembers where the actors of keys run; `keyed_records` reads their states.
 //! - `in_cluster`: gives actors the refs that the cluster has.
 //! - `ref_names`: the names with which refs are sent and saved.

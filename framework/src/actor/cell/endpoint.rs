@@ -1,6 +1,7 @@
 //! The actor cell as other nodes reach it: decodes their requests and sends them to the actor.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
@@ -116,6 +117,10 @@ impl<A: Actor> Endpoint for ActorCell<A> {
 
     fn wire_name(&self) -> &'static str {
         A::NAME
+    }
+
+    fn idle_time(&self) -> Option<Duration> {
+        self.idle_times().stop
     }
 
     fn deliver(

@@ -14,7 +14,7 @@ use crate::actor::Actor;
 use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{
-    Answer, Encode, MessageHead, NodeLink, ReceivedReply, ReplySender, RequestId, SendError,
+    Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
 };
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request};
@@ -210,7 +210,8 @@ async fn repeat<A: Actor>(
         let failure = match located.map_err(|_| CallError::Timeout)? {
             Ok((at, version)) => {
                 attempt.age = earlier.saturating_add(began.elapsed());
-                let sent = timeout_at(deadline, send(&at, &attempt, deadline, follows)).await;
+                let sending = unless_moved(&to, send(&at, &attempt, deadline, follows));
+                let sent = timeout_at(deadline, sending).await;
                 let failure = match sent.map_err(|_| CallError::Timeout)?.and_then(unpack) {
                     Ok(reply) => return Ok(reply),
                     Err(failure) => failure,
@@ -220,6 +221,8 @@ async fn repeat<A: Actor>(
                 } else if matches!(&to.to, To::Redirected(it) if it.has_many_actors()) {
                     // Only this actor may have the key.
                     to = at;
+                } else if matches!(&to.to, To::Redirected(it) if it.has_failed()) {
+                    failed_starts += 1;
                 }
                 failure
             }
@@ -249,6 +252,21 @@ async fn repeat<A: Actor>(
         }
         tokio::time::sleep(wait).await;
         pause = PAUSE_MAX.min(2 * pause);
+    }
+}
+
+/// Gives an attempt up when its actor has a successor. The key makes it safe to ask that one.
+async fn unless_moved<A: Actor>(
+    to: &RawRef<A>,
+    sending: impl Future<Output = Result<ReceivedReply, Failure>>,
+) -> Result<ReceivedReply, Failure> {
+    match &to.to {
+        To::Redirected(target) if !target.has_many_actors() => tokio::select! {
+            biased;
+            sent = sending => sent,
+            () = target.moved_on() => Err(Failure::Lost(CallError::NodeDown)),
+        },
+        _ => sending.await,
     }
 }
 
@@ -333,7 +351,7 @@ async fn send<A: Actor>(
             head.target = remote.target;
             let link = &*remote.link;
             match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
-                Ok(id) => id.map(|id| SentAttempt(link, id)),
+                Ok(id) => id.map(|id| SentCall(link, id)),
                 Err(SendError::Full) => return Err(Failure::Refused(Refusal::Full)),
                 Err(SendError::Overloaded) => return Err(Failure::Lost(CallError::Overloaded)),
                 Err(SendError::Encode(error)) => return Err(not_encoded(error)),
@@ -361,15 +379,6 @@ pub(super) fn archived(
     let mut bytes = AlignedVec::new();
     write(&mut FrameBuf::new(&mut bytes, ARCHIVE_BYTES_MAX))?;
     Ok(bytes)
-}
-
-/// An attempt that waits in a session. Dropping it frees its place there.
-struct SentAttempt<'a>(&'a dyn NodeLink, RequestId);
-
-impl Drop for SentAttempt<'_> {
-    fn drop(&mut self) {
-        self.0.forget(self.1);
-    }
 }
 
 /// Stands for the session, when the caller is in the actor's process.

@@ -150,7 +150,7 @@ impl<A: Actor> HeldCasts<A> {
         send: SendCast<A>,
         token: FencingToken,
     ) -> CastResult<A> {
-        if let Some(at) = target.present_location().filter(|at| self.may_send_to(at)) {
+        if let Some(at) = target.settled_location().filter(|at| self.may_send_to(at)) {
             match send(&at, message, token) {
                 Err(CastError::Gone(back) | CastError::NodeDown(back)) => message = back,
                 sent => return sent,

@@ -110,6 +110,15 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
     fn is_up(&self) -> bool;
 }
 
+/// A call that waits in a session. Dropping it frees its place there.
+pub(crate) struct SentCall<'a>(pub(crate) &'a dyn NodeLink, pub(crate) RequestId);
+
+impl Drop for SentCall<'_> {
+    fn drop(&mut self) {
+        self.0.forget(self.1);
+    }
+}
+
 /// The answering half of a session. All reply ports of a session share one object, so a port costs
 /// no allocation.
 pub(crate) trait Answer: Send + Sync + 'static {
@@ -134,6 +143,9 @@ pub(crate) trait Endpoint: Any + Send + Sync {
 
     /// Returns the wire name of the actor's type. A lookup must ask for the same one.
     fn wire_name(&self) -> &'static str;
+
+    /// Returns the time without a message after which the actor ends.
+    fn idle_time(&self) -> Option<Duration>;
 
     /// Delivers a request. Compares id and shape, looks for room in the mailbox, and only then
     /// validates the body, once. `port` is `None` for a cast. With `room`, the mailbox is never

@@ -1,0 +1,201 @@
+//! Asks the owner of a key for its actor, and lets calls follow that request at once.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{oneshot, watch};
+
+use super::{ID, KeyAnswer, KeyReply, KeyRequest};
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::redirect::Redirector;
+use crate::actor::request::node_link::{
+    Encode, MessageHead, NodeLink, RemoteActor, ReplySender, RequestId, SendError, SentCall,
+    WaitForRoom,
+};
+use crate::actor::request::{CallError, Failure};
+use crate::header::monitor::{MonitorId, Watcher};
+use crate::id::{self, NodeId};
+use crate::lease::fencing::FencingToken;
+use crate::message::{Message, decode_reply, encode};
+
+/// The calls that have followed a request for a key. They get their answers when this is dropped,
+/// so set the location first: a caller that has a reply may monitor the actor at once.
+pub struct EarlyCalls<A: Actor> {
+    redirector: Redirector<A>,
+    version: u64,
+    idle: Option<Duration>,
+    /// The number by which the other node knows the actor.
+    target: watch::Sender<u64>,
+}
+
+impl<A: Actor> Drop for EarlyCalls<A> {
+    fn drop(&mut self) {
+        self.redirector.end_early(self.version, self.idle);
+    }
+}
+
+impl<A: Actor> fmt::Debug for EarlyCalls<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("EarlyCalls")
+    }
+}
+
+impl<A: Actor> Redirector<A> {
+    /// Asks the redirected ref `owner` for the actor of a key, and sends calls ahead meanwhile.
+    ///
+    /// Returns `None` if the owner must be asked by a message of its own: it is not on a node that
+    /// `is_far`, or that node has an earlier release.
+    #[doc(hidden)]
+    pub async fn open_key<O: Actor>(
+        &self,
+        owner: &ActorRef<O>,
+        key: &str,
+        is_far: impl Fn(&NodeId) -> bool,
+    ) -> Option<(KeyAnswer, EarlyCalls<A>)> {
+        let To::Redirected(owner) = &ActorRef::raw(owner).to else {
+            return None;
+        };
+        let mut outdated = 0;
+        loop {
+            let located = Arc::clone(owner).next_for_call(outdated).await;
+            let remote = match located.raw?.to {
+                To::Remote(remote) if is_far(remote.link.node()) => remote,
+                _ => return None,
+            };
+            let asked = tokio::select! {
+                biased;
+                asked = self.ask(&remote, located.epoch, key) => asked,
+                () = owner.moved_on() => Err(Unanswered::OwnerLost),
+            };
+            match asked {
+                Ok((KeyAnswer::Ended, _)) | Err(Unanswered::OwnerLost) => {
+                    outdated = located.version
+                }
+                asked => return asked.ok(),
+            }
+        }
+    }
+
+    async fn ask(
+        &self,
+        owner: &RemoteActor,
+        epoch: u64,
+        key: &str,
+    ) -> Result<(KeyAnswer, EarlyCalls<A>), Unanswered> {
+        let promised = id::random();
+        let head = MessageHead {
+            target: promised,
+            id: ID,
+            shape: KeyRequest::SHAPE,
+            token: FencingToken::NONE,
+            deadline: None,
+            trace: None,
+        };
+        let request = KeyRequest {
+            owner: owner.target,
+            key: key.to_owned(),
+        };
+        let (sender, reply) = oneshot::channel();
+        let _sent = match owner
+            .link
+            .send(head, &mut |buf| encode(&request, buf), Some(sender))
+        {
+            Ok(id) => id.map(|id| SentCall(&*owner.link, id)),
+            Err(SendError::Down | SendError::Gone) => return Err(Unanswered::OwnerLost),
+            Err(_) => return Err(Unanswered::Refused),
+        };
+        let target = watch::Sender::new(promised);
+        let link = Arc::new(EarlyLink {
+            session: Arc::clone(&owner.link),
+            target: target.subscribe(),
+        });
+        let at = RawRef::remote(RemoteActor {
+            link,
+            target: promised,
+            named: None,
+        });
+        let mut early = EarlyCalls {
+            redirector: self.clone(),
+            version: self.set_early(at, epoch),
+            idle: None,
+            target,
+        };
+        let (answer, idle) = match reply.await {
+            Ok(Ok((body, _))) => {
+                decode_reply::<KeyReply>(&body).map_err(|_| Unanswered::Refused)?
+            }
+            Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => {
+                return Err(Unanswered::OwnerLost);
+            }
+            Ok(Err(_)) => return Err(Unanswered::Refused),
+        };
+        if let KeyAnswer::Running(address, _) = &answer
+            && let Some(found) = address.number_on(owner.link.node())
+        {
+            early.target.send_replace(found);
+        }
+        early.idle = idle;
+        Ok((answer, early))
+    }
+}
+
+/// The reason why a request for a key has no answer.
+enum Unanswered {
+    OwnerLost,
+    Refused,
+}
+
+/// The session of early calls. It keeps their answers back until [`EarlyCalls`] is dropped.
+struct EarlyLink {
+    session: Arc<dyn NodeLink>,
+    target: watch::Receiver<u64>,
+}
+
+impl NodeLink for EarlyLink {
+    fn send(
+        &self,
+        mut head: MessageHead,
+        encode: Encode<'_>,
+        caller: Option<ReplySender>,
+    ) -> Result<Option<RequestId>, SendError> {
+        let (caller, mut target) = (caller.ok_or(SendError::Gone)?, self.target.clone());
+        // The probe of a call that waits for long comes when the promised number is forgotten.
+        head.target = *target.borrow();
+        let (sender, reply) = oneshot::channel();
+        let id = self.session.send(head, encode, Some(sender))?;
+        tokio::spawn(async move {
+            if let Ok(reply) = reply.await {
+                while target.changed().await.is_ok() {}
+                drop(caller.send(reply));
+            }
+        });
+        Ok(id)
+    }
+
+    fn wait_for_room(&self, target: u64) -> WaitForRoom {
+        self.session.wait_for_room(target)
+    }
+
+    fn forget(&self, id: RequestId) {
+        self.session.forget(id);
+    }
+
+    fn monitor(&self, target: u64, watcher: Watcher) {
+        self.session.monitor(target, watcher);
+    }
+
+    fn demonitor(&self, target: u64, id: MonitorId) {
+        self.session.demonitor(target, id);
+    }
+
+    fn node(&self) -> &NodeId {
+        self.session.node()
+    }
+
+    fn is_up(&self) -> bool {
+        self.session.is_up()
+    }
+}

@@ -1,0 +1,169 @@
+//! [`Promises`]: the numbers that a peer has chosen for actors that it has asked for by their keys,
+//! and the calls that wait for these actors.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Instant;
+
+use super::super::frame::RequestHead;
+use super::{KeyAnswer, KeyReply, KeyRequest, Opening};
+use crate::actor::request::Refusal;
+use crate::actor::request::node_link::{Answer, RequestId};
+use crate::actor::system::System;
+use crate::header::exit::ExitReason;
+use crate::lease::fencing::FencingToken;
+use crate::message::{Body, Message, decode_reply, encode};
+
+/// The most requests of one session that wait for an owner, and the most that are remembered after
+/// their answer, for calls that were on their way then.
+const PROMISES_MAX: usize = 8_192;
+/// The most bytes of the requests and calls that wait in one session.
+const WAITING_BYTES_MAX: usize = 16 << 20;
+
+/// The promised numbers of one session. Beyond its bounds it refuses with `Gone`, after which the
+/// caller waits for the actor's address, and sends its call again.
+#[derive(Default)]
+pub(crate) struct Promises {
+    open: BTreeMap<u64, Promise>,
+    waiting_bytes: usize,
+    /// The actor of each number that was answered, or the reason why there is none.
+    settled: BTreeMap<u64, Result<u64, Refusal>>,
+    oldest_settled: VecDeque<u64>,
+}
+
+struct Promise {
+    request: RequestHead,
+    calls: Vec<(RequestHead, Body, Instant)>,
+    bytes: usize,
+    /// Set when a call was refused, so that no later one overtakes it.
+    is_full: bool,
+}
+
+impl Promises {
+    /// Handles a request for a key. [`settle`](Self::settle) must follow with the answer.
+    pub(crate) fn begin(
+        &mut self,
+        system: &System,
+        head: &RequestHead,
+        body: &Body,
+    ) -> Result<Opening, Refusal> {
+        let is_valid = head.request > 0
+            && head.shape == KeyRequest::SHAPE
+            && !self.open.contains_key(&head.target);
+        let request = decode_reply::<KeyRequest>(body).ok().filter(|_| is_valid);
+        let KeyRequest { owner, key } = request.ok_or(Refusal::Malformed)?;
+        let bytes = cost(body);
+        let has_room =
+            self.open.len() < PROMISES_MAX && self.waiting_bytes + bytes <= WAITING_BYTES_MAX;
+        let opener = system.nodes().key_opener.get().filter(|_| has_room);
+        let opening = opener
+            .and_then(|open| open(system, owner, key))
+            .ok_or(Refusal::Gone)?;
+        self.waiting_bytes += bytes;
+        self.open.insert(
+            head.target,
+            Promise {
+                request: *head,
+                calls: Vec::new(),
+                bytes,
+                is_full: false,
+            },
+        );
+        Ok(opening)
+    }
+
+    /// Handles a request whose target is no actor. Returns the actor that the target stands for, or
+    /// `None` if the request waits here.
+    pub(crate) fn route(
+        &mut self,
+        now: Instant,
+        head: &RequestHead,
+        body: &Body,
+    ) -> Result<Option<u64>, Refusal> {
+        if head.request == 0 {
+            return Err(Refusal::Gone);
+        }
+        let Some(promise) = self.open.get_mut(&head.target) else {
+            return self
+                .settled
+                .get(&head.target)
+                .ok_or(Refusal::Gone)?
+                .clone()
+                .map(Some);
+        };
+        promise.is_full |= self.waiting_bytes + cost(body) > WAITING_BYTES_MAX;
+        if promise.is_full {
+            return Err(Refusal::Gone);
+        }
+        promise.bytes += cost(body);
+        self.waiting_bytes += cost(body);
+        // A copy, because the body would keep the whole receive buffer.
+        promise
+            .calls
+            .push((*head, Body::new(body.as_bytes().to_vec().into()), now));
+        Ok(None)
+    }
+
+    /// Sends the owner's answer to the peer. Returns the calls that have waited, which can be
+    /// [routed](Self::route) now.
+    pub(crate) fn settle(
+        &mut self,
+        now: Instant,
+        (system, peer): (&System, &dyn Answer),
+        promised: u64,
+        answer: KeyAnswer,
+    ) -> Vec<(RequestHead, Body)> {
+        let Some(promise) = self.open.remove(&promised) else {
+            return Vec::new();
+        };
+        self.waiting_bytes -= promise.bytes;
+        let found = match &answer {
+            KeyAnswer::Running(address, _) => address.number_on(system.node()).ok_or(Refusal::Gone),
+            KeyAnswer::Failed(why) => Err(Refusal::Exited(ExitReason::error(why))),
+            KeyAnswer::Later | KeyAnswer::Ended => Err(Refusal::Gone),
+        };
+        let idle = found
+            .as_ref()
+            .ok()
+            .and_then(|it| system.nodes().exported(*it)?.idle_time());
+        let reply: KeyReply = (answer, idle);
+        peer.reply(
+            RequestId(promise.request.request),
+            FencingToken::NONE,
+            &mut |buf| encode(&reply, buf),
+        );
+        if !promise.is_full {
+            self.remember(promised, found);
+        }
+        let calls = promise.calls.into_iter().map(|(mut head, body, arrived)| {
+            head.timeout = head.timeout.map(|it| it.saturating_sub(now - arrived));
+            (head, body)
+        });
+        calls.collect()
+    }
+
+    /// Returns all requests and calls that wait, for their refusal.
+    pub(crate) fn take_all(&mut self) -> Vec<RequestHead> {
+        let open = std::mem::take(self).open.into_values();
+        open.flat_map(|it| {
+            it.calls
+                .into_iter()
+                .map(|(head, ..)| head)
+                .chain([it.request])
+        })
+        .collect()
+    }
+
+    fn remember(&mut self, promised: u64, found: Result<u64, Refusal>) {
+        if self.oldest_settled.len() == PROMISES_MAX
+            && let Some(oldest) = self.oldest_settled.pop_front()
+        {
+            self.settled.remove(&oldest);
+        }
+        self.settled.insert(promised, found);
+        self.oldest_settled.push_back(promised);
+    }
+}
+
+fn cost(body: &Body) -> usize {
+    body.as_bytes().len() + size_of::<(RequestHead, Body, Instant)>()
+}
