@@ -9,6 +9,7 @@ use tokio::sync::oneshot;
 
 use super::code;
 use super::frame::NAME_BYTES_MAX;
+use super::refs::ActorAddress;
 #[cfg(doc)]
 use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
@@ -150,15 +151,7 @@ impl Peer {
         }
         match tokio::time::timeout(LOOKUP_TIMEOUT, found).await {
             Err(_) => Err(LookupError::Timeout),
-            Ok(Ok(Ok(target))) => {
-                let link = Arc::clone(&self.link) as Arc<dyn NodeLink>;
-                let raw = RawRef::remote(RemoteActor {
-                    link,
-                    target,
-                    named: None,
-                });
-                Ok(ActorRef::from_raw(raw))
-            }
+            Ok(Ok(Ok(target))) => Ok(self.actor(target)),
             Ok(Ok(Err(Some(outcome)))) => Err(match outcome.code {
                 code::lookup::OTHER_ACTOR => LookupError::OtherActor {
                     name: name.to_owned(),
@@ -203,6 +196,24 @@ impl Peer {
             Ok(reason) => reason.clone().unwrap_or(CloseReason::Disconnected),
             Err(_) => CloseReason::Disconnected,
         }
+    }
+}
+
+impl Peer {
+    /// Returns a ref over this session, if the address is one of this node. The type of the actor
+    /// is not checked.
+    #[doc(hidden)]
+    pub fn actor_at<A: Actor>(&self, address: &ActorAddress) -> Option<ActorRef<A>> {
+        Some(self.actor(address.number_on(self.node())?))
+    }
+
+    fn actor<A: Actor>(&self, target: u64) -> ActorRef<A> {
+        let link = Arc::clone(&self.link) as Arc<dyn NodeLink>;
+        ActorRef::from_raw(RawRef::remote(RemoteActor {
+            link,
+            target,
+            named: None,
+        }))
     }
 }
 

@@ -7,7 +7,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use quorate::remote::Peer;
+use quorate::remote::{ActorAddress, Peer};
 use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StoredState, System, Validity,
 };
@@ -85,8 +85,16 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     /// restart.
     fn expire_lease(&self);
     /// Leads calls from this node to the holder of `epoch`, at the other end of this session.
-    /// Returns false if the actor is not found there.
-    fn redirect(self: Arc<Self>, epoch: Epoch, peer: Arc<Peer>) -> Task<bool>;
+    /// Without its `address` the actor is looked up. Returns false if it is not found there.
+    fn redirect(
+        self: Arc<Self>,
+        epoch: Epoch,
+        peer: Arc<Peer>,
+        address: Option<ActorAddress>,
+    ) -> Task<bool>;
+
+    /// Returns the address of the instance on this node, if other nodes can call it.
+    fn address(&self) -> Option<ActorAddress>;
     /// Makes calls wait, because the holder is not known.
     fn clear_location(&self);
 }
@@ -265,9 +273,18 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         }
     }
 
-    fn redirect(self: Arc<Self>, epoch: Epoch, peer: Arc<Peer>) -> Task<bool> {
+    fn redirect(
+        self: Arc<Self>,
+        epoch: Epoch,
+        peer: Arc<Peer>,
+        address: Option<ActorAddress>,
+    ) -> Task<bool> {
         Box::pin(async move {
-            let Ok(actor) = peer.lookup(self.name).await else {
+            let found = match address.and_then(|it| peer.actor_at(&it)) {
+                Some(actor) => Ok(actor),
+                None => peer.lookup(self.name).await,
+            };
+            let Ok(actor) = found else {
                 return false;
             };
             self.redirector.set(&actor, epoch.0);
@@ -277,6 +294,14 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
                 .unwrap_or_else(PoisonError::into_inner) = Some(peer);
             true
         })
+    }
+
+    fn address(&self) -> Option<ActorAddress> {
+        ActorAddress::of(
+            &self
+                .local()
+                .filter(|it| A::WIRE.is_some() && !ActorRef::is_gone(it))?,
+        )
     }
 
     fn clear_location(&self) {

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate::remote::Peer;
+use quorate::remote::{ActorAddress, Peer};
 use quorate::{ActorRef, Lease, Name, StartError, System};
 use tokio::runtime::Handle;
 
@@ -171,8 +171,17 @@ impl SingletonHost for HostedShard {
         self.singleton.expire_lease();
     }
 
-    fn redirect(self: Arc<Self>, epoch: Epoch, peer: Arc<Peer>) -> Task<bool> {
-        Arc::clone(&self.singleton).redirect(epoch, peer)
+    fn redirect(
+        self: Arc<Self>,
+        epoch: Epoch,
+        peer: Arc<Peer>,
+        address: Option<ActorAddress>,
+    ) -> Task<bool> {
+        Arc::clone(&self.singleton).redirect(epoch, peer, address)
+    }
+
+    fn address(&self) -> Option<ActorAddress> {
+        self.singleton.address()
     }
 
     fn clear_location(&self) {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::id::{Ballot, RegionName, ResourceId};
+use crate::id::{Ballot, Epoch, RegionName, ResourceId};
 
 use super::message::Request;
 use super::op::GrantTerms;
@@ -79,6 +79,8 @@ pub(super) struct Attempt {
     /// The highest ballot that the attempt has heard of or used.
     pub(super) highest_ballot: Ballot,
     pub(super) ballot: Option<Ballot>,
+    /// The lease whose Release is on its way to the regions (L43).
+    pub(super) follows: Option<Epoch>,
     pub(super) asked: BTreeSet<RegionName>,
     pub(super) resend_at: Time,
     pub(super) ends_at: Time,

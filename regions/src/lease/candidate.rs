@@ -14,6 +14,8 @@
 //! 1. DeclaringScope asks all regions to record the name as regional.
 //! 2. When a majority has done so, LearningScope reports it to the singleton's own region.
 //!
+//! The successor of a lease that is being released begins at Accepting (L43).
+//!
 //! An attempt belongs to one configuration and uses one ballot. A refused attempt ends, and its
 //! epoch is never used. Every result goes to the [`Holder`](super::Holder), which keeps the lease
 //! that was won, releases the grants of a lost attempt, and remembers the ballots.
@@ -35,6 +37,9 @@ use super::validity::valid_until;
 
 /// The shortest back-off.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
+/// The shortest pause before a successor asks a region again that has not got the Release yet.
+const RELEASE_PAUSE: Duration = Duration::from_millis(5);
+
 /// How often a back-off is doubled at most.
 const DOUBLINGS_MAX: u32 = 6;
 
@@ -108,9 +113,25 @@ impl Candidate {
     ///
     /// Does nothing if an attempt is in progress.
     pub fn start(&mut self, now: Time, config: &RegionSet, used_ballot: Ballot, entropy: u64) {
+        self.start_after(now, config, used_ballot, entropy, None);
+    }
+
+    /// As [`start`](Self::start). If the attempt `follows` a lease of all regions that is being
+    /// released, it takes one round trip (L43).
+    pub fn start_after(
+        &mut self,
+        now: Time,
+        config: &RegionSet,
+        used_ballot: Ballot,
+        entropy: u64,
+        follows: Option<Epoch>,
+    ) {
         if self.attempt.is_some() {
             return;
         }
+        let follows = follows.filter(|_| self.resource.scope.region().is_none());
+        // A Release raises the promised ballot by one (L8).
+        let released = follows.map_or(used_ballot, |it| it.ballot().next());
         self.attempt = Some(Attempt {
             config: config.clone(),
             step: Step::Probing,
@@ -122,14 +143,15 @@ impl Candidate {
             newer_config: None,
             scope_conflicts: BTreeSet::new(),
             scope_chosen: self.resource.scope.kind() != Some(SingletonScope::Regional),
-            highest_ballot: used_ballot,
+            highest_ballot: used_ballot.max(released),
             ballot: None,
+            follows,
             asked: BTreeSet::new(),
             resend_at: now,
             ends_at: now,
             entropy,
         });
-        self.start_step(now, Step::Probing);
+        self.start_step(now, follows.map_or(Step::Probing, |_| Step::Accepting));
         self.decide(now);
     }
 
@@ -207,6 +229,13 @@ impl Candidate {
             (Step::Accepting, Reply::Outcome(Outcome::Accepted { saved, .. })) => {
                 attempt.agreed.insert(region.clone(), sent);
                 attempt.saved.insert(region.clone(), saved);
+            }
+            (_, Reply::Outcome(Outcome::Refused(Refusal::Held { epoch, .. })))
+                if Some(epoch) == attempt.follows =>
+            {
+                let pause = RELEASE_PAUSE.max(now.since(sent) / 8);
+                attempt.pending.insert(region.clone());
+                attempt.resend_at = attempt.resend_at.min(now.after(pause));
             }
             (_, Reply::Busy(live)) => attempt.waits.push(live.remaining),
             (_, Reply::Outcome(Outcome::Refused(Refusal::Recovering { remaining }))) => {

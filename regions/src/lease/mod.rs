@@ -43,6 +43,7 @@ mod change;
 mod change_decisions;
 mod clock;
 mod digest;
+mod distance;
 mod fence;
 mod holder;
 mod members_digest;
@@ -71,6 +72,7 @@ pub use change::{
 pub use change_decisions::ChangeDecision;
 pub use clock::{ClockDisagreement, ClockReadings, ClockRole, LeaseClock};
 pub use digest::GrantsDigest;
+pub(crate) use distance::Distance;
 pub use fence::{Fence, Fenced};
 pub use holder::{BeginError, Holder, HolderCommand};
 pub use members_digest::members_digest;

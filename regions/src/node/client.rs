@@ -282,7 +282,7 @@ async fn follow(connection: Arc<Connection>, host: Arc<dyn SingletonHost>, resou
             && reached.as_ref().is_none_or(|(known, _)| epoch > *known)
             && let Ok(session) = connection.nodes.sessions.get(&address, NODE_TIMEOUT).await
             && Arc::clone(&host)
-                .redirect(epoch, Arc::clone(&session))
+                .redirect(epoch, Arc::clone(&session), None)
                 .await
         {
             reached = Some((epoch, session));

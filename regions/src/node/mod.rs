@@ -15,6 +15,7 @@
 //!   disk, and `settings` reads its configuration.
 //! - `connections`: the settings of its sessions with other nodes; `options` has the settings
 //!   that no file has.
+//! - `warming`: opens the sessions that a move will need.
 //! - `identity`: the certificates of this node, and the check of the others' names.
 //! - `group`, `group_calls`, `group_leader`: the task that forms the region's Raft group and the
 //!   cluster. `recovery` is its part when disks went back in time, and `settling` when the set of
@@ -68,6 +69,7 @@ mod settling;
 mod stopping;
 mod supervisor;
 mod waiting;
+mod warming;
 
 pub use builder::ClusterBuilder;
 pub use client::Client;

@@ -38,6 +38,7 @@ use super::known_regions::follow_regions;
 use super::options::JoinOptions;
 use super::settings::{group_settings, timing};
 use super::settling::GroupChanges;
+use super::warming::Warming;
 
 /// Labels by which the node's one listener tells its three systems apart.
 pub(super) const STORE: &str = "store";
@@ -205,7 +206,12 @@ impl NodeRuntime {
             config.node.region.clone(),
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
-            RegionClients::new(known, voters(connections.sessions(store, STORE))),
+            [(); 2].map(|()| {
+                RegionClients::new(
+                    known.clone(),
+                    voters(connections.sessions(store.clone(), STORE)),
+                )
+            }),
         );
         let following = follow_regions(book, replica.clone(), records.clone());
         store_thread.handle().spawn(following);
@@ -272,14 +278,15 @@ impl NodeRuntime {
             endpoint,
         ));
         let regions = self.regions.regions();
-        let [state_clients, clients] = [(); 2].map(|()| {
+        let all_clients = [(); 3].map(|()| {
             let sessions = self.connections.sessions(self.lease.clone(), STORE);
             let (own, voter) = (self.own_node.clone(), self.voter.clone());
             let voters = RemoteActors::new(sessions, VOTER, own, voter);
             RegionClients::new(regions.clone(), Arc::new(voters))
         });
+        let [clients, state_clients, _] = all_clients.clone();
         if let Some(dead) = self.dead_process {
-            let release = release_dead(clients.clone(), known.clone(), self.process, dead);
+            let release = release_dead(clients, known.clone(), self.process, dead);
             // After a lease term they have expired.
             let release = tokio::time::timeout(timing.term, release);
             self.lease_thread.handle().spawn(release);
@@ -291,6 +298,20 @@ impl NodeRuntime {
         let is_witness = config.own_region().is_some_and(|region| region.witness);
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
+        if !singletons.is_empty() {
+            let has_shards = !self.names.is_empty();
+            let warming = Warming {
+                own: address.clone(),
+                user: tokio::runtime::Handle::current(),
+                actors: Arc::clone(&self.app_sessions),
+                managers: Arc::clone(&endpoints),
+                states: state_clients,
+                records: has_shards.then(|| (self.stores.regions.clients(), self.clock.clone())),
+            };
+            self.lease_thread
+                .handle()
+                .spawn(warming.run(sender.clone(), view.clone()));
+        }
         let sessions = Arc::clone(&self.app_sessions);
         let (app, starts) = (self.app.clone(), Arc::clone(&self.starts));
         let mut actors =
@@ -327,7 +348,7 @@ impl NodeRuntime {
         let driver = ManagerDriver::new(
             SingletonManager::new(now, own, known, random::u64()),
             actors,
-            NodeCalls::new(clients, state_clients, timeout, endpoints, sender.clone()),
+            NodeCalls::new(all_clients, timeout, endpoints, sender.clone()),
             Inspection::new(now, watches, timing, config.cluster.survive, was_member),
         );
         self.lease_thread.handle().spawn(driver.run(clock, events));

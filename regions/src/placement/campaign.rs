@@ -139,6 +139,39 @@ impl Campaign {
         }
     }
 
+    /// Tries at once for those resources of a dead process for which no other node is better.
+    pub(crate) fn follow_dead(&mut self, now: Time, dead: ProcessId, rank_delay: &impl RankDelay) {
+        self.deadline.take();
+        for (resource, watched) in &mut self.watched {
+            let grants = watched.results.iter().filter_map(|(.., it)| it.live);
+            let epoch = grants
+                .filter(|it| it.process == dead)
+                .map(|it| it.epoch)
+                .max();
+            if epoch.is_some()
+                && watched.last_holder == Some(dead)
+                && !watched.busy
+                && rank_delay
+                    .delay(resource, Some(dead))
+                    .is_some_and(|it| it.better == 0)
+            {
+                (watched.try_at, watched.better, watched.follows) = (Some(now), 0, epoch);
+            }
+        }
+    }
+
+    /// Lets the next attempt follow this lease directly, which its holder is releasing.
+    pub(crate) fn follow(&mut self, resource: &ResourceId, released: Epoch) {
+        if let Some(watched) = self.watched.get_mut(resource).filter(|it| !it.busy) {
+            watched.follows = Some(released);
+        }
+    }
+
+    /// Returns the lease that the attempt which begins now follows.
+    pub(crate) fn take_followed(&mut self, resource: &ResourceId) -> Option<Epoch> {
+        self.watched.get_mut(resource)?.follows.take()
+    }
+
     /// Handles the word of another node that it has won the resource. The regions confirm it later.
     pub(crate) fn announced(&mut self, now: Time, resource: &ResourceId) {
         self.announced_at = now;
@@ -148,7 +181,7 @@ impl Campaign {
         };
         self.deadline.take();
         (watched.free_since, watched.try_at, watched.probed_at) = (None, None, None);
-        (watched.closely_since, watched.last_holder) = (None, None);
+        (watched.closely_since, watched.last_holder, watched.follows) = (None, None, None);
         (watched.yields_until, watched.urgent) = (Time::default(), false);
         let wait = watched.probe_interval(now, (&self.timing, &self.pace), false);
         watched.probe_after(now, wait);

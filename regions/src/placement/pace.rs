@@ -15,6 +15,9 @@ pub(super) const ATTEMPTS_MIN: usize = 8;
 /// The largest window.
 const ATTEMPTS_MAX: usize = 1_024;
 
+/// The most attempts that distance alone allows: the shards of two names.
+const DISTANT_ATTEMPTS_MAX: usize = 128;
+
 /// The measured round trips, and the window of attempts.
 #[derive(Debug)]
 pub(super) struct Pace {
@@ -70,7 +73,17 @@ impl Pace {
 
     /// Returns how many more attempts may begin.
     pub(super) fn room(&self) -> usize {
-        self.window.saturating_sub(self.attempts)
+        self.window
+            .max(self.on_the_wire())
+            .saturating_sub(self.attempts)
+    }
+
+    /// Returns the attempts that the distance allows while answers wait in no queue. They are on
+    /// the wire for most of their time, so each further window would only cost round trips.
+    fn on_the_wire(&self) -> usize {
+        let is_calm = self.round_trip < (2 * self.shortest).min(self.attempt_timeout / 8);
+        let attempts = 2 * self.shortest.as_millis() as usize;
+        usize::from(is_calm) * attempts.min(DISTANT_ATTEMPTS_MAX)
     }
 
     pub(super) fn attempt_began(&mut self) {

@@ -43,6 +43,8 @@ pub(super) struct WatchedResource {
     pub(super) free_since: Option<Time>,
     /// When this node tries, if the resource stays free.
     pub(super) try_at: Option<Time>,
+    /// The lease that the next attempt follows directly, because it is being released (L43).
+    pub(super) follows: Option<Epoch>,
     /// The number of nodes that go first.
     pub(super) better: u32,
     /// Whether this node holds the resource or is trying to win it. Then it is not probed.

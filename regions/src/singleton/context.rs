@@ -103,7 +103,12 @@ impl ManagerContext {
         receipt: &Receipt,
         answers: Vec<Option<Answer>>,
     ) -> Vec<(Requester, Answer)> {
-        self.outbox.ended(receipt, answers)
+        let answers = self.outbox.ended(receipt, answers);
+        if let Some(sent_at) = receipt.timed_from().filter(|_| !answers.is_empty()) {
+            self.outbox
+                .answered(receipt.region(), self.now.since(sent_at));
+        }
+        answers
     }
 
     /// Counts a shard for the one line that all shards of its name share.

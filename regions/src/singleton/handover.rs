@@ -5,11 +5,12 @@
 //!   1 shuts the actor down, and waits for its end      |
 //!   2 Release ----------> all regions                  |
 //!     Notice::Released -> the other members            |
-//!   3 TakeOver, once a majority has released --------> | tries at once, starts the actor
+//!     Notice::Passed --------------------------------> | sends Accept (L43), starts the actor
+//!   3 TakeOver, once a majority has released --------> | tries in the usual way, if it must
 //!     <--------------------------------- the new epoch |
 //! ```
 //!
-//! The notice only affects which node tries first. If the target fails, the next node in rank wins
+//! The notices only affect which node tries first. If the target fails, the next node in rank wins
 //! the lease in the usual way ([L15](crate::docs::lease_protocol)).
 
 use std::collections::BTreeMap;
@@ -29,7 +30,7 @@ use super::surroundings::Surroundings;
 /// Time limit for the release of the lease, from the end of the actor.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The time for which the target tries for the lease without the delay of its rank.
-const FIRST_FOR: Duration = Duration::from_secs(3);
+pub(super) const FIRST_FOR: Duration = Duration::from_secs(3);
 /// The time for which the other nodes let the target try first.
 pub(super) const YIELD_FOR: Duration = Duration::from_secs(1);
 
@@ -117,6 +118,14 @@ impl Handover {
         let has_target = target.is_some();
         let notice = Notice::Released { cause, has_target };
         around.notify(cx, resource, epoch, &notice, target);
+        if let Some(to) = target.filter(|_| resource.scope.region().is_none()) {
+            cx.command(ManagerCommand::Notify(
+                to.clone(),
+                resource.clone(),
+                epoch,
+                Notice::Passed { cause },
+            ));
+        }
         Some(cause)
     }
 

@@ -11,6 +11,7 @@
 //! commands. It calls `handle_timeout` at `next_deadline` as well.
 
 mod moves;
+mod notices;
 
 use std::time::Duration;
 
@@ -26,7 +27,7 @@ use crate::report::{History, NewHolder, metrics};
 use super::answers::{Absences, Answers};
 use super::context::ManagerContext;
 use super::failback::Failbacks;
-use super::handover::{Handover, YIELD_FOR};
+use super::handover::Handover;
 use super::leases::Leases;
 use super::membership::OwnMembership;
 use super::message::{LeaseEvent, ManagerCommand, ManagerInput, Notice};
@@ -106,9 +107,7 @@ impl SingletonManager {
                     self.campaign.released(now, resource);
                 }
                 for process in dead {
-                    self.around.remove_dead(&mut self.cx, process);
-                    self.campaign.died(now, process);
-                    self.update_ranks();
+                    self.handle_death(process);
                 }
             }
             ManagerInput::RegionSet(known) => {
@@ -300,7 +299,7 @@ impl SingletonManager {
 
     fn ranks_changed(&mut self) {
         let (cx, around) = (&self.cx, &self.around);
-        self.moving.ranks_changed(cx);
+        self.moving.ranks_changed(cx, around);
         self.campaign.reconsider(cx.now(), &around.rank_delay(cx));
     }
 
@@ -454,36 +453,6 @@ impl SingletonManager {
         let handover = &mut self.handover;
         if let Some(cause) = handover.releasing(cx, around, campaign, resource, epoch, has_failed) {
             self.note_release(resource, epoch, cause);
-        }
-    }
-
-    fn handle_notice(&mut self, resource: &ResourceId, epoch: Epoch, notice: Notice) {
-        let (cx, around, campaign) = (&mut self.cx, &self.around, &mut self.campaign);
-        match notice {
-            _ if around.singleton(resource).is_none() => {}
-            Notice::Started { at, node, cause } => {
-                if self.history.holder(resource).is_none_or(|it| it.0 < epoch) {
-                    campaign.announced(cx.now(), resource);
-                    if let Some(winner) = around.process_of(&node) {
-                        campaign.came_back(cx.now(), winner, &around.rank_delay(cx));
-                    }
-                }
-                let holder = NewHolder {
-                    epoch,
-                    node,
-                    process: None,
-                    cause: Some(cause),
-                };
-                self.history.record(cx.now(), resource, holder);
-                self.refs
-                    .redirect(cx, around, &self.leases, resource, (epoch, at));
-            }
-            Notice::Released { cause, has_target } => {
-                if has_target {
-                    campaign.yield_to_others(cx.now(), resource, YIELD_FOR);
-                }
-                self.note_release(resource, epoch, cause);
-            }
         }
     }
 }

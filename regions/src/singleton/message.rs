@@ -87,6 +87,8 @@ pub enum Notice {
     },
     /// The holder releases the lease. If it `has_target`, the receiver lets that node try first.
     Released { cause: MoveCause, has_target: bool },
+    /// The holder releases the lease for the receiver, which need not wait for the `TakeOver`.
+    Passed { cause: MoveCause },
 }
 
 /// A command to the driver, which must begin the commands in their order.

@@ -47,6 +47,8 @@ pub(super) struct Moving {
     last_search: SearchId,
     /// The earliest time for another attempt to spread a shard.
     spread_at: BTreeMap<ResourceId, Time>,
+    /// The earliest time to spread any shard.
+    spread_from: Time,
     /// The shards for which no other node is better, as long as the same nodes are ranked.
     best_here: BTreeSet<ResourceId>,
     /// The shards that have given a move up.
@@ -187,6 +189,9 @@ impl Moving {
         handover: &Handover,
     ) {
         let (now, mut due) = (cx.now(), Vec::new());
+        if now < self.spread_from {
+            return;
+        }
         for (shard, lease) in leases.all() {
             if !self.best_here.contains(shard) && lease.is_running() && around.is_shard(shard) {
                 due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
@@ -228,8 +233,10 @@ impl Moving {
         self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
     }
 
-    /// Lets all shards look for a better node again (M9).
-    pub(super) fn ranks_changed(&mut self, cx: &ManagerContext) {
+    /// Lets all shards look for a better node again (M9). A new node gets none before all
+    /// others have heard of it, which takes a renew interval, and have connected to it.
+    pub(super) fn ranks_changed(&mut self, cx: &ManagerContext, around: &Surroundings) {
+        self.spread_from = cx.now().after(around.timing().renew_interval() * 3 / 2);
         if !cx.has(Mutation::KeepsOldRanks) {
             self.best_here.clear();
         }

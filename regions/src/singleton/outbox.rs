@@ -5,7 +5,7 @@
 //! the load that this node puts on a region has a bound, however late the region answers:
 //!
 //! - Requests of one kind to one region share messages. At most [`SMALL_UNDER_WAY_MAX`] messages of
-//!   a kind are under way; other requests gather for the next one.
+//!   a kind are under way, beside those on the wire; other requests gather for the next one.
 //! - One request of a kind waits for each resource: a newer one takes its place.
 //! - A request that repeats one under way waits for that message, and is dropped with its answer.
 //! - A probe joins one that still waits. So however often this node wants to look at its shards, it
@@ -16,9 +16,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::id::{Epoch, RegionName, ResourceId};
-use crate::lease::{Answer, OPS_MAX, PROBED_MAX, Request, RequestKind, Time};
+use crate::lease::{Answer, Distance, OPS_MAX, PROBED_MAX, Request, RequestKind, Time};
 
 /// The most bytes of a state that shares a message with others.
 const SMALL_STATE_BYTES: usize = 4_096;
@@ -28,10 +29,14 @@ const SMALL_UNDER_WAY_MAX: usize = 2;
 /// The most messages with one large state that are under way to one region.
 const LARGE_UNDER_WAY_MAX: usize = 16;
 
+/// The limits of the lanes with the probes of the campaign.
+const PROBE_LIMITS: (usize, usize) = (1, SMALL_UNDER_WAY_MAX);
+
 /// All requests to the regions that have no answer yet.
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     lanes: Vec<Lane>,
+    distances: BTreeMap<RegionName, Distance>,
     /// Counts the requests.
     added: u64,
 }
@@ -56,6 +61,8 @@ pub struct RegionCall {
     pub requests: Arc<[Request]>,
     /// Whether they are about saved states.
     pub is_state: bool,
+    /// Whether the request or its answer may have a large state.
+    pub is_large: bool,
     pub receipt: Receipt,
 }
 
@@ -145,11 +152,25 @@ impl Outbox {
     pub(super) fn take_messages(&mut self, now: Time) -> Vec<RegionCall> {
         let mut messages = Vec::new();
         for (index, lane) in self.lanes.iter_mut().enumerate() {
-            while let Some(message) = lane.take_message(now, index) {
+            // Probes are repeated as fast as they are answered, so they get no wider window.
+            let distance = self
+                .distances
+                .get(&lane.region)
+                .filter(|_| lane.limits != PROBE_LIMITS);
+            let on_the_wire = distance.map_or(0, Distance::on_the_wire);
+            while let Some(message) = lane.take_message(now, index, on_the_wire) {
                 messages.push(message);
             }
         }
         messages
+    }
+
+    /// Notes how long a region took for an answer.
+    pub(super) fn answered(&mut self, region: &RegionName, took: Duration) {
+        self.distances
+            .entry(region.clone())
+            .or_default()
+            .answered(took);
     }
 
     /// Handles the end of a message. Returns each of its answers with the part that has asked.
@@ -184,7 +205,7 @@ impl Outbox {
 
     fn lane(&mut self, region: RegionName, requester: &Requester, kind: &RequestKind) -> &mut Lane {
         let limits = match (requester, kind) {
-            (Requester::Campaign(_), _) => (1, SMALL_UNDER_WAY_MAX),
+            (Requester::Campaign(_), _) => PROBE_LIMITS,
             // The size of its answer is not known.
             (_, RequestKind::Load(_)) => (1, LARGE_UNDER_WAY_MAX),
             (
@@ -237,9 +258,9 @@ impl Lane {
         self.waiting.insert(Subject::Probe(number), probe);
     }
 
-    fn take_message(&mut self, now: Time, lane: usize) -> Option<RegionCall> {
+    fn take_message(&mut self, now: Time, lane: usize, on_the_wire: usize) -> Option<RegionCall> {
         let (requests_max, under_way_max) = self.limits;
-        if self.waiting.is_empty() || self.under_way.len() >= under_way_max {
+        if self.waiting.is_empty() || self.under_way.len() >= under_way_max + on_the_wire {
             return None;
         }
         let is_repeated = |subject, request| {
@@ -267,6 +288,7 @@ impl Lane {
         let message = RegionCall {
             requests: requests.into(),
             is_state: matches!(from, Requester::Saver(_)),
+            is_large: under_way_max == LARGE_UNDER_WAY_MAX,
             receipt: Receipt {
                 region: self.region.clone(),
                 timed_from: is_timed.then_some(now),

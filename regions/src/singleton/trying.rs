@@ -189,9 +189,11 @@ impl Trying {
         let Some(candidate) = self.candidates.get_mut(resource) else {
             return;
         };
-        let now = cx.now();
+        let (now, follows) = (cx.now(), campaign.take_followed(resource));
         let wait = match cx.holder_mut().begin_attempt(now, resource) {
-            Ok(used) => return candidate.start(now, cx.region_set(), used, cx.random()),
+            Ok(used) => {
+                return candidate.start_after(now, cx.region_set(), used, cx.random(), follows);
+            }
             Err(BeginError::CoolingDown(until)) => until.since(now),
             // The resource is still held, or an attempt is under way. Both end by themselves.
             Err(_) => around.timing().retry_interval(),

@@ -72,7 +72,7 @@ impl<A: Actor> Redirector<A> {
             };
             match asked {
                 Ok((KeyAnswer::Ended, _)) | Err(Unanswered::OwnerLost) => {
-                    outdated = located.version
+                    outdated = located.version;
                 }
                 asked => return asked.ok(),
             }

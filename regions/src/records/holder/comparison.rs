@@ -157,6 +157,7 @@ impl ShardHolder {
                 }
             }
         }
+        self.restart_near_loads(now);
         self.ask(round, false);
         if !self.rounds[&round].is_waiting() {
             self.end_open(now, round);

@@ -294,7 +294,7 @@ impl ShardHolder {
             KeyStage::Saving(old)
                 if has_room && entry.waiters.iter().any(|it| it.saved_in.is_some()) =>
             {
-                entry.earlier.push(old)
+                entry.earlier.push(old);
             }
             KeyStage::Loading(old) | KeyStage::Saving(old) | KeyStage::Spreading(old) => {
                 self.rounds.remove(&old);

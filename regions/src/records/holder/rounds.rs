@@ -124,7 +124,7 @@ impl ShardHolder {
         };
         match &purpose {
             RoundPurpose::Save(key) if self.is_earlier_save(key, round) => {
-                self.drop_earlier_saves(key, round)
+                self.drop_earlier_saves(key, round);
             }
             RoundPurpose::Load(key) | RoundPurpose::Save(key) => {
                 let round = self.begin_round(now, purpose.clone(), op);
@@ -171,6 +171,24 @@ impl ShardHolder {
             Some(reply) => RoundSlot::Answered(reply),
         };
         true
+    }
+
+    /// Begins those loads again of which the near region has become a source. Otherwise the first
+    /// loads after a move would wait for a far region.
+    pub(super) fn restart_near_loads(&mut self, now: Time) {
+        let Some(near) = self.regions.iter().position(|it| it.name == self.near) else {
+            return;
+        };
+        let gains = |round: &Round| match &round.purpose {
+            RoundPurpose::Load(key) => {
+                self.regions[near].sources.has(bucket_of(key)) && !self.is_source(round, near, key)
+            }
+            _ => false,
+        };
+        let loads = self.rounds.iter().filter(|(_, round)| gains(round));
+        for round in loads.map(|(number, _)| *number).collect::<Vec<_>>() {
+            self.restart_round(now, round);
+        }
     }
 
     /// Sends the reads that have waited for a region to open.

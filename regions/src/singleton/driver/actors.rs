@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::remote::ActorAddress;
 use quorate::{Lease, System};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -47,6 +48,8 @@ struct Hosted {
     lease: Option<(Lease, Arc<ValidityCell>)>,
     /// The task that redirects the ref and then watches the session. Dropping it aborts the task.
     redirect: Option<JoinSet<()>>,
+    /// The actor that the holder of this epoch has named, until a redirection has tried it.
+    addressed: Option<(Epoch, ActorAddress)>,
 }
 
 /// Sends the events of one lease to the manager.
@@ -97,6 +100,7 @@ impl HostedActors {
             host,
             lease: None,
             redirect: None,
+            addressed: None,
         };
         self.singletons.insert(resource.clone(), hosted);
         (resource, facts)
@@ -166,7 +170,8 @@ impl HostedActors {
             }
             HostCommand::Redirect(epoch, at) => {
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
-                let task = redirect(host, Arc::clone(&self.sessions), at, reporter);
+                let actor = hosted.addressed.take_if(|it| it.0 == epoch).map(|it| it.1);
+                let task = redirect(host, Arc::clone(&self.sessions), at, actor, reporter);
                 hosted
                     .redirect
                     .insert(JoinSet::new())
@@ -174,6 +179,22 @@ impl HostedActors {
             }
             HostCommand::CancelRedirect => hosted.redirect = None,
             HostCommand::ClearRef => host.clear_location(),
+        }
+    }
+
+    /// Returns the address of the instance that this node has started last.
+    pub(super) fn address(&self, resource: &ResourceId) -> Option<ActorAddress> {
+        self.singletons.get(resource)?.host.address()
+    }
+
+    pub(super) fn note_address(
+        &mut self,
+        resource: &ResourceId,
+        epoch: Epoch,
+        actor: ActorAddress,
+    ) {
+        if let Some(hosted) = self.singletons.get_mut(resource) {
+            hosted.addressed = Some((epoch, actor));
         }
     }
 
@@ -265,11 +286,12 @@ async fn redirect(
     host: Arc<dyn SingletonHost>,
     sessions: Arc<Sessions>,
     at: HostPort,
+    actor: Option<ActorAddress>,
     reporter: Reporter,
 ) {
     let redirected = |is_reached| reporter.send(LeaseEvent::Redirected { is_reached });
     if let Ok(peer) = sessions.get(&at, REDIRECT_TIMEOUT).await
-        && host.redirect(reporter.2, Arc::clone(&peer)).await
+        && host.redirect(reporter.2, Arc::clone(&peer), actor).await
     {
         redirected(true).await;
         peer.closed().await;

@@ -4,7 +4,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use futures_util::future::{OptionFuture, join};
 use quorate::CallError;
+use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
 
 use crate::config::HostPort;
@@ -34,8 +36,10 @@ type Endpoints = Arc<RemoteActors<ManagerEndpoint>>;
 
 pub(crate) struct NodeCalls {
     clients: Clients,
-    /// Saved states have connections of their own, so that large ones delay no renewal.
+    /// Saved states have connections of their own, so that they delay no renewal.
     state_clients: Clients,
+    /// Large states have others again, so that they delay no small one.
+    large_clients: Clients,
     /// Time limit for one call of a region.
     timeout: Duration,
     endpoints: Endpoints,
@@ -50,8 +54,7 @@ pub(super) struct Searcher {
 
 impl NodeCalls {
     pub(crate) fn new(
-        clients: Clients,
-        state_clients: Clients,
+        [clients, state_clients, large_clients]: [Clients; 3],
         timeout: Duration,
         endpoints: Endpoints,
         manager: mpsc::Sender<Event>,
@@ -59,6 +62,7 @@ impl NodeCalls {
         Self {
             clients,
             state_clients,
+            large_clients,
             timeout,
             endpoints,
             manager,
@@ -75,7 +79,9 @@ impl NodeCalls {
 
     /// Calls a region. If a request has no answer in time, its state machine makes it again.
     pub(super) fn call_region(&self, call: RegionCall) {
-        let clients = if call.is_state {
+        let clients = if call.is_large {
+            &self.large_clients
+        } else if call.is_state {
             &self.state_clients
         } else {
             &self.clients
@@ -96,19 +102,36 @@ impl NodeCalls {
         });
     }
 
-    pub(super) fn notify(&self, to: HostPort, resource: &ResourceId, epoch: Epoch, notice: Notice) {
+    /// Sends a notice. `actor` is the instance that runs on this node, if there is one.
+    pub(super) fn notify(
+        &self,
+        to: HostPort,
+        resource: &ResourceId,
+        epoch: Epoch,
+        notice: Notice,
+        actor: Option<ActorAddress>,
+    ) {
         let (endpoints, name) = (Arc::clone(&self.endpoints), resource.to_string());
         tokio::spawn(async move {
             let Ok(endpoint) = endpoints.get(&to, NOTIFY_TIMEOUT).await else {
                 return;
             };
-            let (Notice::Started { cause, .. } | Notice::Released { cause, .. }) = notice;
+            let (Notice::Started { cause, .. }
+            | Notice::Released { cause, .. }
+            | Notice::Passed { cause }) = notice;
             let cause = cause.label().to_owned();
+            // Messages that an earlier release lacks are calls, whose refusal is not logged.
             match notice {
                 Notice::Started { at, node, .. } => {
                     let (at, node) = (at.to_string(), node.to_string());
-                    drop(endpoint.located(name, epoch.0, at, node, cause).cast());
+                    let address =
+                        actor.map(|it| endpoint.addressed(name.clone(), epoch.0, it).into_future());
+                    // The first poll sends the address ahead of the notice.
+                    let notice =
+                        async { drop(endpoint.located(name, epoch.0, at, node, cause).cast()) };
+                    drop(join(OptionFuture::from(address), notice).await);
                 }
+                Notice::Passed { .. } => drop(endpoint.passed(name, epoch.0, cause).await),
                 Notice::Released {
                     has_target: true, ..
                 } => drop(endpoint.yield_to_others(name, epoch.0, cause).cast()),

@@ -5,6 +5,7 @@
 //! singleton of the same short name.
 
 use quorate::prelude::*;
+use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
 
 use crate::config::HostPort;
@@ -170,6 +171,24 @@ impl ManagerEndpoint {
             done,
         };
         self.forward(hand_off, reply).await;
+    }
+
+    /// Names the actor of the notice `located` that follows, which spares this node a lookup.
+    pub(crate) async fn addressed(&mut self, resource: String, epoch: u64, actor: ActorAddress) {
+        if let Ok(resource) = resource.parse() {
+            drop(
+                self.manager
+                    .send(Event::Addressed(resource, Epoch(epoch), actor))
+                    .await,
+            );
+        }
+    }
+
+    /// Reports that the holder releases the lease of this epoch for this node. `cause` is the label
+    /// of a [`MoveCause`].
+    pub(crate) async fn passed(&mut self, resource: String, epoch: u64, cause: String) {
+        let cause = MoveCause::from_label(&cause);
+        self.pass(&resource, epoch, Notice::Passed { cause }).await;
     }
 
     async fn pass(&self, resource: &str, epoch: u64, notice: Notice) {

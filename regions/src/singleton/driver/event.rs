@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate::remote::ActorAddress;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::hosting::Shapes;
@@ -15,6 +16,8 @@ pub(crate) const EVENTS_MAX: usize = 4_096;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
 pub(crate) enum Event {
     Input(ManagerInput),
+    /// A holder has named the actor of its lease.
+    Addressed(ResourceId, Epoch, ActorAddress),
     /// Asks for the shapes that this node reads, if it can take the singleton now.
     Ability(ResourceId, oneshot::Sender<Option<Shapes>>),
     /// Asks for the names that this node can run and no other live node can.

@@ -84,7 +84,7 @@ impl ManagerDriver {
                 ManagerCommand::Call(call) => calls.call_region(call),
                 ManagerCommand::Host(of, command) => actors.run(now, readings, of, command),
                 ManagerCommand::Notify(to, of, epoch, notice) => {
-                    calls.notify(to, &of, epoch, notice);
+                    calls.notify(to, &of, epoch, notice, actors.address(&of));
                 }
                 ManagerCommand::Search(id, search) => calls.search(id, actors.with_shapes(search)),
                 ManagerCommand::TakeOver(to, of, after, cause) => {
@@ -127,6 +127,7 @@ impl ManagerDriver {
         let manager = &mut self.manager;
         match event {
             Event::Input(input) => manager.handle(now, input),
+            Event::Addressed(of, epoch, actor) => self.actors.note_address(&of, epoch, actor),
             Event::Ability(resource, done) => drop(done.send(manager.ability(&resource))),
             Event::Names(done) => drop(done.send(manager.answers(now).names())),
             Event::Moves(name, done) => {

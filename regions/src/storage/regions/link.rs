@@ -9,11 +9,12 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::id::RegionName;
-use crate::lease::{Binding, OPS_MAX, Refusal, RegionSet, STATE_BYTES_MAX};
+use crate::lease::{Binding, Distance, OPS_MAX, Refusal, RegionSet, STATE_BYTES_MAX};
 use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use crate::rpc::RegionClients;
 
-/// The most requests of one kind that are under way. Fewer make larger batches, and longer waits.
+/// The most requests of one kind that are under way, beside those on the wire. Fewer make larger
+/// batches, and longer waits.
 const REQUESTS_MAX: usize = 4;
 /// The most bytes of operations of one kind that wait. Further ones fail at once.
 const WAITING_BYTES_MAX: usize = 64 << 20;
@@ -39,6 +40,9 @@ struct Queue {
     waiting: VecDeque<Waiting>,
     bytes: usize,
     senders: usize,
+    distance: Distance,
+    /// The time of the last request.
+    sent_at: Option<Instant>,
 }
 
 struct Waiting {
@@ -87,13 +91,29 @@ impl RegionLink {
         queue.bytes += waiting.op.size();
         queue.waiting.push_back(waiting);
         // A sender that has not begun yet takes this operation too.
-        if queue.senders < REQUESTS_MAX && (queue.waiting.len() == 1 || queue.senders == 0) {
-            queue.senders += 1;
-            self.runtime.spawn(Arc::clone(self).send_all(is_write));
+        if queue.waiting.len() == 1 || queue.senders == 0 {
+            self.add_sender(&mut queue, is_write);
         }
     }
 
-    async fn send_all(self: Arc<Self>, is_write: bool) {
+    fn add_sender(self: &Arc<Self>, queue: &mut Queue, is_write: bool) {
+        if queue.senders < REQUESTS_MAX + queue.distance.on_the_wire() {
+            let is_spaced = queue.senders >= REQUESTS_MAX;
+            let not_before = queue
+                .sent_at
+                .filter(|_| is_spaced)
+                .map(|at| at + Distance::SPACING);
+            queue.senders += 1;
+            self.runtime
+                .spawn(Arc::clone(self).send_all(is_write, not_before));
+        }
+    }
+
+    async fn send_all(self: Arc<Self>, is_write: bool, not_before: Option<Instant>) {
+        // Otherwise a burst would use up all requests, and its rest would wait for a round trip.
+        if let Some(at) = not_before.filter(|at| *at > Instant::now()) {
+            tokio::time::sleep_until(at).await;
+        }
         while let Some(batch) = self.next_batch(is_write) {
             let now = Instant::now();
             let (late, batch): (Vec<_>, Vec<_>) =
@@ -108,6 +128,9 @@ impl RegionLink {
                     Some(client) => client.records(&request, self.timeout).await.ok(),
                     None => None,
                 };
+                if answer.is_some() {
+                    self.queue(is_write).distance.answered(now.elapsed());
+                }
                 self.pass_on(batch, answer);
             }
         }
@@ -129,9 +152,9 @@ impl RegionLink {
             batch.push(next);
         }
         queue.bytes -= bytes;
-        if queue.senders < REQUESTS_MAX && !queue.waiting.is_empty() {
-            queue.senders += 1;
-            self.runtime.spawn(Arc::clone(self).send_all(is_write));
+        queue.sent_at = Some(Instant::now());
+        if !queue.waiting.is_empty() {
+            self.add_sender(&mut queue, is_write);
         }
         Some(batch)
     }

@@ -25,6 +25,9 @@ use super::shard::RegionsShard;
 /// The pause between two questions to regions that do not write format 2 yet.
 const READY_PAUSE: Duration = Duration::from_millis(500);
 
+/// Operations above this size have links and sessions of their own, so that they delay no others.
+const SMALL_BYTES_MAX: usize = 16 << 10;
+
 /// The records in the regions. Clones share their links.
 #[derive(Clone)]
 pub(crate) struct RegionsStore(Arc<Shared>);
@@ -35,9 +38,10 @@ struct Shared {
     clock: HostClock,
     runtime: Handle,
     config: watch::Sender<Option<RegionSet>>,
-    clients: Arc<RegionClients>,
-    /// A link to each region that has ever voted.
-    links: Mutex<BTreeMap<RegionName, Arc<RegionLink>>>,
+    /// The clients for small operations, then those for large ones.
+    clients: [Arc<RegionClients>; 2],
+    /// The links to each region that has ever voted, by whether they carry large operations.
+    links: Mutex<BTreeMap<(RegionName, bool), Arc<RegionLink>>>,
     /// Set when the regions keep records: for regional names, then for global ones.
     ready: [OnceCell<()>; 2],
 }
@@ -48,7 +52,7 @@ impl RegionsStore {
         own: RegionName,
         timing: Timing,
         clock: HostClock,
-        clients: Arc<RegionClients>,
+        clients: [Arc<RegionClients>; 2],
     ) -> Self {
         Self(Arc::new(Shared {
             own,
@@ -60,6 +64,11 @@ impl RegionsStore {
             links: Mutex::default(),
             ready: Default::default(),
         }))
+    }
+
+    /// Returns the clients that the first operations of a shard use.
+    pub(crate) fn clients(&self) -> Arc<RegionClients> {
+        Arc::clone(&self.0.clients[0])
     }
 
     /// Notes a common configuration. The regions name later ones in their answers.
@@ -151,14 +160,18 @@ impl RegionsStore {
         op: RecordOp,
         on_answer: impl FnOnce(Option<OpAnswer>) + Send + 'static,
     ) {
-        self.link(region).send(binding, op, Box::new(on_answer));
+        self.link(region, op.size() > SMALL_BYTES_MAX)
+            .send(binding, op, Box::new(on_answer));
     }
 
-    fn link(&self, region: &RegionName) -> Arc<RegionLink> {
+    fn link(&self, region: &RegionName, is_large: bool) -> Arc<RegionLink> {
         let shared = &*self.0;
         let mut links = shared.links.lock().unwrap_or_else(PoisonError::into_inner);
-        let link = links.entry(region.clone()).or_insert_with(|| {
-            let (runtime, clients) = (shared.runtime.clone(), Arc::clone(&shared.clients));
+        let link = links.entry((region.clone(), is_large)).or_insert_with(|| {
+            let (runtime, clients) = (
+                shared.runtime.clone(),
+                Arc::clone(&shared.clients[usize::from(is_large)]),
+            );
             let (term, config) = (shared.timing.term, shared.config.clone());
             Arc::new(RegionLink::new(
                 runtime,

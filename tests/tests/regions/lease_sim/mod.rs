@@ -150,6 +150,11 @@ fn a_start_before_the_state_is_saved_breaks_i13() {
 }
 
 #[test]
+fn an_answer_that_counts_for_later_saves_breaks_i13() {
+    assert_eq!(broken_by(Mutation::ConfirmsLaterSaves), Some("I13"));
+}
+
+#[test]
 fn versions_that_are_used_again_break_i15() {
     assert_eq!(broken_by(Mutation::RepeatsVersions), Some("I15"));
 }

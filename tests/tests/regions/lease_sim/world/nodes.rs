@@ -101,6 +101,13 @@ impl World {
     ) -> Step {
         let (now, entropy) = (self.nodes[node].clock.shows(self.now), self.dice.any());
         let paused = self.nodes[node].paused;
+        let promised = self.regions[(entropy >> 8) as usize % self.regions.len()]
+            .truth
+            .promised(resource);
+        let hint = promised
+            .0
+            .checked_sub((entropy >> 16) % 5)
+            .map(quorate_regions::id::Epoch);
         let Some(running) = self.running(node).filter(|running| running.id == process) else {
             return Ok(());
         };
@@ -110,7 +117,9 @@ impl World {
             running.holder.begin_attempt(now, resource).ok()
         };
         if let Some((used, candidate)) = begun.zip(running.candidates.get_mut(resource)) {
-            candidate.start(now, running.holder.config(), used, entropy);
+            // Some attempts skip their Prepare, on a hint that may be outdated or wrong (L43).
+            let follows = hint.filter(|_| entropy.is_multiple_of(4));
+            candidate.start_after(now, running.holder.config(), used, entropy, follows);
             self.drive(node)
         } else {
             let resource = resource.clone();

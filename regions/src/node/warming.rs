@@ -1,0 +1,105 @@
+//! Opens the sessions that a move needs before there is one, whenever the members change.
+//!
+//! A new session costs three round trips or more. A move uses several, one after the other, while
+//! its callers wait. Failures here are ignored, because each session also opens on first use.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinSet;
+
+use crate::config::HostPort;
+use crate::report::{ClusterView, MemberStatus};
+use crate::rpc::{RegionClients, RemoteActors, Sessions};
+use crate::singleton::{Event, ManagerEndpoint};
+use crate::storage::RegionsClock;
+
+/// In a cluster with more members, most pairs of nodes may never need a session.
+const MEMBERS_MAX: usize = 64;
+/// Time limit for one session, or for the answer of a region.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// The shortest time between two passes.
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// The sessions of one node that moves use.
+pub(super) struct Warming {
+    pub(super) own: HostPort,
+    /// The runtime of the user's actors, on which the sessions for actors and records are opened.
+    pub(super) user: Handle,
+    pub(super) actors: Arc<Sessions>,
+    pub(super) managers: Arc<RemoteActors<ManagerEndpoint>>,
+    pub(super) states: Arc<RegionClients>,
+    /// The parts that the save of a key needs; `None` for a node without shards.
+    pub(super) records: Option<(Arc<RegionClients>, RegionsClock)>,
+}
+
+impl Warming {
+    /// Runs until the manager has ended.
+    pub(super) async fn run(
+        self,
+        manager: mpsc::Sender<Event>,
+        mut view: watch::Receiver<ClusterView>,
+    ) {
+        let (mut warmed, mut tasks) = (Some(ClusterView::default()), JoinSet::new());
+        loop {
+            let changed = view
+                .wait_for(|it| Some(it) != warmed.as_ref())
+                .await
+                .map(|it| it.clone());
+            let (Ok(changed), Some(status)) = (changed, Event::ask(&manager, Event::Status).await)
+            else {
+                return;
+            };
+            while tasks.try_join_next().is_some() {}
+            self.connect(&status.members, &mut tasks);
+            // A member announces its address a moment after it has joined.
+            warmed = status
+                .members
+                .iter()
+                .all(|it| it.address.is_some())
+                .then_some(changed);
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    fn connect(&self, members: &[MemberStatus], tasks: &mut JoinSet<()>) {
+        tasks.spawn(find_leaders(Arc::clone(&self.states)));
+        if let Some((clients, clock)) = self.records.clone() {
+            tasks.spawn_on(find_leaders(clients), &self.user);
+            tasks.spawn(async move {
+                clock.now().await;
+            });
+        }
+        let nodes = members
+            .iter()
+            .filter(|it| members.len() <= MEMBERS_MAX && !it.draining);
+        for node in nodes
+            .filter_map(|it| it.address.clone())
+            .filter(|it| *it != self.own)
+        {
+            let (actors, managers, same) = (
+                Arc::clone(&self.actors),
+                Arc::clone(&self.managers),
+                node.clone(),
+            );
+            tasks.spawn_on(
+                async move { drop(actors.get(&node, TIMEOUT).await) },
+                &self.user,
+            );
+            tasks.spawn(async move { drop(managers.get(&same, TIMEOUT).await) });
+        }
+    }
+}
+
+/// Asks each region a question that only its leader answers.
+async fn find_leaders(clients: Arc<RegionClients>) {
+    let regions = clients.regions().borrow().clone();
+    let clients: Vec<_> = regions
+        .voting()
+        .filter_map(|(region, _)| clients.get(region))
+        .collect();
+    join_all(clients.iter().map(|client| client.report(TIMEOUT))).await;
+}
