@@ -107,7 +107,7 @@ impl World {
         let hint = promised
             .0
             .checked_sub((entropy >> 16) % 5)
-            .map(quorate_regions::id::Epoch);
+            .map(Epoch);
         let Some(running) = self.running(node).filter(|running| running.id == process) else {
             return Ok(());
         };
