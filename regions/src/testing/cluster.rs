@@ -165,6 +165,24 @@ impl TestCluster {
         self.nodes().for_each(TestNode::heal);
     }
 
+    /// Sets the time that bytes take from the region `a` to the region `b` and back. It is zero at
+    /// first. If `a` and `b` are the same, it is the time between the nodes of that region.
+    ///
+    /// The time applies to all bytes that are sent from now on, also on open connections. Bytes
+    /// keep their order, and throughput is not limited. A new connection takes one more round trip,
+    /// as TCP's handshake does. Clients have no distance to any region.
+    ///
+    /// The lease term of a test is only 2 s. For round trips of more than about 200 ms, set longer
+    /// timings in [`start_with`](Self::start_with).
+    ///
+    /// # Panics
+    ///
+    /// When there is no such region, or the nodes use TLS.
+    pub fn set_round_trip(&self, a: &str, b: &str, time: Duration) {
+        let [node, _] = [a, b].map(|region| self.node(region, 0));
+        node.plaintext_network().set_round_trip(a, b, time);
+    }
+
     /// Moves the clock of the regions forward, also for nodes that are down or cut off.
     ///
     /// Reminders, lifetimes, the keys of `once` and the erasure of deleted keys follow this clock.

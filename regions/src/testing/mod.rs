@@ -43,11 +43,15 @@
 //!
 //! - The lease term is 2 s, and the other timings are half of their defaults, too.
 //! - An actor that blocks beyond its lease is logged, and does not abort the process.
+//! - There is no distance between the regions, until [`TestCluster::set_round_trip`] sets one.
 //! - They share the statics of the process, its log and its metrics.
 
 mod cluster;
+mod delay;
 mod error;
-mod network;
+// Public for the rigs of this project, whose nodes are processes. It is no part of the API.
+#[doc(hidden)]
+pub mod network;
 mod node;
 
 pub use self::cluster::TestCluster;

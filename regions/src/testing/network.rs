@@ -1,60 +1,74 @@
 //! The network between the nodes of a test: a TCP proxy in front of each node.
 //!
 //! The proxy keeps the node's address across restarts. It learns from the hello which node
-//! connects. A cut holds the bytes back and closes nothing, as lost packets do.
+//! connects. A cut holds the bytes back and closes nothing, as lost packets do. Bytes between
+//! regions take half of the round trip that is set for them.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::OnceLock;
+use std::time::Duration;
 
 use quorate::remote::frame::{FrameHeader, HEADER_BYTES};
 use quorate::remote::handshake::Hello;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::tcp::{ReadHalf, WriteHalf};
+use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
+use tokio::time::Instant;
 
+use crate::os::random;
 use crate::os::thread::Thread;
 
-/// The most bytes that a proxy holds for one direction of a connection.
-const BUFFER_BYTES: usize = 64 << 10;
+use super::delay;
 
-pub(super) struct Network {
-    hosts: watch::Sender<Hosts>,
+/// The proxies of all nodes, on a thread of their own.
+pub struct Network {
+    topology: watch::Sender<Topology>,
     thread: Thread,
 }
 
-/// The nodes by their names, `region/node`.
-type Hosts = BTreeMap<String, Host>;
+#[derive(Default)]
+struct Topology {
+    /// The nodes by their names, `region/node`.
+    hosts: BTreeMap<String, Host>,
+    /// The round trips from each region to the others.
+    round_trips: BTreeMap<String, BTreeMap<String, Duration>>,
+    jitter: Duration,
+}
 
+/// A node as the proxies know it.
 #[derive(Clone, Default)]
-pub(super) struct Host {
+pub struct Host {
     /// The address of the node's own listener, while the node runs.
-    pub(super) listens_at: Option<SocketAddr>,
+    pub listens_at: Option<SocketAddr>,
     /// The name of the partition that the node is cut off in. Only nodes of one partition talk.
-    pub(super) partition: Option<String>,
+    pub partition: Option<String>,
+    /// A text that only this node sends. It identifies the connections of a program without hellos.
+    pub signature: Option<String>,
 }
 
 impl Network {
-    pub(super) fn start() -> io::Result<Self> {
+    /// Starts a network without nodes.
+    pub fn start() -> io::Result<Self> {
         Ok(Self {
-            hosts: watch::Sender::default(),
+            topology: watch::Sender::default(),
             thread: Thread::start("quorate-network")?,
         })
     }
 
     /// Starts the proxy of a node, and returns its address.
-    pub(super) fn add(&self, node: String) -> io::Result<SocketAddr> {
+    pub fn add(&self, node: String) -> io::Result<SocketAddr> {
         let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         listener.set_nonblocking(true)?;
         let _entered = self.thread.handle().enter();
         let listener = TcpListener::from_std(listener)?;
-        let (address, hosts) = (listener.local_addr()?, self.hosts.subscribe());
+        let (address, topology) = (listener.local_addr()?, self.topology.subscribe());
         tokio::spawn(async move {
             loop {
                 match listener.accept().await {
                     Ok((stream, _)) => {
-                        drop(tokio::spawn(serve(stream, node.clone(), hosts.clone())));
+                        drop(tokio::spawn(serve(stream, node.clone(), topology.clone())));
                     }
                     Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                     Err(error) => {
@@ -66,77 +80,125 @@ impl Network {
         Ok(address)
     }
 
-    pub(super) fn change(&self, node: &str, change: impl FnOnce(&mut Host)) {
-        self.hosts
-            .send_modify(|hosts| change(hosts.entry(node.to_owned()).or_default()));
+    /// Changes a node, also for its open connections.
+    pub fn change(&self, node: &str, change: impl FnOnce(&mut Host)) {
+        self.topology
+            .send_modify(|it| change(it.hosts.entry(node.to_owned()).or_default()));
+    }
+
+    /// Sets the round trip between two regions.
+    pub fn set_round_trip(&self, a: &str, b: &str, time: Duration) {
+        self.topology.send_modify(|it| {
+            for (from, to) in [(a, b), (b, a)] {
+                let times = it.round_trips.entry(from.to_owned()).or_default();
+                times.insert(to.to_owned(), time);
+            }
+        });
+    }
+
+    /// Delays each chunk between regions with a round trip by a further random time up to `most`.
+    pub fn set_jitter(&self, most: Duration) {
+        self.topology.send_modify(|it| it.jitter = most);
     }
 
     pub(super) fn is_cut(&self, node: &str) -> bool {
-        partition(&self.hosts.borrow(), node).is_some()
+        self.topology.borrow().partition(node).is_some()
+    }
+}
+
+impl Topology {
+    fn partition(&self, node: &str) -> Option<&str> {
+        self.hosts.get(node)?.partition.as_deref()
+    }
+
+    /// Draws the time that a chunk takes between two nodes; `None` if there is no distance.
+    fn delay(&self, from: &str, to: &str) -> Option<Duration> {
+        let (from, to) = (from.split_once('/')?.0, to.split_once('/')?.0);
+        let round_trip = *self.round_trips.get(from)?.get(to)?;
+        let share = f64::from(random::u128() as u32) / f64::from(u32::MAX);
+        Some(round_trip / 2 + self.jitter.mul_f64(share))
     }
 }
 
 /// Passes one connection on to the node `to`.
-async fn serve(mut caller: TcpStream, to: String, hosts: watch::Receiver<Hosts>) -> io::Result<()> {
+async fn serve(
+    mut caller: TcpStream,
+    to: String,
+    topology: watch::Receiver<Topology>,
+) -> io::Result<()> {
     let (first_bytes, from) = read_hello(&mut caller).await?;
-    let mut link = Link { from, to, hosts };
+    let from = from.map(OnceLock::from).unwrap_or_default();
+    let link = &Link { from, to, topology };
+    // TCP's handshake takes a round trip, also when the connection is refused.
+    delay::sleep_until(Instant::now() + link.delay() + link.delay()).await;
     let mut node = TcpStream::connect(link.open().await?).await?;
     caller.set_nodelay(true)?;
     node.set_nodelay(true)?;
-    node.write_all(&first_bytes).await?;
     let (caller, node) = (caller.split(), node.split());
-    let there = link.clone().copy(caller.0, node.1);
-    tokio::try_join!(there, link.copy(node.0, caller.1)).map(drop)
+    let admit = || async move { link.open().await.map(drop) };
+    let identify = |chunk: &[u8]| {
+        link.identify(chunk);
+        admit()
+    };
+    let requests = first_bytes.as_slice().chain(caller.0);
+    let there = delay::copy(requests, node.1, identify, || link.delay());
+    let back = delay::copy(node.0, caller.1, |_| admit(), || link.delay());
+    tokio::try_join!(there, back).map(drop)
 }
 
-/// Returns the first bytes of a connection, and the name in its hello. With TLS the name is empty.
-async fn read_hello(stream: &mut TcpStream) -> io::Result<(Vec<u8>, String)> {
+/// Returns the first bytes of a connection, and the name in its hello. With TLS there is no name.
+async fn read_hello(stream: &mut TcpStream) -> io::Result<(Vec<u8>, Option<String>)> {
     let mut header = [0; HEADER_BYTES];
     stream.read_exact(&mut header).await?;
     let mut bytes = header.to_vec();
     let Ok(header) = FrameHeader::parse(&header) else {
-        return Ok((bytes, String::new()));
+        return Ok((bytes, None));
     };
     bytes.resize(header.frame_bytes(), 0);
     stream.read_exact(&mut bytes[HEADER_BYTES..]).await?;
     let hello = Hello::from_bytes(&bytes[HEADER_BYTES..][..header.length]);
-    Ok((bytes, hello.map(|hello| hello.node).unwrap_or_default()))
+    Ok((bytes, hello.map(|hello| hello.node).ok()))
 }
 
 /// The two ends of a connection. `from` may be a client, which is never cut off.
-#[derive(Clone)]
 struct Link {
-    from: String,
+    from: OnceLock<String>,
     to: String,
-    hosts: watch::Receiver<Hosts>,
+    topology: watch::Receiver<Topology>,
 }
 
 impl Link {
+    fn caller(&self) -> &str {
+        self.from.get().map_or("", String::as_str)
+    }
+
+    /// Looks for a signature in a chunk of the caller, unless the caller is known.
+    fn identify(&self, chunk: &[u8]) {
+        if self.from.get().is_some() {
+            return;
+        }
+        let is_in_chunk = |text: &str| String::from_utf8_lossy(chunk).contains(text);
+        for (name, host) in &self.topology.borrow().hosts {
+            if host.signature.as_deref().is_some_and(is_in_chunk) {
+                self.from.get_or_init(|| name.clone());
+            }
+        }
+    }
+
+    fn delay(&self) -> Duration {
+        let delay = self.topology.borrow().delay(self.caller(), &self.to);
+        delay.unwrap_or_default()
+    }
+
     /// Waits until no cut is between the ends, and returns the address of `to`. Fails when an end
     /// is killed, so that nothing gets out while its actors are dropped.
-    async fn open(&mut self) -> io::Result<SocketAddr> {
-        let Self { from, to, hosts } = self;
-        let whole = hosts.wait_for(|hosts| partition(hosts, from) == partition(hosts, to));
-        let hosts = whole.await.map_err(io::Error::other)?;
+    async fn open(&self) -> io::Result<SocketAddr> {
+        let (from, to, mut topology) = (self.caller(), &self.to, self.topology.clone());
+        let whole = topology.wait_for(|it| it.partition(from) == it.partition(to));
+        let hosts = &whole.await.map_err(io::Error::other)?.hosts;
         let is_alive = hosts.get(from).is_none_or(|it| it.listens_at.is_some());
         let address = hosts.get(to).and_then(|host| host.listens_at);
         let address = address.filter(|_| is_alive);
         address.ok_or_else(|| io::ErrorKind::ConnectionReset.into())
     }
-
-    async fn copy(mut self, mut source: ReadHalf<'_>, mut sink: WriteHalf<'_>) -> io::Result<()> {
-        let mut buffer = vec![0; BUFFER_BYTES];
-        loop {
-            let read = source.read(&mut buffer).await;
-            self.open().await?;
-            match read? {
-                0 => return sink.shutdown().await,
-                count => sink.write_all(&buffer[..count]).await?,
-            }
-        }
-    }
-}
-
-fn partition<'a>(hosts: &'a Hosts, node: &str) -> Option<&'a str> {
-    hosts.get(node)?.partition.as_deref()
 }

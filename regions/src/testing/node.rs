@@ -202,11 +202,16 @@ impl TestNode {
     }
 
     pub(super) fn cut_into(&self, partition: &str) {
-        let has_tls = self.config().is_ok_and(|config| config.tls.is_some());
-        assert!(!has_tls, "nodes with [tls] cannot be cut off");
         let partition = Some(partition.to_owned());
-        self.network
+        self.plaintext_network()
             .change(&self.name, |it| it.partition = partition);
+    }
+
+    /// Returns the network, for a change that depends on which node connects. TLS hides that.
+    pub(super) fn plaintext_network(&self) -> &Network {
+        let has_tls = self.config().is_ok_and(|config| config.tls.is_some());
+        assert!(!has_tls, "nodes with [tls] cannot be cut off or delayed");
+        &self.network
     }
 
     /// Returns the handle of a node that runs and is not cut off.

@@ -102,3 +102,21 @@ async fn paused_time_is_refused() {
     let started = TestCluster::start(&ONE_NODE_EACH, program).await;
     assert!(matches!(started, Err(TestClusterError::PausedTime)));
 }
+
+#[tokio::test]
+async fn a_save_takes_at_least_the_round_trip_that_was_last_set() {
+    let regions = [("east", 1), ("south", 1), ("west", 1)];
+    let cluster = TestCluster::start(&regions, program).await.unwrap();
+    cluster.settle().await.unwrap();
+    let invoices = cluster.node("west", 0).singleton(INVOICES);
+    // The first save opens the connections. Before the last, the delay drops with bytes under way.
+    for (millis, order, expected) in [(0, 70, 1), (60, 71, 2), (150, 72, 3), (0, 73, 4)] {
+        let round_trip = Duration::from_millis(millis);
+        for (a, b) in [("east", "south"), ("west", "east"), ("south", "west")] {
+            cluster.set_round_trip(a, b, round_trip);
+        }
+        let begun = std::time::Instant::now();
+        assert_eq!(number(&invoices, order).await, expected);
+        assert!(begun.elapsed() >= round_trip);
+    }
+}
