@@ -16,9 +16,11 @@ impl Invoices {
     }
 
     /// Returns the next number. Called with `once`, it returns the same one for the same key.
+    /// Orders that come at the same time share a write.
+    #[pipelined]
     pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0 += 1;
-        cx.save_with_reply(&self.0).await?;
+        cx.save(&self.0).await?;
         Ok(self.0)
     }
 }

@@ -60,11 +60,33 @@ impl TestCluster {
         configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
         program: impl Fn(ClusterBuilder) -> ClusterBuilder + Send + Sync + 'static,
     ) -> Result<Self, TestClusterError> {
+        Self::start_apart(regions, &[], configure, program).await
+    }
+
+    /// As [`start_with`](Self::start_with), with these [round trips](Self::set_round_trip) from
+    /// the first byte on: `&[("east", "west", Duration::from_millis(60))]`.
+    ///
+    /// # Errors
+    ///
+    /// [`TestClusterError`].
+    ///
+    /// # Panics
+    ///
+    /// As for [`set_round_trip`](Self::set_round_trip).
+    pub async fn start_apart(
+        regions: &[(&str, usize)],
+        round_trips: &[(&str, &str, Duration)],
+        configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
+        program: impl Fn(ClusterBuilder) -> ClusterBuilder + Send + Sync + 'static,
+    ) -> Result<Self, TestClusterError> {
         if is_time_paused() {
             return Err(TestClusterError::PausedTime);
         }
         let program: Program = Arc::new(program);
         let cluster = Self::prepare(regions, configure, &program)?;
+        for &(a, b, time) in round_trips {
+            cluster.set_round_trip(a, b, time);
+        }
         try_join_all(cluster.nodes().map(TestNode::restart)).await?;
         Ok(cluster)
     }
@@ -171,6 +193,9 @@ impl TestCluster {
     /// The time applies to all bytes that are sent from now on, also on open connections. Bytes
     /// keep their order, and throughput is not limited. A new connection takes one more round trip,
     /// as TCP's handshake does. Clients have no distance to any region.
+    ///
+    /// A node that has seen a shorter round trip takes the rest for load, and keeps fewer requests
+    /// under way. So use [`start_apart`](Self::start_apart) for a test of rates.
     ///
     /// The lease term of a test is only 2 s. For round trips of more than about 200 ms, set longer
     /// timings in [`start_with`](Self::start_with).

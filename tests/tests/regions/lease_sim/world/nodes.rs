@@ -104,10 +104,7 @@ impl World {
         let promised = self.regions[(entropy >> 8) as usize % self.regions.len()]
             .truth
             .promised(resource);
-        let hint = promised
-            .0
-            .checked_sub((entropy >> 16) % 5)
-            .map(Epoch);
+        let hint = promised.0.checked_sub((entropy >> 16) % 5).map(Epoch);
         let Some(running) = self.running(node).filter(|running| running.id == process) else {
             return Ok(());
         };
