@@ -10,25 +10,39 @@ use std::path::Path;
 use std::process::{ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::mpsc;
 
 use super::clock::now_ns;
-use super::protocol::{self, LINE_BYTES_MAX, Line, Order};
+use super::protocol::{self, LINE_BYTES_MAX, Line};
 
 /// The bound on lines that wait for the driver. Processes wait for room.
 pub const EVENTS_MAX: usize = 1024;
 
+/// The type of the lines that the processes of a rig write.
+pub trait ProcessLine: DeserializeOwned + Send + 'static {
+    /// Returns the value that stands for a line that cannot be read.
+    fn unreadable(why: String) -> Self;
+}
+
+impl ProcessLine for Line {
+    fn unreadable(why: String) -> Self {
+        Self::Failed(why)
+    }
+}
+
 /// A line or the end of a process.
 #[derive(Debug)]
-pub struct Event {
+pub struct Event<L = Line> {
     /// The name of the process.
     pub process: String,
     /// The number of this run of the process, from 1.
     pub run: u32,
     /// The line; `None` when stdout has ended.
-    pub line: Option<Line>,
+    pub line: Option<L>,
 }
 
 /// A running process.
@@ -57,7 +71,7 @@ impl Process {
         via: &[String],
         arguments: &[String],
         log: &Path,
-        events: mpsc::Sender<Event>,
+        events: mpsc::Sender<Event<impl ProcessLine>>,
     ) -> io::Result<Self> {
         let program = std::env::current_exe()?;
         let mut command = match via {
@@ -111,7 +125,7 @@ impl Process {
     /// # Errors
     ///
     /// The process is gone.
-    pub async fn order(&mut self, order: &Order) -> io::Result<()> {
+    pub async fn order(&mut self, order: &impl Serialize) -> io::Result<()> {
         self.stdin
             .write_all(protocol::encode(order).as_bytes())
             .await?;
@@ -189,7 +203,12 @@ fn log_end(path: &Path) -> io::Result<File> {
 }
 
 /// Forwards the lines of a process, until its stdout ends.
-async fn forward(process: String, run: u32, stdout: ChildStdout, events: mpsc::Sender<Event>) {
+async fn forward(
+    process: String,
+    run: u32,
+    stdout: ChildStdout,
+    events: mpsc::Sender<Event<impl ProcessLine>>,
+) {
     let mut stdout = BufReader::new(stdout);
     loop {
         let line = next_line(&mut stdout).await;
@@ -206,7 +225,7 @@ async fn forward(process: String, run: u32, stdout: ChildStdout, events: mpsc::S
 }
 
 /// Returns `None` at the end. A line that cannot be read counts as a failure of the process.
-async fn next_line(stdout: &mut BufReader<ChildStdout>) -> Option<Line> {
+async fn next_line<L: ProcessLine>(stdout: &mut BufReader<ChildStdout>) -> Option<L> {
     let mut text = Vec::new();
     let length = stdout
         .take(LINE_BYTES_MAX)
@@ -220,7 +239,7 @@ async fn next_line(stdout: &mut BufReader<ChildStdout>) -> Option<Line> {
     let line = protocol::decode(&text);
     Some(
         line.unwrap_or_else(|error| {
-            Line::Failed(format!("it said {:?}: {error}", text.trim_end()))
+            L::unreadable(format!("it said {:?}: {error}", text.trim_end()))
         }),
     )
 }

@@ -3,6 +3,8 @@
 
 use std::io;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Stdin, stdin, stdout};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -10,7 +12,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use super::protocol::{self, LINE_BYTES_MAX, Line, Order};
+use super::protocol::{self, LINE_BYTES_MAX, Order};
 
 /// The bound on lines that wait to be written. Senders wait for room.
 const LINES_MAX: usize = 1024;
@@ -53,21 +55,25 @@ impl Orders {
     ///
     /// When dropped, an order that was read in part is lost.
     pub async fn next(&mut self) -> Order {
+        self.read().await.unwrap_or(Order::Leave)
+    }
+
+    /// As [`next`](Self::next), for the orders of any rig. `None` is the order to leave.
+    pub async fn read<O: DeserializeOwned>(&mut self) -> Option<O> {
         let mut text = String::new();
         let mut limited = (&mut self.stdin).take(LINE_BYTES_MAX);
         match limited.read_line(&mut text).await {
-            Ok(length) if length > 0 => protocol::decode(&text).unwrap_or_else(|error| {
+            Ok(length) if length > 0 => protocol::decode(&text).inspect_err(|error| {
                 tracing::error!(%error, order = text.trim_end(), "cannot read an order of the driver; this process leaves");
-                Order::Leave
-            }),
-            Ok(_) | Err(_) => Order::Leave,
+            }).ok(),
+            Ok(_) | Err(_) => None,
         }
     }
 }
 
 /// Writes lines to stdout. The task ends when all senders are dropped and all lines are written.
-pub fn open_stdout() -> (mpsc::Sender<Line>, JoinHandle<()>) {
-    let (sender, mut receiver) = mpsc::channel::<Line>(LINES_MAX);
+pub fn open_stdout<L: Serialize + Send + Sync + 'static>() -> (mpsc::Sender<L>, JoinHandle<()>) {
+    let (sender, mut receiver) = mpsc::channel::<L>(LINES_MAX);
     let task = tokio::spawn(async move {
         let mut stdout = stdout();
         while let Some(line) = receiver.recv().await {
