@@ -6,11 +6,13 @@
 //! live_page       the same nodes, seen in a browser
 //! fencing         three nodes for the examples with a database, of which one is paused
 //! records         clusters with few and with many keys, side by side
+//! distance        three regions that are far apart: times, rates, moves and faults
 //! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
 //! ```
 
 pub mod cut_regions;
+pub mod distance;
 pub mod dns;
 pub mod fencing;
 pub mod live_page;

@@ -1,0 +1,248 @@
+//! One node: runs accounts as a singleton and by key, and calls them at the orders of the driver.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use quorate_regions::HandOffTarget;
+use quorate_regions::prelude::*;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::geography::REGIONS;
+use super::history::chain;
+use super::load::{Load, sample};
+use super::protocol::{Holder, Holders, Method, Order, OrderId, Reply, Report, Target, request_id};
+use super::{Outcome, POLL_INTERVAL};
+use crate::three_regions::stdio::{Orders, log_to_stderr, open_stdout};
+
+/// The size of a usual state.
+pub(super) const SMALL_BYTES: u32 = 500;
+const LARGE_BYTES: u32 = 100_000;
+/// The actors of keys that begin with `idle` end after this time without calls.
+pub(super) const IDLE: Duration = Duration::from_secs(1);
+/// The timeout of each call. It is longer than a fail-over.
+pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// The most samples or request ids in one line to the driver.
+const BATCH_MAX: usize = 100;
+
+static LEDGER: Name<Account> = Name::new("ledger");
+static ACCOUNTS: Name<Account> = Name::new("accounts");
+
+#[message]
+#[derive(Default)]
+struct State {
+    /// Makes each saved state differ from the one before.
+    saves: u64,
+    padding: String,
+    log: Vec<u64>,
+    hash: u64,
+}
+
+impl State {
+    fn fill(&mut self, bytes: u32) {
+        self.saves += 1;
+        self.padding = "x".repeat(bytes as usize);
+    }
+
+    fn reply(&self, node: &str) -> Reply {
+        Reply {
+            node: node.to_owned(),
+            count: self.log.len() as u64,
+            hash: self.hash,
+        }
+    }
+}
+
+#[actor]
+struct Account {
+    node: String,
+    state: State,
+}
+
+#[actor]
+impl Account {
+    #[init]
+    fn open(node: String, #[saved] state: Option<State>) -> Self {
+        Self {
+            node,
+            state: state.unwrap_or_default(),
+        }
+    }
+
+    pub fn look(&self) -> Reply {
+        self.state.reply(&self.node)
+    }
+
+    pub async fn put(&mut self, bytes: u32, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+        self.state.fill(bytes);
+        cx.save_with_reply(&self.state).await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    pub async fn put_unmarked(&mut self, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+        self.state.fill(SMALL_BYTES);
+        cx.save_with_reply(&self.state).await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    pub async fn append(&mut self, id: u64, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+        self.state.log.push(id);
+        self.state.hash = chain(self.state.hash, id);
+        cx.save_with_reply(&self.state).await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    pub fn log(&self) -> Vec<u64> {
+        self.state.log.clone()
+    }
+}
+
+struct Node {
+    cluster: Cluster,
+    accounts: KeyedActors<Account>,
+    reports: mpsc::Sender<Report>,
+    /// The id of the last [`Order::Stop`], which ends the loads of all earlier orders.
+    stopped_at: AtomicU64,
+}
+
+/// Runs a node until the driver tells it to leave.
+pub(super) async fn run(file: &str) -> Outcome {
+    log_to_stderr();
+    let config = Config::load(file)?;
+    let name = format!("{}/{}", config.node.region, config.node.name);
+    let builder = Cluster::builder(config).singleton(LEDGER, Account::spec(name.clone()));
+    let builder = builder.keyed(ACCOUNTS, move |key| {
+        let spec = Account::spec(name.clone());
+        if key.starts_with("idle") {
+            spec.stop_after_idle(IDLE)
+        } else {
+            spec
+        }
+    });
+    let cluster = builder.join().await?;
+    let accounts = cluster.keyed(ACCOUNTS);
+    let node = Arc::new(Node {
+        cluster,
+        accounts,
+        reports: open_stdout().0,
+        stopped_at: AtomicU64::new(0),
+    });
+    node.reports.send(Report::Joined).await?;
+    let (mut orders, mut tasks) = (Orders::open(), JoinSet::new());
+    while let Some((id, order)) = orders.read().await
+        && !matches!(order, Order::Leave)
+    {
+        let node = Arc::clone(&node);
+        tasks.spawn(async move {
+            let report = match node.carry_out(id, order).await {
+                Ok(()) => Report::Done(id),
+                Err(error) => Report::Failed(error.to_string()),
+            };
+            drop(node.reports.send(report).await);
+        });
+        while tasks.try_join_next().is_some() {}
+    }
+    tasks.shutdown().await;
+    let node = Arc::into_inner(node).ok_or("the node is still in use")?;
+    Ok(node.cluster.leave().await?)
+}
+
+impl Node {
+    async fn carry_out(&self, id: OrderId, order: Order) -> Outcome {
+        match order {
+            Order::Call(target, method, load) => self.run_load(id, &target, method, load).await?,
+            Order::Stop | Order::Leave => self.stopped_at.store(id, Ordering::Relaxed),
+            Order::Holders => {
+                let holders = self.holders().await?;
+                self.reports.send(Report::Holders(holders)).await?;
+            }
+            Order::HandOff(region) => {
+                let target = HandOffTarget::Region(REGIONS[region].parse()?);
+                if let Err(error) = self.cluster.hand_off("ledger", target).await {
+                    tracing::warn!(%error, "the hand-off has failed; the driver tries again");
+                }
+            }
+            Order::Log(target, index) => {
+                let actor = self.actor(&target, index);
+                let log = loop {
+                    match actor.log().await {
+                        Ok(log) => break log,
+                        Err(error) => tracing::warn!(%error, "cannot read a log; trying again"),
+                    }
+                    tokio::time::sleep(POLL_INTERVAL).await;
+                };
+                for batch in log.chunks(BATCH_MAX) {
+                    self.reports.send(Report::Log(batch.to_vec())).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports each call of a paced load at once, because this node may be killed. Other loads
+    /// report at their end, so that the reports take no processor time from the calls.
+    async fn run_load(&self, id: OrderId, target: &Target, method: Method, load: Load) -> Outcome {
+        let calls = load.run(|index| {
+            let (actor, reports) = (self.actor(target, index), self.reports.clone());
+            (self.stopped_at.load(Ordering::Relaxed) < id).then_some(async move {
+                let sample = sample(index, call(actor, method, request_id(id, index))).await;
+                if load.pace.is_none() {
+                    return Some(sample);
+                }
+                drop(reports.send(Report::Samples(id, vec![sample])).await);
+                None
+            })
+        });
+        let samples: Vec<_> = calls.await?.into_iter().flatten().collect();
+        for batch in samples.chunks(BATCH_MAX) {
+            self.reports
+                .send(Report::Samples(id, batch.to_vec()))
+                .await?;
+        }
+        Ok(())
+    }
+
+    fn actor(&self, target: &Target, index: u64) -> ActorRef<Account> {
+        match target {
+            Target::Singleton => self.cluster.singleton(LEDGER),
+            Target::Keys(prefix, count) => {
+                self.accounts.get(&format!("{prefix}-{}", index % count))
+            }
+        }
+    }
+
+    async fn holders(&self) -> Outcome<Holders> {
+        let status = self.cluster.status().await.ok_or("the node has stopped")?;
+        let holders = status.singletons.into_iter().map(|singleton| {
+            let holder = singleton.holder.filter(|it| it.is_running).and_then(|it| {
+                Some(Holder {
+                    node: format!("{}/{}", it.region?, it.node?),
+                    epoch: it.epoch.to_string(),
+                })
+            });
+            (singleton.resource.to_string(), holder)
+        });
+        Ok(holders.collect())
+    }
+}
+
+async fn call(actor: ActorRef<Account>, method: Method, id: u64) -> Outcome<Reply> {
+    // The idempotency key is as long as a UUID.
+    let key = || format!("{id:036}");
+    let saved = match method {
+        Method::Read => return Ok(actor.look().timeout(CALL_TIMEOUT).await?),
+        Method::Save => actor.put(SMALL_BYTES).timeout(CALL_TIMEOUT).await?,
+        Method::SaveOnce => {
+            actor
+                .put(SMALL_BYTES)
+                .once(key())
+                .timeout(CALL_TIMEOUT)
+                .await?
+        }
+        Method::SaveLarge => actor.put(LARGE_BYTES).timeout(CALL_TIMEOUT).await?,
+        Method::SaveUnmarked => actor.put_unmarked().timeout(CALL_TIMEOUT).await?,
+        Method::Append => actor.append(id).timeout(CALL_TIMEOUT).await?,
+        Method::AppendOnce => actor.append(id).once(key()).timeout(CALL_TIMEOUT).await?,
+    };
+    Ok(saved?)
+}
