@@ -54,9 +54,9 @@ pub fn main() -> ExitCode {
         return exit_code(Err(error.into()));
     }
     match &arguments[..] {
-        ["node", file] => {
+        ["node", file, place @ ..] => {
             quorate_regions::guard();
-            on_this_thread(async { exit_code(node::run(file).await) })
+            on_this_thread(async { exit_code(node::run(file, place.first().copied()).await) })
         }
         // Becomes another program, which then dies with the driver as a node does.
         ["exec", program, rest @ ..] => {

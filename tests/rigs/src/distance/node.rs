@@ -69,10 +69,12 @@ impl Account {
         }
     }
 
+    #[pipelined]
     pub fn look(&self) -> Reply {
         self.state.reply(&self.node)
     }
 
+    #[pipelined]
     pub async fn put(&mut self, bytes: u32, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
         self.state.fill(bytes);
         cx.save_with_reply(&self.state).await?;
@@ -85,6 +87,7 @@ impl Account {
         Ok(self.state.reply(&self.node))
     }
 
+    #[pipelined]
     pub async fn append(&mut self, id: u64, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
         self.state.log.push(id);
         self.state.hash = chain(self.state.hash, id);
@@ -105,8 +108,8 @@ struct Node {
     stopped_at: AtomicU64,
 }
 
-/// Runs a node until the driver tells it to leave.
-pub(super) async fn run(file: &str) -> Outcome {
+/// Runs a node until the driver tells it to leave. All keys are those of `place`, if there is one.
+pub(super) async fn run(file: &str, place: Option<&str>) -> Outcome {
     log_to_stderr();
     let config = Config::load(file)?;
     let name = format!("{}/{}", config.node.region, config.node.name);
@@ -120,7 +123,10 @@ pub(super) async fn run(file: &str) -> Outcome {
         }
     });
     let cluster = builder.join().await?;
-    let accounts = cluster.keyed(ACCOUNTS);
+    let accounts = match place {
+        Some(place) => cluster.keyed(ACCOUNTS).at(place),
+        None => cluster.keyed(ACCOUNTS),
+    };
     let node = Arc::new(Node {
         cluster,
         accounts,

@@ -23,6 +23,7 @@ faults   whether all replies survive faults     hand-off, stop, kill, cut
 --rtt A,B,C    the round trips in ms: east-west, east-eu, west-eu (60,90,150)
 --jitter MS    each chunk takes up to so much longer, in each direction (0)
 --nodes N      the nodes of each region, 1 or 3 (1); not for faults
+--placed BOOL  whether keys have a place: us-east, then us-west (true for calls and rates)
 --etcd PATH    rates: measures this program of etcd, too
 --set LINE     one more line for each node's file, such as 'timings.lease = \"5s\"'; repeatable
 --logs DIR     keeps the logs of the nodes, which RUST_LOG filters
@@ -46,6 +47,7 @@ pub(super) struct Options {
     pub(super) duration: Duration,
     pub(super) geography: Geography,
     pub(super) nodes: usize,
+    pub(super) is_placed: bool,
     pub(super) etcd: Option<String>,
     pub(super) lines: Vec<String>,
     pub(super) logs: Option<PathBuf>,
@@ -72,6 +74,7 @@ impl Options {
             duration: Duration::from_secs(if mode == Mode::Steady { 30 } else { 4 }),
             geography: Geography::default(),
             nodes: 1,
+            is_placed: matches!(mode, Mode::Calls | Mode::Rates),
             etcd: None,
             lines: Vec::new(),
             logs: None,
@@ -107,6 +110,7 @@ impl Options {
             "--nodes" if value == "1" || value == "3" && self.mode != Mode::Faults => {
                 self.nodes = value.parse()?;
             }
+            "--placed" => self.is_placed = value.parse()?,
             "--etcd" => self.etcd = Some(value.to_owned()),
             "--set" => self.lines.push(value.to_owned()),
             "--logs" => self.logs = Some(value.into()),

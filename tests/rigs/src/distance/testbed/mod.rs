@@ -166,7 +166,8 @@ impl<'a> Testbed<'a> {
     /// Starts the nodes that are down, and waits until they have joined.
     async fn start_nodes(&mut self) -> Outcome {
         for node in self.nodes.iter_mut().filter(|it| it.process.is_none()) {
-            let arguments = ["node".to_owned(), node.file.display().to_string()];
+            let mut arguments = vec!["node".to_owned(), node.file.display().to_string()];
+            arguments.extend(self.options.is_placed.then(|| "us".to_owned()));
             let (log, events) = (self.options.log(self.dir, &node.name), self.sender.clone());
             node.process = Some(Process::start(
                 &node.name,
@@ -233,6 +234,9 @@ impl<'a> Testbed<'a> {
 /// Starts the proxies of all nodes, and writes the nodes' files.
 fn prepare(options: &Options, dir: &Path, network: &Network) -> Outcome<Vec<Node>> {
     let mut common = Config::builder("distance").set("singletons.ledger.home", REGIONS);
+    if options.is_placed {
+        common = common.set("singletons.accounts.places.us", ["us-east", "us-west"]);
+    }
     if options.mode == super::Mode::Faults {
         // A machine that stalls at the end of a lease must not fail the check.
         for name in ["ledger", "accounts"] {

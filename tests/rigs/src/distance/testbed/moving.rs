@@ -138,11 +138,22 @@ impl Testbed<'_> {
             .await
     }
 
-    /// Waits until the shards of a new cluster are spread over the nodes.
+    /// Waits until the shards of a new cluster are spread over the nodes that they prefer.
     pub(super) async fn until_spread(&mut self) -> Outcome<Holders> {
-        let names: Vec<_> = self.nodes.iter().map(|it| it.name.clone()).collect();
+        let regions = if self.options.is_placed {
+            1
+        } else {
+            REGIONS.len()
+        };
+        let preferred = &self.nodes[..regions * self.options.nodes];
+        let names: Vec<_> = preferred.iter().map(|it| it.name.clone()).collect();
         self.watch(|holders, quiet| {
-            let is_spread = names.iter().all(|it| holds_any(holders, it));
+            let mut shards = holders
+                .iter()
+                .filter(|it| it.0 != SINGLETON)
+                .filter_map(|it| it.1.as_ref());
+            let is_spread = shards.all(|it| names.contains(&it.node))
+                && names.iter().all(|it| holds_any(holders, it));
             quiet > if is_spread { QUIET } else { AT_REST }
         })
         .await
