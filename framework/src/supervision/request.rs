@@ -7,6 +7,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::child_info::ListedChild;
 use super::error::ChildError;
 use crate::actor::child::Child;
+use crate::actor::pipeline;
 use crate::actor::start_error::StartError;
 use crate::header::{HeaderRef, WeakHeaderRef};
 
@@ -72,6 +73,9 @@ impl RequestSender {
         &self,
         request: impl FnOnce(oneshot::Sender<T>) -> SupervisorRequest,
     ) -> Option<T> {
+        if let Some(flushing) = pipeline::flush() {
+            flushing.await.ok()?;
+        }
         let header = self.header.upgrade()?;
         let (reply, answer) = oneshot::channel();
         let answered = async {

@@ -262,6 +262,18 @@ async fn casts_wait_for_room_in_order_and_within_their_bound() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_forward_overtakes_no_waiting_cast_and_a_gone_receiver_refuses_at_once() {
+    let stage = Stage::with(|spec, _| spec.store(MemoryStore::default())).await;
+    stage.audit.stall(Duration::from_secs(1)).cast().unwrap();
+    assert_eq!(stage.ledger.flood(8).await, Ok(8));
+    assert_eq!(stage.ledger.add_and_forward().await, Ok(1));
+    assert_eq!(stage.seen(), [0, 1, 2, 3, 4, 5, 6, 7, 1]);
+    stage.system.terminate(&stage.audit).await;
+    ActorRef::gone(&stage.audit).await;
+    assert_eq!(stage.ledger.flood(8).await, Ok(0));
+}
+
+#[tokio::test(start_paused = true)]
 async fn neither_a_stuck_receiver_nor_its_own_mailbox_stops_the_actor_for_ever() {
     let stage = Stage::with(|spec, store| spec.store(store).mailbox(2)).await;
     stage.ledger.flood_itself(10).await.unwrap();

@@ -1,8 +1,10 @@
 //! The effects that wait in a gate: replies, casts, and the permissions of tasks to begin.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::pin::Pin;
 
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 use tracing::{Instrument, Span};
 
 use super::gate::Dropped;
@@ -12,7 +14,6 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::raw_ref::{RawRef, To, message_of, method_of, not_sent};
 use crate::actor::request::{CallError, CastError, Method, cast, delayed};
 use crate::header::{current, panics};
-use crate::id::ActorId;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -25,8 +26,18 @@ pub(crate) type Sending = Pin<Box<dyn Future<Output = ()> + Send>>;
 pub(crate) enum Effect {
     /// Takes `Ok` at the release, or the reason why the effect is dropped. It never waits.
     Answer(Box<dyn FnOnce(Result<(), CallError>) + Send>),
-    /// A cast to this actor.
-    Cast(ActorId, Sending),
+    /// A cast, or the turn of a task, behind the earlier casts to the same actor.
+    Cast(Recipient, Sending),
+}
+
+/// The hash of a ref, which equal refs share. A collision only makes two actors wait together.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Recipient(u64);
+
+impl Recipient {
+    fn of<A: Actor>(to: &RawRef<A>) -> Self {
+        Self(BuildHasherDefault::<DefaultHasher>::new().hash_one(to))
+    }
 }
 
 /// Tells the callers of dropped effects.
@@ -59,11 +70,36 @@ pub(crate) fn permission() -> impl Future<Output = Result<(), CallError>> + Send
     }
 }
 
+/// As [`permission`], for a task that sends to `to`, and must not overtake earlier casts.
+pub(crate) fn permission_to_send<A: Actor>(
+    to: &RawRef<A>,
+) -> impl Future<Output = Result<(), CallError>> + Send + use<A> {
+    let turn = running().map(|pipeline| {
+        let (ahead, passed) = oneshot::channel::<()>();
+        pipeline.hold(
+            Effect::Cast(Recipient::of(to), Box::pin(async { drop(ahead) })),
+            false,
+        );
+        passed
+    });
+    let permission = permission();
+    async move {
+        if let Some(passed) = turn {
+            let _ = passed.await;
+        }
+        permission.await
+    }
+}
+
 /// Holds a cast of the pipelined method that runs.
 #[cold]
 pub(crate) fn hold_cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M::Actor> {
     hold(to, message_of(method), |to, message| {
-        Box::pin(delayed::cast_patiently(to, method_of::<M>(message)))
+        Box::pin(delayed::cast_patiently(
+            to,
+            method_of::<M>(message),
+            Instant::now(),
+        ))
     })
 }
 
@@ -89,6 +125,13 @@ fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, send: SendLater<A>) -> Ca
     let Some(pipeline) = running().filter(|it| it.gate().has_room()) else {
         return Err(CastError::Overloaded(message));
     };
+    match &to.to {
+        To::Local(cell) if cell.header.is_gone() || !to.may_reach(cell) => {
+            return Err(CastError::Gone(message));
+        }
+        To::Remote(remote) if !remote.link.is_up() => return Err(CastError::NodeDown(message)),
+        _ => {}
+    }
     let sending = match to.located().to {
         // The actor may wait for its gate, so the gate must not wait for the actor's own mailbox.
         To::Local(own) if current::is(own.header.id) => {
@@ -112,7 +155,7 @@ fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, send: SendLater<A>) -> Ca
     };
     let unsent = UnsentCast(A::NAME, None);
     let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
-    pipeline.hold(Effect::Cast(to.id(), Box::pin(sending)), false);
+    pipeline.hold(Effect::Cast(Recipient::of(to), Box::pin(sending)), false);
     Ok(())
 }
 

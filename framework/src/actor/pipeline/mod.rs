@@ -22,7 +22,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
-pub(crate) use self::effects::{Effect, hold_cast, hold_message, permission};
+pub(crate) use self::effects::{Effect, hold_cast, hold_message, permission, permission_to_send};
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::Writer;

@@ -12,13 +12,12 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tracing::Instrument;
 
 use super::Pipeline;
-use super::effects::{Effect, Sending};
+use super::effects::{Effect, Recipient, Sending};
 use crate::actor::request::CallError;
 use crate::actor::saved::{SaveError, StateStore, Storing, log_not_saved};
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};
-use crate::id::ActorId;
 
 /// The casts to an actor are given up when it has taken none for so long. Otherwise two actors with
 /// full mailboxes that cast to each other would wait for ever.
@@ -178,7 +177,7 @@ async fn outcome<T>(step: Option<&mut Storing<T>>) -> Result<T, SaveError> {
 
 /// The released casts that wait for room, by their actor. They count for the bounds of the gate.
 #[derive(Default)]
-struct CastLanes(HashMap<ActorId, CastLane>);
+struct CastLanes(HashMap<Recipient, CastLane>);
 
 struct CastLane {
     casts: VecDeque<Sending>,
@@ -187,7 +186,7 @@ struct CastLane {
 
 impl CastLanes {
     /// Sends a cast, or keeps it.
-    fn send(&mut self, to: ActorId, mut cast: Sending, task: &mut Context<'_>) -> Poll<()> {
+    fn send(&mut self, to: Recipient, mut cast: Sending, task: &mut Context<'_>) -> Poll<()> {
         if !self.0.contains_key(&to) && is_over(&mut cast, task) {
             return Poll::Ready(());
         }

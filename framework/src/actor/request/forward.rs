@@ -60,7 +60,7 @@ impl<M: Method> Request<'_, M> {
             return;
         };
         let (to, method) = (self.to.clone(), self.method);
-        let (sender, permission) = (current::get(), pipeline::permission());
+        let (sender, permission) = (current::get(), pipeline::permission_to_send(&to));
         tokio::spawn(async move {
             if let Err(error) = permission.await {
                 return reply.answer_failure(Failure::Lost(error));

@@ -124,7 +124,7 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
         due,
         progress: Arc::clone(&progress),
     };
-    let permission = pipeline::permission();
+    let permission = pipeline::permission_to_send(to);
     let deliver = async move {
         if permission.await.is_err() {
             return report::<M>(&Loss::NotSaved);
@@ -146,6 +146,7 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
 pub(crate) async fn cast_patiently<M: Method>(
     to: RawRef<M::Actor>,
     method: M,
+    due: Instant,
 ) -> Result<(), CastError<()>> {
     let Err(error) = to.cast(method) else {
         return Ok(());
@@ -153,7 +154,7 @@ pub(crate) async fn cast_patiently<M: Method>(
     let cast = DueCast {
         to,
         sender: None,
-        due: Instant::now(),
+        due,
         progress: Arc::new(Progress(AtomicU8::new(Progress::PLANNED))),
     };
     cast.send(method_of::<M>(error.into_message())).await
