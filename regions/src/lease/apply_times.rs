@@ -196,10 +196,13 @@ impl ApplyTimes {
                     Err(live) => return Ok(Response::Reply(Reply::Busy(live))),
                 }
             }
-            RequestKind::Accept { resource, terms } => OpKind::Accept {
-                resource: resource.clone(),
-                terms: *terms,
-            },
+            RequestKind::Accept { resource, terms } => {
+                acceptor.check_unused(request.process, resource, terms.ballot)?;
+                OpKind::Accept {
+                    resource: resource.clone(),
+                    terms: *terms,
+                }
+            }
             RequestKind::Renew => OpKind::Renew,
             RequestKind::List => OpKind::List,
             RequestKind::Release {

@@ -342,10 +342,11 @@ impl Saver {
         }
         let soon = now.after(self.timing.retry_interval());
         for copy in self.regions.values_mut() {
-            copy.refusal = None;
-            // A region that was down may be back.
-            copy.sent = copy.sent.map(|(seq, at)| (seq, at.min(soon)));
-            if !self.earlier.is_empty() {
+            if self.earlier.is_empty() {
+                copy.refusal = None;
+                // A region that was down may be back.
+                copy.sent = copy.sent.map(|(seq, at)| (seq, at.min(soon)));
+            } else {
                 // A save that overlaps others does not wait for their answers.
                 (copy.sent, copy.unanswered) = (None, 0);
             }

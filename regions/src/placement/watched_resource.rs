@@ -176,7 +176,7 @@ impl WatchedResource {
         // holds the resource. Otherwise a part of the answers would take this node's turn away.
         let is_held = waits.iter().filter(|wait| !wait.is_zero()).count() + quorum > voters;
         if is_held {
-            (self.free_since, self.try_at) = (None, None);
+            (self.free_since, self.try_at, self.follows) = (None, None, None);
         }
         let expiry = (wait + EXPIRY_MARGIN).max(PROBE_EVERY_MIN);
         let interval = self.probe_interval(now, (timing, pace), is_held);

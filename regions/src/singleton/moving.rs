@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::hosting::Shapes;
-use crate::id::{Epoch, MemberName, RegionName, ResourceId};
+use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Mutation, Time};
 use crate::report::{HandOffError, HandOffTarget, MoveCause, ShardEvent};
 
@@ -47,8 +47,8 @@ pub(super) struct Moving {
     last_search: SearchId,
     /// The earliest time for another attempt to spread a shard.
     spread_at: BTreeMap<ResourceId, Time>,
-    /// The earliest time to spread any shard.
-    spread_from: Time,
+    /// The time since which each ranked process is known.
+    ranked_since: BTreeMap<ProcessId, Time>,
     /// The shards for which no other node is better, as long as the same nodes are ranked.
     best_here: BTreeSet<ResourceId>,
     /// The shards that have given a move up.
@@ -189,9 +189,7 @@ impl Moving {
         handover: &Handover,
     ) {
         let (now, mut due) = (cx.now(), Vec::new());
-        if now < self.spread_from {
-            return;
-        }
+
         for (shard, lease) in leases.all() {
             if !self.best_here.contains(shard) && lease.is_running() && around.is_shard(shard) {
                 due.push((self.spread_at.get(shard).copied(), shard, lease.epoch()));
@@ -210,7 +208,7 @@ impl Moving {
             let better = &nodes[..own.unwrap_or(0)];
             if better.is_empty() {
                 self.best_here.insert(shard.clone());
-            } else {
+            } else if !self.is_new(now, around, &better[0].0) {
                 self.spread_at
                     .insert(shard.clone(), now.after(SPREAD_PAUSE));
                 let lease = (shard.clone(), epoch);
@@ -233,10 +231,24 @@ impl Moving {
         self.move_to_first(cx, around, saves, lease, &nodes, Reason::Failback);
     }
 
-    /// Lets all shards look for a better node again (M9). A new node gets none before all
-    /// others have heard of it, which takes a renew interval, and have connected to it.
+    /// Returns whether other nodes may not have connected to this one yet. They hear of it within a
+    /// renew interval.
+    fn is_new(&self, now: Time, around: &Surroundings, node: &MemberName) -> bool {
+        let since = around
+            .process_of(node)
+            .and_then(|it| self.ranked_since.get(&it));
+        since.is_some_and(|it| now.since(*it) < around.timing().renew_interval() * 3 / 2)
+    }
+
+    /// Lets all shards look for a better node again (M9).
     pub(super) fn ranks_changed(&mut self, cx: &ManagerContext, around: &Surroundings) {
-        self.spread_from = cx.now().after(around.timing().renew_interval() * 3 / 2);
+        let since = |process| {
+            (
+                process,
+                self.ranked_since.get(&process).copied().unwrap_or(cx.now()),
+            )
+        };
+        self.ranked_since = around.ranked_processes().map(since).collect();
         if !cx.has(Mutation::KeepsOldRanks) {
             self.best_here.clear();
         }

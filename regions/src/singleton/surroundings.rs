@@ -293,6 +293,10 @@ impl Surroundings {
         self.ranked.iter().map(|it| &it.region)
     }
 
+    pub(super) fn ranked_processes(&self) -> impl Iterator<Item = ProcessId> {
+        self.ranked.iter().map(|it| it.process)
+    }
+
     /// Returns the process of a node that is ranked.
     pub(super) fn process_of(&self, name: &MemberName) -> Option<ProcessId> {
         let is_named = |it: &&EligibleNode| it.name == name.node && it.region == name.region;

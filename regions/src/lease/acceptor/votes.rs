@@ -49,6 +49,24 @@ impl Acceptor {
         Ok(others.map(|grant| grant.process))
     }
 
+    /// Refuses a ballot under which another process may have held the resource until its name was
+    /// closed (L43). The proposer checks this, as replicas of all releases apply entries alike.
+    pub(in super::super) fn check_unused(
+        &self,
+        process: ProcessId,
+        resource: &ResourceId,
+        ballot: Ballot,
+    ) -> Result<(), Refusal> {
+        let free = self
+            .resources
+            .get(resource)
+            .filter(|it| it.grant.is_none() && it.promised == ballot);
+        match free.and_then(|it| it.promised_to) {
+            Some(other) if other != process => Err(Refusal::BallotTooLow { promised: ballot }),
+            _ => Ok(()),
+        }
+    }
+
     pub(super) fn accept(
         &mut self,
         index: OpIndex,

@@ -332,3 +332,17 @@ fn l08_a_release_applies_under_any_configuration_of_the_right_group() {
     op.binding.group = GROUP;
     assert_eq!(region.apply(&[op]), [Outcome::Released { cleared: true }]);
 }
+
+#[test]
+fn l43_an_accept_without_a_prepare_needs_a_ballot_that_no_other_process_has_had() {
+    let mut region = Region::active();
+    let accept = |ballot| RequestKind::Accept {
+        resource: billing(),
+        terms: terms(ballot, ballot),
+    };
+    // The closing of a name leaves the same: the holder's ballot, and no grant.
+    assert!(promised(&region.prepare(A, 5)));
+    let too_low = refused(Refusal::BallotTooLow { promised: at(5) });
+    assert_eq!(region.request(B, accept(5)), Reply::Outcome(too_low));
+    assert_eq!(region.request(B, accept(6)), Reply::Outcome(accepted()));
+}
