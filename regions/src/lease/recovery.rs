@@ -148,8 +148,10 @@ impl Recovery {
         &mut self,
         region: &RegionName,
         after: Option<&ResourceId>,
-        states: Vec<(ResourceId, SavedState)>,
+        mut states: Vec<(ResourceId, SavedState)>,
     ) {
+        // A region with an earlier release also lists its regional states, after all global ones.
+        states.retain(|(resource, _)| resource.scope.region().is_none());
         let copied = self.copied.get_mut(region);
         if let Some(copied) = copied.filter(|it| it.upto.as_ref() == after && it.states.is_empty())
         {

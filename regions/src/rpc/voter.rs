@@ -14,11 +14,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, RegionView};
-use crate::id::{MemberName, NodeName, ProcessId};
-use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, SettleProgress};
+use crate::id::{MemberName, NodeName, ProcessId, ResourceId};
+use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, RequestKind, SettleProgress};
 use crate::os::wall_clock;
-use crate::records::RecordRequest;
-use crate::records::WallTime;
+use crate::records::{RecordOp, RecordRequest, WallTime};
 use crate::store::{Admission, GroupError, ProposeError, RaftId, RaftNode, RegionStore, RpcKind};
 
 /// The most requests that are under way, for leases, for records and for Raft messages each.
@@ -52,7 +51,7 @@ pub(crate) enum LeaseReply {
     Unavailable,
     /// The requests cannot be decoded, or they are too many.
     Malformed,
-    /// The node has used the process id of another.
+    /// The node has used the process id of another, or asks for regional data of another region.
     Denied,
 }
 
@@ -149,7 +148,9 @@ impl Voter {
         };
         if !self.caller(&reply).is_some_and(|caller| {
             let own = ProcessId::new(&caller, 0);
-            requests.iter().all(|it| it.process.is_of_the_node_of(own))
+            requests.iter().all(|it| {
+                it.process.is_of_the_node_of(own) && may_access(&caller, saved_state_of(&it.kind))
+            })
         }) {
             return reply.send(LeaseReply::Denied);
         }
@@ -166,12 +167,16 @@ impl Voter {
     /// Handles an encoded record request of a member, with `relay` as for leases. The answer is an
     /// `Option<RecordAnswer>`: `None` while the region writes format 1.
     pub(crate) fn records(&mut self, request: &[u8], relay: bool, reply: ReplyPort<LeaseReply>) {
-        if self.caller(&reply).is_none() {
+        let Some(caller) = self.caller(&reply) else {
             return reply.send(LeaseReply::Denied);
-        }
-        let Ok((version, request)) = format::decode(request) else {
+        };
+        let Ok((version, request)) = format::decode::<RecordRequest>(request) else {
             return reply.send(LeaseReply::Malformed);
         };
+        let mut shards = request.ops.iter().map(records_of);
+        if !shards.all(|shard| may_access(&caller, shard)) {
+            return reply.send(LeaseReply::Denied);
+        }
         let Some((replica, permit)) = self.acquire(&self.record_permits) else {
             return reply.send(LeaseReply::Unavailable);
         };
@@ -316,6 +321,31 @@ impl Voter {
     fn acquire(&self, to: &Arc<Semaphore>) -> Option<(RegionStore, OwnedSemaphorePermit)> {
         let replica = self.config.replica.borrow().clone()?;
         Some((replica, Arc::clone(to).try_acquire_owned().ok()?))
+    }
+}
+
+/// Returns whether a node may read and write the data of a resource. The data of a regional name is
+/// for the nodes of its own region only.
+fn may_access(caller: &MemberName, resource: Option<&ResourceId>) -> bool {
+    let region = resource.and_then(|it| it.scope.region());
+    region.is_none_or(|region| *region == caller.region)
+}
+
+/// Returns the singleton whose saved state a request reads or writes.
+fn saved_state_of(request: &RequestKind) -> Option<&ResourceId> {
+    match request {
+        RequestKind::Load(resource)
+        | RequestKind::Save { resource, .. }
+        | RequestKind::Relabel { resource, .. } => Some(resource),
+        _ => None,
+    }
+}
+
+/// Returns the shard whose records an operation reads or writes.
+fn records_of(op: &RecordOp) -> Option<&ResourceId> {
+    match op {
+        RecordOp::Read(shard, ..) | RecordOp::Write(shard, ..) => Some(shard),
+        RecordOp::Shards(_) | RecordOp::Barrier => None,
     }
 }
 

@@ -159,12 +159,11 @@ impl Acceptor {
         }
         Ok(match from {
             CopyCursor::States(after) => {
-                let mut states = self.states_after(after.as_ref());
+                let states = self.states_after(after.as_ref());
                 let next = match states.last() {
                     Some((last, _)) => CopyCursor::States(Some(last.clone())),
                     None => CopyCursor::Scopes(None),
                 };
-                states.retain(|(resource, _)| resource.scope == Scope::Global);
                 (CopyPage::States(states), Some(next))
             }
             CopyCursor::Scopes(after) => {

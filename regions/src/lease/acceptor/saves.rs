@@ -1,6 +1,6 @@
 //! States that singletons save in the region (L29, L31).
 
-use crate::id::{ProcessId, ResourceId};
+use crate::id::{ProcessId, ResourceId, Scope};
 
 use super::super::mutations::Mutation;
 use super::super::op::{Outcome, Refusal};
@@ -73,7 +73,7 @@ impl Acceptor {
     }
 
     /// Returns the first saved states after that of this singleton: at least one, and no more than
-    /// fit into a message.
+    /// fit into a message. Other regions ask for these, so regional states are left out.
     pub(in super::super) fn states_after(
         &self,
         after: Option<&ResourceId>,
@@ -82,6 +82,7 @@ impl Acceptor {
         let later = self
             .saved
             .iter()
+            .filter(|(resource, _)| resource.scope == Scope::Global)
             .skip_while(|(resource, _)| Some(*resource) <= after);
         for (resource, saved) in later {
             bytes += saved.len() + RECORD_BYTES;
