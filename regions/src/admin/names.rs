@@ -3,16 +3,26 @@
 use std::collections::BTreeSet;
 
 use crate::config::nearest;
-use crate::id::short;
+use crate::id::{label_of, short};
 
 use super::node::{AdminReply, NOT_FOUND};
 
 /// Returns the full name, such as `global/billing`, for a name with or without its scope.
 pub(super) fn find(known: &BTreeSet<String>, name: &str) -> AdminReply {
-    if let Some(found) = known.iter().find(|it| *it == name || short(it) == name) {
+    let spelled = |name: &str| known.iter().find(|it| *it == name || short(it) == name);
+    // The places of a regional name are its regions.
+    let regional = || {
+        let (name, region) = name.split_once('@')?;
+        known.get(&format!("region:{region}/{name}"))
+    };
+    let found = spelled(name).or_else(|| spelled(&label_of(name)));
+    if let Some(found) = found.or_else(regional) {
         return Ok(found.clone());
     }
-    let why = match nearest(short(name), known.iter().map(|it| short(it))) {
+    let names = || known.iter().map(|it| short(it));
+    let prefix = format!("{}@", short(name));
+    let placed = names().find(|it| it.starts_with(&prefix));
+    let why = match placed.or_else(|| nearest(short(name), names())) {
         Some(meant) => format!("no such name: {name:?}; did you mean {meant:?}?"),
         None => format!("no such name: {name:?}"),
     };

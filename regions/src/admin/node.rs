@@ -11,7 +11,7 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::formation::RegionChange;
 use crate::hosting::NamedRecords;
-use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId, name_of};
+use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
 use crate::rpc::{RegionClients, Replica, Sessions};
 use crate::singleton::{Event, Readiness};
@@ -193,7 +193,8 @@ impl AdminNode {
         let deadline = Instant::now() + 2 * self.parts()?.fail_over_max;
         let mut ended = loop {
             let absent = &self.absent().await? - &absent_before;
-            let ended: BTreeSet<_> = absent.iter().map(name_of).collect();
+            let sets = self.shared_status().await?.shard_sets();
+            let ended: BTreeSet<_> = absent.iter().map(|it| sets.name_of(it)).collect();
             if ended.iter().all(|it| ending.contains(it)) || Instant::now() > deadline {
                 break ended;
             }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::formation::{
     ChangeObstacle, ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports, newest,
 };
-use crate::id::{ProcessId, RegionName, Scope, unsharded};
+use crate::id::{ProcessId, RegionName, Scope, short};
 use crate::lease::{ChangeRequest, RegionReport, RegionSet, Request, Seq};
 use crate::report::Status;
 use crate::rpc::{RegionClients, RegionError};
@@ -253,8 +253,9 @@ impl AdminNode {
             let is_bound = !it.home.is_empty() && it.home.iter().all(|it| removed.contains(it));
             is_bound && it.resource.scope == Scope::Global
         });
+        let sets = status.shard_sets();
         let mut names: BTreeSet<_> = bound
-            .map(|it| unsharded(&it.resource.name).into())
+            .map(|it| short(&sets.name_of(&it.resource)).into())
             .collect();
         for region in removed {
             // A silent region may have a state of any regional name.
@@ -270,15 +271,18 @@ impl AdminNode {
         let (status, (clients, _)) = (self.shared_status().await?, self.regions()?);
         let hosts = clients.regions().borrow().hosts();
         let added: Vec<_> = goal.regions().filter(|it| hosts.contains(it)).collect();
-        let mut lines = BTreeSet::new();
+        let (mut lines, sets) = (BTreeSet::new(), status.shard_sets());
         for singleton in &status.singletons {
             let lacking = added
                 .iter()
                 .copied()
                 .filter(|it| !singleton.home.contains(it));
             let lacking = list(lacking);
-            if singleton.resource.scope == Scope::Global && !lacking.is_empty() {
-                let (name, home) = (unsharded(&singleton.resource.name), &singleton.home);
+            let name = sets.name_of(&singleton.resource);
+            // A place is meant to have only some of the regions.
+            let has_place = name.contains('@');
+            if singleton.resource.scope == Scope::Global && !has_place && !lacking.is_empty() {
+                let (name, home) = (short(&name), &singleton.home);
                 let home = list(home.iter());
                 lines.insert(format!(
                     "{name} still runs in {home} only; add {lacking} to its `home`"

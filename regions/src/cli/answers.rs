@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use super::Exit;
 use super::print::Printer;
 use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
-use crate::id::SHARD_SUFFIX;
+use crate::id::{ShardName, ShardSets};
 use crate::report::printable;
 
 pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
@@ -69,7 +69,8 @@ pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
 
 /// Returns a row for each singleton, and one for all shards of a name.
 fn singletons(status: &JsonStatus) -> Vec<[String; 3]> {
-    let mut shards: BTreeMap<&str, Places> = BTreeMap::new();
+    let sets = ShardSets::among(status.singletons.iter().map(|it| &it.name));
+    let mut shards: BTreeMap<String, ShardCounts> = BTreeMap::new();
     let mut rows = Vec::new();
     for singleton in &status.singletons {
         let holder = singleton.holder.as_ref();
@@ -78,7 +79,7 @@ fn singletons(status: &JsonStatus) -> Vec<[String; 3]> {
             format!("{}/{}", known(&holder.region), known(&holder.node))
         });
         let place = place.unwrap_or_else(|| "no known node".to_owned());
-        if let Some((name, _)) = singleton.name.split_once(SHARD_SUFFIX) {
+        if let Some(name) = sets.label(&singleton.name) {
             shards.entry(name).or_default().add(&place);
         } else {
             let epoch = holder.map_or_else(|| "-".to_owned(), |holder| holder.epoch.to_string());
@@ -86,7 +87,7 @@ fn singletons(status: &JsonStatus) -> Vec<[String; 3]> {
         }
     }
     for (name, places) in shards {
-        rows.push([name.to_owned(), "-".to_owned(), places.text()]);
+        rows.push([name, "-".to_owned(), places.text()]);
     }
     rows
 }
@@ -118,10 +119,10 @@ fn branch(printer: &mut Printer<'_>, actors: &[JsonActor], more: usize, indent: 
 }
 
 pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Exit {
-    let (mut rows, mut shards) = (Vec::new(), BTreeMap::<_, (Places, Places)>::new());
+    let (mut rows, mut shards) = (Vec::new(), BTreeMap::<_, (ShardCounts, ShardCounts)>::new());
     for moved in &plan.moves {
         let to = moved.to.as_deref().unwrap_or("stops");
-        if let Some((name, _)) = moved.name.split_once(SHARD_SUFFIX) {
+        if let Some(name) = ShardName::parse(&moved.name).map(ShardName::label) {
             let places = shards.entry(name).or_default();
             places.0.add(&moved.from);
             places.1.add(to);
@@ -130,7 +131,7 @@ pub(super) fn plan(printer: &mut Printer<'_>, plan: &JsonPlan) -> Exit {
         }
     }
     for (name, (from, to)) in shards {
-        rows.push([name.to_owned(), from.text(), to.text()]);
+        rows.push([name, from.text(), to.text()]);
     }
     if !rows.is_empty() {
         printer.table(["SINGLETON", "FROM", "TO"], &rows);
@@ -167,9 +168,9 @@ pub(super) fn history(printer: &mut Printer<'_>, moves: &[JsonMove]) -> Exit {
 
 /// The number of shards of one name at each node.
 #[derive(Default)]
-struct Places(BTreeMap<String, usize>);
+struct ShardCounts(BTreeMap<String, usize>);
 
-impl Places {
+impl ShardCounts {
     fn add(&mut self, place: &str) {
         *self.0.entry(place.to_owned()).or_default() += 1;
     }

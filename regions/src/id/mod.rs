@@ -14,10 +14,11 @@ mod name;
 mod shard;
 
 pub(crate) use hash::{TextHash, hash, hash_bytes, mix};
+pub(crate) use name::PlaceName;
 pub use name::{ClusterName, NAME_BYTES_MAX, NameError, NodeName, RegionName, ResourceName};
+pub(crate) use shard::{SHARDS, ShardName, ShardSets, name_of, shard_of, unsharded};
 #[cfg(feature = "admin")]
-pub(crate) use shard::short;
-pub(crate) use shard::{SHARD_SUFFIX, SHARDS, name_of, shard_of, unsharded};
+pub(crate) use shard::{label_of, short};
 
 /// Number of bits in a [`Ballot`] below the configuration version.
 const BALLOT_BITS: u32 = 40;

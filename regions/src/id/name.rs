@@ -128,6 +128,9 @@ name_type!(
     ResourceName, is_resource_inner, RESOURCE_RULE
 );
 
+/// Name of a place. It has the rule of regions, because each region is a place of a regional name.
+pub(crate) type PlaceName = RegionName;
+
 impl From<&NodeName> for ResourceName {
     fn from(node: &NodeName) -> Self {
         Self(Arc::clone(&node.0))

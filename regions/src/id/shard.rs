@@ -1,31 +1,108 @@
 //! The shards among which the keys of one name are divided.
+//!
+//! A shard is the resource `carts.shard-17`, or `carts.at-eu.shard-17` in the place `eu`. Only this
+//! file knows that form. A singleton may have such a name too, so the form alone proves nothing: a
+//! node knows what its program has registered, and the reader of a list uses [`ShardSets`].
 
-use super::{ResourceId, ResourceName, hash};
+use std::collections::BTreeMap;
+
+use super::{PlaceName, ResourceId, ResourceName, hash};
 
 /// The number of shards of each name. Nodes that divide keys differently would run two actors for a
 /// key, so this is no setting, and never changes.
 pub(crate) const SHARDS: u64 = 64;
 /// Stands between the name of keyed actors or children and the number of a shard.
-pub(crate) const SHARD_SUFFIX: &str = ".shard-";
+const SHARD_SUFFIX: &str = ".shard-";
+/// Stands between a name and its place in the name of a shard.
+const PLACE_SUFFIX: &str = ".at-";
+
+/// The name of a shard, taken apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct ShardName<'a> {
+    /// The part that all 64 shards have in common, such as `carts.at-eu`.
+    pub(crate) set: &'a str,
+    pub(crate) number: u64,
+}
+
+impl<'a> ShardName<'a> {
+    /// Returns the names of all shards of a name in one place, in the order of their numbers.
+    pub(crate) fn all(name: &str, place: Option<&PlaceName>) -> impl Iterator<Item = String> {
+        (0..SHARDS).map(move |number| match place {
+            Some(place) => format!("{name}{PLACE_SUFFIX}{place}{SHARD_SUFFIX}{number}"),
+            None => format!("{name}{SHARD_SUFFIX}{number}"),
+        })
+    }
+
+    /// Reads a name, with or without its scope. Returns `None` if no shard can have this name.
+    pub(crate) fn parse(text: &'a str) -> Option<Self> {
+        let (set, digits) = text.rsplit_once(SHARD_SUFFIX)?;
+        let number = digits.parse().ok().filter(|it| *it < SHARDS)?;
+        (digits == "0" || !digits.starts_with('0')).then_some(Self { set, number })
+    }
+
+    /// Returns the name by which operators know all shards of the set: `carts` or `carts@eu`.
+    pub(crate) fn label(self) -> String {
+        label_of(self.set)
+    }
+}
+
+/// Tells the shards in a node's list of resources from singletons that are named like shards. A
+/// node always has all 64 shards of a set.
+pub(crate) struct ShardSets(BTreeMap<String, u64>);
+
+impl ShardSets {
+    pub(crate) fn among(resources: impl Iterator<Item = impl AsRef<str>>) -> Self {
+        let mut sizes = BTreeMap::new();
+        for resource in resources {
+            if let Some(shard) = ShardName::parse(resource.as_ref()) {
+                *sizes.entry(shard.set.to_owned()).or_default() += 1;
+            }
+        }
+        Self(sizes)
+    }
+
+    /// Returns the [label](ShardName::label) of a shard, and `None` for a singleton.
+    pub(crate) fn label(&self, resource: &str) -> Option<String> {
+        let shard = ShardName::parse(resource)?;
+        (self.0.get(shard.set) == Some(&SHARDS)).then(|| shard.label())
+    }
+
+    /// Returns the label of a shard, or the name of a singleton. Both have their scope.
+    #[cfg(feature = "admin")]
+    pub(crate) fn name_of(&self, resource: &ResourceId) -> String {
+        let name = resource.to_string();
+        self.label(&name).unwrap_or(name)
+    }
+}
 
 /// Returns the number of the shard that a key belongs to.
 pub(crate) fn shard_of(key: &str) -> usize {
     usize::try_from(hash(&[key]) % SHARDS).expect("there are few shards")
 }
 
-/// Returns a name without the number of a shard.
+/// Returns `carts@eu` for the set `carts.at-eu`, and any other set as it is.
+pub(crate) fn label_of(set: &str) -> String {
+    match set.rsplit_once(PLACE_SUFFIX) {
+        Some((name, place)) if PlaceName::new(place).is_ok() => format!("{name}@{place}"),
+        _ => set.to_owned(),
+    }
+}
+
+/// Returns the name under which the regions change the scope of a resource.
+///
+/// This cuts more names than [`ShardName::parse`] does, and must stay so: the voters of all
+/// releases must apply a log entry alike.
 pub(crate) fn unsharded(name: &ResourceName) -> &str {
     let name = name.as_str();
     name.split_once(SHARD_SUFFIX).map_or(name, |(all, _)| all)
 }
 
-/// Returns the scope and the name of a singleton, without the number of a shard.
+/// Returns the scope and the name under which a resource is counted. It goes by the form alone.
 pub(crate) fn name_of(resource: &ResourceId) -> String {
-    let mut name = resource.to_string();
-    if let Some(end) = name.find(SHARD_SUFFIX) {
-        name.truncate(end);
-    }
-    name
+    let name = resource.to_string();
+    ShardName::parse(&name)
+        .map(ShardName::label)
+        .unwrap_or(name)
 }
 
 /// Returns a name without its scope.

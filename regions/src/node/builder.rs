@@ -15,7 +15,7 @@ use crate::hosting::{
     ChildrenFactory, HostedName, HostedShard, HostedSingleton, KeyedFactory, MakeSpec,
     NamedRecords, NodeStores, ShardFactory, SingletonHost,
 };
-use crate::id::{ResourceId, ResourceName, SHARD_SUFFIX, SHARDS};
+use crate::id::{ResourceId, ResourceName, ShardName};
 use crate::singleton::Event;
 
 use super::admin::Admin;
@@ -245,7 +245,7 @@ impl ClusterBuilder {
         let names = RefNames::new(&self.config, name);
         let make = move |node: &Registrar<'_>| {
             let (system, actors) = (&node.system, actors(node.system.clone(), &node.older));
-            let own = (0..SHARDS).map(|number| format!("{name}{SHARD_SUFFIX}{number}"));
+            let own = Vec::from_iter(ShardName::all(name, None)).into_iter();
             let resources = own.clone().map(|own| node.resource(name, &own));
             let resources = resources.collect::<Result<Vec<_>, _>>()?;
             let hosted = HostedName::new(name, resources.clone(), actors.is_some(), &node.stores);

@@ -272,11 +272,15 @@ impl History {
     /// Returns the moves of a name, or of all names, newest first. If there are too many, the names
     /// take turns, so that the shards of one name do not hide the move of another.
     pub(crate) fn moves(&self, now: Time, name: Option<&str>) -> Vec<Move> {
-        let named = self.moves.iter();
-        let named = named.filter(|(known, _)| name.is_none_or(|name| has_name(known, name)));
-        let mut turns: Vec<_> = named
-            .flat_map(|(_, moves)| moves.iter().rev().enumerate())
-            .collect();
+        let is_asked = |known: &str| name.is_none_or(|name| has_name(known, name));
+        let mut turns = Vec::new();
+        for (known, moves) in &self.moves {
+            // A singleton that is named like a shard is asked for by its whole name.
+            let moves = moves.iter().rev();
+            let moves =
+                moves.filter(|it| is_asked(known) || is_asked(&it.moved.resource.to_string()));
+            turns.extend(moves.enumerate());
+        }
         turns.sort_by_key(|(turn, known)| (*turn, now.since(known.at)));
         let mut moves: Vec<_> = turns
             .into_iter()
@@ -302,7 +306,6 @@ fn has_name(full: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::SHARD_SUFFIX;
     use crate::id::{NodeName, RegionName, ResourceName};
     use crate::lease::{MemberRecord, MemberRow};
 
@@ -411,7 +414,7 @@ mod tests {
         let mut history = History::default();
         history.record(at(0), &billing(), holder(1, "east/a", 0, None));
         for epoch in 0..200 {
-            let name = format!("carts{SHARD_SUFFIX}{}", epoch % 64);
+            let name = format!("carts.shard-{}", epoch % 64);
             let shard = ResourceId::global(ResourceName::new(&name).unwrap());
             history.record(at(epoch), &shard, holder(epoch, "east/a", 0, None));
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::SurvivalGoal;
-use crate::id::{RegionName, SHARDS, name_of};
+use crate::id::{RegionName, SHARDS};
 use crate::lease::majority;
 
 use super::regions::WARN_PERCENT;
@@ -38,13 +38,11 @@ impl Status {
         });
         // Shards are many, so those of one name share a sentence.
         let mut idle_shards: BTreeMap<String, usize> = BTreeMap::new();
-        let mut idle = Vec::new();
+        let (mut idle, sets) = (Vec::new(), self.shard_sets());
         for singleton in self.singletons.iter().filter(|it| it.overdue) {
-            let name = name_of(&singleton.resource);
-            if name == singleton.resource.to_string() {
-                idle.push(singleton.to_string());
-            } else {
-                *idle_shards.entry(name).or_default() += 1;
+            match sets.label(&singleton.resource.to_string()) {
+                Some(name) => *idle_shards.entry(name).or_default() += 1,
+                None => idle.push(singleton.to_string()),
             }
         }
         idle.extend(idle_shards.into_iter().map(|(name, count)| {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::config::{HostPort, SurvivalGoal};
 use crate::format::FormatVersion;
-use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, SHARD_SUFFIX};
+use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, ShardSets};
 use crate::lease::{STATES_BYTES_MAX, VoterRow, majority};
 use crate::store::Role;
 
@@ -36,6 +36,12 @@ pub struct Status {
     pub other_settings: Vec<String>,
     /// The singletons that are registered on this node.
     pub singletons: Vec<SingletonStatus>,
+}
+
+impl Status {
+    pub(crate) fn shard_sets(&self) -> ShardSets {
+        ShardSets::among(self.singletons.iter().map(|it| it.resource.to_string()))
+    }
 }
 
 /// A region and its voters.
@@ -163,11 +169,11 @@ impl fmt::Display for Status {
         }
         // Shards are many, so those of one name share a line.
         let mut shards: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
+        let sets = self.shard_sets();
         for singleton in &self.singletons {
-            let name = singleton.resource.to_string();
-            match name.split_once(SHARD_SUFFIX) {
-                Some((name, _)) if singleton.scope_conflicts.is_empty() => {
-                    let holders = shards.entry(name.to_owned()).or_default();
+            match sets.label(&singleton.resource.to_string()) {
+                Some(name) if singleton.scope_conflicts.is_empty() => {
+                    let holders = shards.entry(name).or_default();
                     let holder = singleton.holder.as_ref().map(HolderStatus::place);
                     let holder = holder.unwrap_or_else(|| "no known node".to_owned());
                     *holders.entry(holder).or_default() += 1;

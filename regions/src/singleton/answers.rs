@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::HostPort;
 use crate::hosting::START_MAX;
-use crate::id::{MemberName, RegionName, ResourceId, name_of};
+use crate::id::{MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
@@ -46,7 +46,7 @@ impl Absences {
     pub(super) fn retire(&mut self, around: &Surroundings, name: &str) {
         let all = around.own().singletons.keys();
         self.retired
-            .extend(all.filter(|it| name_of(it) == name).cloned());
+            .extend(all.filter(|it| around.name_of(it) == name).cloned());
         tracing::info!(name, "the name is retired: it may end with its last node");
     }
 
@@ -166,7 +166,8 @@ impl<'a> Answers<'a> {
     pub(super) fn problems(&self) -> Vec<String> {
         let mut overdue = BTreeMap::new();
         for (resource, absence) in self.absences.absent.iter().filter(|it| it.1.is_overdue) {
-            overdue.entry(name_of(resource)).or_insert_with_key(|name| {
+            let name = self.around.name_of(resource);
+            overdue.entry(name).or_insert_with_key(|name| {
                 format!("{name} does not run: {}", self.cause_of(resource, absence))
             });
         }
@@ -175,14 +176,15 @@ impl<'a> Answers<'a> {
     }
 
     /// Returns a search for each singleton that this node can run and that is not retired. If the
-    /// search finds no node, the singleton would end with this node.
-    pub(super) fn other_homes(&self) -> Vec<TargetSearch> {
+    /// search finds no node, the name beside it would end with this node.
+    pub(super) fn other_homes(&self) -> Vec<(String, TargetSearch)> {
         let (around, mut searches) = (self.around, Vec::new());
         for resource in around.own().singletons.keys() {
             let is_retired = self.absences.retired.contains(resource);
             if around.is_home(resource) && !around.is_draining() && !is_retired {
                 let nodes = around.other_nodes(self.cx.now(), resource);
-                searches.push(self.saves.search(around, resource, &nodes, Need::Saved));
+                let search = self.saves.search(around, resource, &nodes, Need::Saved);
+                searches.push((around.name_of(resource), search));
             }
         }
         searches
@@ -222,7 +224,8 @@ impl<'a> Answers<'a> {
     }
 
     pub(super) fn names(&self) -> BTreeSet<String> {
-        self.around.own().singletons.keys().map(name_of).collect()
+        let all = self.around.own().singletons.keys();
+        all.map(|it| self.around.name_of(it)).collect()
     }
 
     pub(super) fn moves(&self, name: Option<&str>) -> Vec<Move> {

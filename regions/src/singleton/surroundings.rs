@@ -146,6 +146,15 @@ impl Surroundings {
         self.singleton(resource).is_some_and(|it| it.is_shard)
     }
 
+    /// Returns the name by which operators know a singleton, or all shards of a set.
+    pub(super) fn name_of(&self, resource: &ResourceId) -> String {
+        if self.is_shard(resource) {
+            id::name_of(resource)
+        } else {
+            resource.to_string()
+        }
+    }
+
     /// Returns whether this node's program and region allow it to run the singleton.
     pub(super) fn is_home(&self, resource: &ResourceId) -> bool {
         let singleton = self.singleton(resource);

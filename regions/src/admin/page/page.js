@@ -109,11 +109,25 @@ function showRegions() {
   }));
 }
 
+/** Returns a function that gives the name to show for a resource, and its number if it is a shard. */
+function shardParser() {
+  const parse = (name) => /^(.+)\.shard-(\d+)$/.exec(name) ?? [], sizes = new Map();
+  for (const { name } of state.status?.singletons ?? []) {
+    const [, set] = parse(name);
+    if (set) sizes.set(set, (sizes.get(set) ?? 0) + 1);
+  }
+  // A singleton may be named like a shard, but a node always has all 64 shards of a set.
+  return (name) => {
+    const [, set, shard] = parse(name);
+    return sizes.get(set) >= 64 ? [set.replace(/\.at-([a-z0-9-]+)$/, "@$1"), shard] : [name];
+  };
+}
+
 /** Joins the moves of several shards that went the same way at the same time. */
 function joined(moves) {
-  const groups = [];
+  const groups = [], parse = shardParser();
   for (const move of moves) {
-    const [name, shard] = move.name.split(".shard-"), at = timeOf(move);
+    const [name, shard] = parse(move.name), at = timeOf(move);
     const same = shard && groups.find((it) => it.base === name && it.from === move.from && it.to === move.to && it.cause === move.cause && Math.abs(it.at - at) < 30000);
     if (same) same.count += 1;
     else groups.push({ ...move, base: name, at, count: 1 });
@@ -146,9 +160,9 @@ function movesTable(found, withName, most = 64) {
 
 /** Groups the shards of one name, as there are many. */
 function groups() {
-  const found = new Map();
+  const found = new Map(), parse = shardParser();
   for (const singleton of state.status.singletons) {
-    const [name, shard] = singleton.name.split(".shard-");
+    const [name, shard] = parse(singleton.name);
     if (!found.has(name)) found.set(name, { name, shards: shard !== undefined, all: [] });
     found.get(name).all.push(singleton);
   }

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-use crate::id::name_of;
 use crate::lease::{ClockReadings, Time};
 use crate::os::clock::HostClock;
 use crate::singleton::manager::SingletonManager;
@@ -140,13 +139,14 @@ impl ManagerDriver {
             }
             Event::LastHomes(done) => {
                 let searches = manager.answers(now).other_homes().into_iter();
-                let searches: Vec<_> = searches.map(|it| self.actors.with_shapes(it)).collect();
+                let searches = searches.map(|(name, it)| (name, self.actors.with_shapes(it)));
+                let searches: Vec<_> = searches.collect();
                 let mut searcher = self.calls.searcher();
                 tokio::spawn(async move {
                     let mut last = BTreeSet::new();
-                    for search in searches {
+                    for (name, search) in searches {
                         if searcher.run(&search).await.is_none() {
-                            last.insert(name_of(search.resource()));
+                            last.insert(name);
                         }
                     }
                     drop(done.send(Vec::from_iter(last)));

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 
 use tokio_postgres::Row;
 
-use crate::id::{ClusterName, Epoch, ResourceId, SHARD_SUFFIX, Scope};
+use crate::id::{ClusterName, Epoch, ResourceId, Scope, ShardName};
 use crate::lease::State;
 use crate::records::{
     Agenda, DuePage, PAGE_KEYS_MAX, Record, SavedShapes, ShardTotals, ShardUsage, WallTime,
@@ -67,7 +67,8 @@ impl DatabaseRows {
         epoch: Option<Epoch>,
     ) -> Self {
         let name = shard.name.as_str();
-        let (name, number) = name.rsplit_once(SHARD_SUFFIX).unwrap_or((name, ""));
+        let (name, number) = ShardName::parse(name)
+            .map_or((name, String::new()), |it| (it.set, it.number.to_string()));
         let name = match &shard.scope {
             Scope::Global => format!("{cluster}/{name}"),
             Scope::Region(region) | Scope::Membership(region) => {
