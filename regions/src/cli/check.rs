@@ -2,7 +2,7 @@
 
 use super::Exit;
 use super::print::Printer;
-use crate::config::{Config, SurvivalGoal};
+use crate::config::{Config, SingletonScope, SurvivalGoal};
 
 pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     let name = &config.cluster.name;
@@ -36,5 +36,23 @@ pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
         "After a loss, a singleton is away for at most {} s.",
         config.fail_over_max().as_secs_f64()
     ));
+    warn_of_default_homes(config, printer);
     Exit::Well
+}
+
+/// Names each section that leaves the region of a singleton to the alphabet.
+fn warn_of_default_homes(config: &Config, printer: &mut Printer<'_>) {
+    let mut hosts = config.hosting_regions();
+    let (Some(first), Some(_)) = (hosts.next(), hosts.next()) else {
+        return;
+    };
+    for (name, section) in &config.singletons {
+        let name = name.as_str();
+        let has_shards = config.places(name).is_some() || config.stores().names.contains_key(name);
+        if section.scope == SingletonScope::Global && config.has_default_home(name) && !has_shards {
+            printer.line(format_args!(
+                "Warning: [singletons.{name}] has no `home`. A singleton then runs in {first}, which is first in the alphabet; list the regions in the order that suits its callers."
+            ));
+        }
+    }
 }

@@ -70,6 +70,8 @@ impl PartialEq for Config {
             && (&self.regions, &self.singletons) == (&other.regions, &other.singletons)
             && self.stores() == other.stores()
             && self.later().failback_after == other.later().failback_after
+            && self.later().places == other.later().places
+            && self.later().unplaced == other.later().unplaced
     }
 }
 

@@ -19,6 +19,10 @@ impl Config {
         singletons.extend(stores.map(|(name, store)| format!("{name}={store}")));
         let delays = self.later().failback_after.iter();
         singletons.extend(delays.map(|(name, after)| format!("{name}={after:?}")));
+        let places = self.later().places.iter();
+        singletons.extend(places.map(|(name, places)| format!("{name}={places:?}")));
+        let unplaced = self.later().unplaced.iter();
+        singletons.extend(unplaced.map(|name| format!("{name}=unplaced")));
         [
             format!("{:?} {:?}", self.cluster.name, self.cluster.survive),
             format!("{:?}", self.timings),

@@ -113,9 +113,13 @@ fn known(root: &RawTable) -> BTreeMap<String, Vec<Vec<String>>> {
             }
         }
     }
-    for (name, _) in named("singletons") {
-        for key in SingletonKeys::NAMES {
+    for (name, singleton) in named("singletons") {
+        for key in SingletonKeys::NAMES.iter().filter(|key| **key != "places") {
             add(&["singletons", name, key]);
+        }
+        let places = singleton.as_table().and_then(|it| it.get("places"));
+        for (place, _) in places.and_then(Raw::as_table).into_iter().flatten() {
+            add(&["singletons", name, "places", place]);
         }
     }
     known

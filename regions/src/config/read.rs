@@ -57,14 +57,25 @@ impl Section {
     where
         N: FromStr<Err = NameError>,
     {
-        let named = self.fields(example).map(|(key, field)| {
+        let fields = self.named_fields(example);
+        fields.map(|(name, it)| (name, it.section())).collect()
+    }
+
+    /// Returns the fields with their names, which the user has chosen.
+    pub(super) fn named_fields<N>(
+        &self,
+        example: &'static str,
+    ) -> impl Iterator<Item = (Option<N>, Field)>
+    where
+        N: FromStr<Err = NameError>,
+    {
+        self.fields(example).map(|(key, field)| {
             let name = key.parse().map_err(|NameError { rule }| {
                 let text = key.to_owned();
                 field.report_key(ProblemKind::BadName { text, rule });
             });
-            (name.ok(), field.section())
-        });
-        named.collect()
+            (name.ok(), field)
+        })
     }
 
     /// Reports the keys that are not `known`.

@@ -21,10 +21,11 @@ use super::key::Key;
 use super::macros::{key, key_doc, keys, methods, section};
 use super::raw::Value;
 use super::read::{Field, Section};
+use super::stores::PlaceRegions;
 use super::values::{
     boolean, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port, host_ports,
-    integer, listener, name, names, node_names, overrun, path, scope, socket_addrs, store, voters,
-    word,
+    integer, listener, name, names, node_names, overrun, path, places, scope, socket_addrs, store,
+    voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{ClusterName, Epoch, GroupId, NodeName, RegionName, SingletonScope};
@@ -284,7 +285,8 @@ methods! {
 
 section! {
     /// `[singletons.NAME]`. Its key `store` is in [`StoresConfig`](super::StoresConfig), and
-    /// `failback_after` in [`Config::failback_after`](super::Config::failback_after).
+    /// `failback_after` in [`Config::failback_after`](super::Config::failback_after). The page
+    /// [`distance`](crate::docs::distance) describes `places` and `unplaced`.
     pub struct SingletonConfig from SingletonKeys {
         /// The scope. The one that the regions have agreed on first stays in force. A node with
         /// another one in its file does not run the singleton (L20).
@@ -303,6 +305,8 @@ section! {
     also {
         store: Option<StoreKind> = { store, optional },
         failback_after: Duration = { duration in "1s"..="24h", default "5m" },
+        places: PlaceRegions = { places, optional },
+        unplaced: bool = { boolean, default false, example true },
     }
 }
 

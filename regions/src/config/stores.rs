@@ -11,7 +11,7 @@ use super::checked::Config;
 use super::read::Section;
 use super::schema::{PostgresConfig, SingletonKeys};
 use super::words::{Failback, StoreKind};
-use crate::id::ResourceName;
+use crate::id::{PlaceName, RegionName, ResourceName};
 
 /// The stores of keyed actors and cluster supervisors; see [`postgres`](crate::docs::postgres).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,6 +27,9 @@ pub struct StoresConfig {
     pub names: BTreeMap<ResourceName, StoreKind>,
 }
 
+/// The regions of each place of one name, in order of preference.
+pub(super) type PlaceRegions = BTreeMap<PlaceName, Vec<RegionName>>;
+
 /// The values that are attached to the cluster's name.
 #[derive(Clone)]
 pub(super) struct LaterSettings {
@@ -35,6 +38,10 @@ pub(super) struct LaterSettings {
     pub(super) failback_after: BTreeMap<ResourceName, Duration>,
     /// The names whose sections have no `home`.
     pub(super) default_homes: BTreeSet<ResourceName>,
+    /// `places`, for the names that have this key.
+    pub(super) places: BTreeMap<ResourceName, PlaceRegions>,
+    /// The names with `unplaced = true`.
+    pub(super) unplaced: BTreeSet<ResourceName>,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -44,6 +51,8 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     },
     failback_after: BTreeMap::new(),
     default_homes: BTreeSet::new(),
+    places: BTreeMap::new(),
+    unplaced: BTreeSet::new(),
 };
 
 impl Config {
@@ -73,6 +82,16 @@ impl Config {
             // A program may have changed the field.
             self.later().default_homes.contains(name) && it.home.iter().eq(self.hosting_regions())
         })
+    }
+
+    /// Returns the key `places` of a name, if it is set.
+    pub(crate) fn places(&self, name: &str) -> Option<&PlaceRegions> {
+        self.later().places.get(name)
+    }
+
+    /// Returns whether a name has keys outside of any place.
+    pub(crate) fn has_unplaced_keys(&self, name: &str) -> bool {
+        self.places(name).is_none() || self.later().unplaced.contains(name)
     }
 
     pub(super) fn later(&self) -> &LaterSettings {

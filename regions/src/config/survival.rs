@@ -1,12 +1,12 @@
 //! The loss that a cluster must survive, and whether its file allows that. Pure code.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::checked::Config;
-use super::schema::{RegionConfig, SingletonConfig};
+#[cfg(doc)]
+use super::schema::SingletonConfig;
 use super::words::SurvivalGoal;
-use crate::id::{RegionName, ResourceName, SingletonScope};
+use crate::id::{RegionName, SingletonScope};
 
 impl Config {
     /// Returns how long a singleton is away at most when its node or its region is lost: until the
@@ -22,16 +22,14 @@ impl Config {
     /// when it does.
     pub fn obstacle_to(&self, goal: SurvivalGoal) -> Option<(String, &'static str)> {
         match goal {
-            SurvivalGoal::Region => loss_of_a_region(&self.regions, &self.singletons),
-            SurvivalGoal::Node => loss_of_a_node(&self.regions, &self.singletons),
+            SurvivalGoal::Region => loss_of_a_region(self),
+            SurvivalGoal::Node => loss_of_a_node(self),
         }
     }
 }
 
-fn loss_of_a_region(
-    regions: &BTreeMap<RegionName, RegionConfig>,
-    singletons: &BTreeMap<ResourceName, SingletonConfig>,
-) -> Option<(String, &'static str)> {
+fn loss_of_a_region(config: &Config) -> Option<(String, &'static str)> {
+    let (regions, singletons) = (&config.regions, &config.singletons);
     if regions.len() < 3 {
         let why = format!("the cluster has {} regions", regions.len());
         return Some((why, "three regions, one of which may be a witness"));
@@ -40,6 +38,12 @@ fn loss_of_a_region(
         let why = "one region can run singletons, and the others are witnesses".to_owned();
         return Some((why, "a second region without `witness`"));
     }
+    for (name, places) in &config.later().places {
+        if let Some((place, _)) = places.iter().find(|(_, regions)| regions.len() < 2) {
+            let why = format!("the place {name}@{place} has one region");
+            return Some((why, "a second region in that place"));
+        }
+    }
     let mut global = singletons.iter();
     let (name, _) =
         global.find(|(_, it)| it.scope == SingletonScope::Global && it.home.len() < 2)?;
@@ -47,12 +51,10 @@ fn loss_of_a_region(
     Some((why, "a second region in its `home`"))
 }
 
-fn loss_of_a_node(
-    regions: &BTreeMap<RegionName, RegionConfig>,
-    singletons: &BTreeMap<ResourceName, SingletonConfig>,
-) -> Option<(String, &'static str)> {
+fn loss_of_a_node(config: &Config) -> Option<(String, &'static str)> {
+    let (regions, singletons) = (&config.regions, &config.singletons);
     // The loss of the only voter is the loss of the region, which the others may make up for.
-    let spares_a_region = loss_of_a_region(regions, singletons).is_none();
+    let spares_a_region = loss_of_a_region(config).is_none();
     let ends_singletons = |name: &RegionName| {
         let mut regional = singletons.values();
         regional.any(|it| it.scope == SingletonScope::Regional && it.home.contains(name))

@@ -11,8 +11,9 @@ use super::host_port::{HostPort, is_host_name};
 use super::problem_kind::ProblemKind;
 use super::raw::Value;
 use super::read::Field;
+use super::stores::PlaceRegions;
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{Epoch, GroupId, NameError, NodeName, SingletonScope};
+use crate::id::{Epoch, GroupId, NameError, NodeName, RegionName, SingletonScope};
 
 pub(super) fn boolean(field: &Field) -> Option<bool> {
     let found = match &field.raw.value {
@@ -83,6 +84,25 @@ where
 
 pub(super) fn node_names(field: &Field) -> Option<Vec<NodeName>> {
     names(field)
+}
+
+pub(super) fn places(field: &Field) -> Option<PlaceRegions> {
+    places_by(field, names)
+}
+
+/// Reads a table of places, and the list of each by `regions`.
+pub(super) fn places_by(
+    field: &Field,
+    regions: impl Fn(&Field) -> Option<Vec<RegionName>>,
+) -> Option<PlaceRegions> {
+    let example = r#"{ eu = ["eu-central", "us-east"] }"#;
+    let table = field.with_example(example).section()?;
+    let places: Vec<_> = table.named_fields(r#"["eu-central", "us-east"]"#).collect();
+    if places.is_empty() {
+        return field.refuse(ProblemKind::Empty { example });
+    }
+    let valid = |(name, list): (Option<_>, Field)| name.zip(regions(&list));
+    Some(places.into_iter().filter_map(valid).collect())
 }
 
 /// Reads one of the given words.

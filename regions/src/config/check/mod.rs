@@ -19,9 +19,10 @@ use super::schema::{
     AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, PostgresConfig,
     PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
-use super::stores::{LaterSettings, UNSET};
+use super::stores::{LaterSettings, PlaceRegions, UNSET};
+use super::values::places_by;
 use super::words::{Failback, StoreKind};
-use crate::id::ResourceName;
+use crate::id::{ResourceName, SingletonScope};
 
 /// Checks the whole tree. Returns `None` if there was a problem.
 pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<Config> {
@@ -130,9 +131,30 @@ fn singletons(
         later.failback_after.extend(name.clone().zip(after));
         let default_home = name.clone().filter(|_| keys.home.written.is_none());
         later.default_homes.extend(default_home);
+        let places = places(&keys, regions);
+        later.places.extend(name.clone().zip(places));
+        let is_unplaced = keys.unplaced.get() == Some(true);
+        later.unplaced.extend(name.clone().filter(|_| is_unplaced));
         name.zip(keys.read())
     });
     valid.collect()
+}
+
+fn places(keys: &SingletonKeys, regions: &Regions) -> Option<PlaceRegions> {
+    if keys.places.written.is_none() {
+        let without = "places";
+        keys.unplaced.report(ProblemKind::Unused { without });
+        return None;
+    }
+    if keys.scope.get() == Some(SingletonScope::Regional) {
+        let with = "scope = \"region\", which makes each region a place";
+        keys.places.report(ProblemKind::Excluded { with });
+    } else if keys.unplaced.get() == Some(false) {
+        let without = "unplaced = true";
+        keys.home.report(ProblemKind::Unused { without });
+    }
+    keys.places
+        .read_by(|field| places_by(field, |list| regions.home(list)))
 }
 
 fn postgres(root: &Section, names: &BTreeMap<ResourceName, StoreKind>) -> Option<PostgresConfig> {
