@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::config::HostPort;
 use crate::hosting::START_MAX;
-use crate::id::{MemberName, RegionName, ResourceId};
+use crate::id::{Epoch, MemberName, RegionName, ResourceId};
 use crate::lease::Time;
 use crate::placement::{Campaign, address};
 use crate::report::{
@@ -221,6 +221,16 @@ impl<'a> Answers<'a> {
             .keys()
             .filter_map(plan)
             .collect()
+    }
+
+    /// Returns the epoch and the address of a singleton's holder.
+    pub(super) fn locate(&self, resource: &ResourceId) -> Option<(Epoch, HostPort)> {
+        self.around.singleton(resource)?;
+        let holder = self.holder_of(resource)?;
+        let (region, node) = (holder.region?, Some(holder.node?));
+        let mut members = self.around.members().all(self.cx.now());
+        let (_, member) = members.find(|it| *it.0 == region && it.1.membership.node() == node)?;
+        Some((holder.epoch, address(member.record.as_ref()?)?))
     }
 
     pub(super) fn names(&self) -> BTreeSet<String> {

@@ -68,16 +68,9 @@ impl Directory {
     /// Returns the epoch and the address of a singleton's holder, if this node knows them.
     pub(crate) async fn locate(&mut self, resource: String) -> Option<(u64, String)> {
         let resource = resource.parse().ok()?;
-        let status = Event::ask(&self.manager, Event::Status).await?;
-        let mut singletons = status.singletons.into_iter();
-        let holder = singletons
-            .find(|known| known.resource == resource)?
-            .holder?;
-        let member = status.members.into_iter().find(|member| {
-            Some(&member.region) == holder.region.as_ref()
-                && Some(&member.node) == holder.node.as_ref()
-        });
-        Some((holder.epoch.0, member?.address?.to_string()))
+        let locate = |done| Event::Locate(resource, done);
+        let (epoch, address) = Event::ask(&self.manager, locate).await??;
+        Some((epoch.0, address.to_string()))
     }
 
     /// Returns whether this node's region votes in a cluster.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use quorate::remote::ActorAddress;
 use tokio::sync::{mpsc, oneshot};
 
+use crate::config::HostPort;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, ResourceId};
 use crate::report::{HandOffTarget, Loss, Move, PlannedMove, Status};
@@ -22,6 +23,8 @@ pub(crate) enum Event {
     Ability(ResourceId, oneshot::Sender<Option<Shapes>>),
     /// Asks for the names that this node can run and no other live node can.
     LastHomes(oneshot::Sender<Vec<String>>),
+    /// Asks for the epoch and the address of a singleton's holder.
+    Locate(ResourceId, oneshot::Sender<Option<(Epoch, HostPort)>>),
     /// Asks for the names that this node has, with their scopes.
     Names(oneshot::Sender<BTreeSet<String>>),
     /// Says that the cluster can do without this name, which has its scope.
