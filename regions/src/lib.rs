@@ -214,8 +214,9 @@ pub use id::{ConfigVersion, Epoch, GroupId, MemberName, RaftNode, ResourceId, Sc
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
     CertificatesError, Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents,
-    ClusterSupervisor, FindError, InCluster, InGroup, JoinError, KeyedActors, MainError, Nearby,
-    ServeError, StartChildError, StopChildError, Stopping, WorkGuard, generate_secret, guard,
+    ClusterSupervisor, FindError, InCluster, InGroup, InPlace, JoinError, KeyedActors, MainError,
+    Nearby, ServeError, StartChildError, StopChildError, Stopping, WorkGuard, generate_secret,
+    guard,
 };
 pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,

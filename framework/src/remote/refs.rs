@@ -20,6 +20,7 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
+use crate::actor::context::Context;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
@@ -197,6 +198,13 @@ impl System {
         let resolvers = self.nodes().resolvers.0.write();
         let mut resolvers = resolvers.unwrap_or_else(PoisonError::into_inner);
         resolvers.insert(name.to_owned(), Arc::new(resolver));
+    }
+}
+
+impl RefName {
+    /// Returns the name that the spec of this actor has, without the key.
+    pub fn without_key<A: Actor>(cx: &Context<A>) -> Option<&str> {
+        Some(cx.cell().header.named()?.name.parts().0)
     }
 }
 

@@ -36,7 +36,10 @@ pub(crate) struct NodeStores {
 
 /// The facts that the shards of one name share.
 pub(crate) struct HostedName {
+    /// The name with its place, such as `carts@eu`.
     pub(super) name: &'static str,
+    /// The name of its section in the file.
+    section: &'static str,
     pub(super) shards: Vec<ResourceId>,
     pub(super) limits: Arc<BackgroundLimits>,
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
@@ -55,6 +58,7 @@ pub(crate) struct HostedName {
 impl HostedName {
     pub(crate) fn new(
         name: &'static str,
+        section: &'static str,
         shards: Vec<ResourceId>,
         can_host: bool,
         node: &Arc<NodeStores>,
@@ -63,12 +67,29 @@ impl HostedName {
         reached.retain(|it| node.stores.get(*it, StoreIdentity::default(), None).is_ok());
         Self {
             name,
+            section,
             shards,
             limits: Arc::clone(&node.limits),
             node: Arc::downgrade(node),
-            named: node.stores.configured(name),
+            named: node.stores.configured(section),
             reached,
             can_host,
+            held: Mutex::default(),
+            logged: Default::default(),
+        }
+    }
+
+    /// Creates a name of which this process has no records, so that each read asks a holder.
+    pub(crate) fn without_stores(name: &'static str, shards: Vec<ResourceId>) -> Self {
+        Self {
+            name,
+            section: name,
+            shards,
+            limits: Arc::default(),
+            node: Weak::new(),
+            named: None,
+            reached: Vec::new(),
+            can_host: false,
             held: Mutex::default(),
             logged: Default::default(),
         }
@@ -177,11 +198,11 @@ impl HostedName {
     }
 
     fn refusal(&self, marker: &Marker) -> Option<String> {
-        let (name, store) = (self.name, marker.store);
+        let (name, section, store) = (self.name, self.section, marker.store);
         if let Some(named) = self.named.filter(|named| *named != store) {
             return Some(format!(
                 "the node does not run {name} with records in {store}, because its file has `store = \"{named}\"`; \
-                 remove that line from [singletons.{name}]; only `quorate move-records` changes the store"
+                 remove that line from [singletons.{section}]; only `quorate move-records` changes the store"
             ));
         }
         let mut needed = marker.source().into_iter().chain([store]);

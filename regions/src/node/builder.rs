@@ -9,13 +9,9 @@ use futures_util::future::BoxFuture;
 use quorate::__private::SharedLog;
 use quorate::{Actor, ChildSpec, Message, Name, Spec, StartError, System};
 
-use crate::config::{Config, SingletonScope};
+use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
-use crate::hosting::{
-    ChildrenFactory, HostedName, HostedShard, HostedSingleton, KeyedFactory, MakeSpec,
-    NamedRecords, NodeStores, ShardFactory, SingletonHost,
-};
-use crate::id::{ResourceId, ResourceName, ShardName};
+use crate::hosting::{ChildrenFactory, KeyedFactory, MakeSpec, ShardFactory};
 use crate::singleton::Event;
 
 use super::admin::Admin;
@@ -26,7 +22,8 @@ use super::in_cluster::NodeNames;
 use super::keyed::KeyedActors;
 use super::lookup::finder;
 use super::options::JoinOptions;
-use super::ref_names::RefNames;
+use super::places::PlacedName;
+use super::registrar::Registrar;
 use super::run::join_until_signal;
 use super::runtime::NodeRuntime;
 use super::stopping::StopNotice;
@@ -35,54 +32,14 @@ use super::waiting::{warn_of_other_regions, with_warnings};
 
 type Registration = (
     &'static str,
-    Box<dyn FnOnce(&Registrar<'_>) -> Result<Registered, JoinError> + Send>,
+    Box<dyn FnOnce(&mut Registrar<'_>) -> Result<Registered, JoinError> + Send>,
 );
 
 /// Starts a local actor.
 type LocalStart = Box<dyn FnOnce(System) -> BoxFuture<'static, Result<(), StartError>> + Send>;
 
-/// The parts of a starting node that a registration needs.
-struct Registrar<'a> {
-    config: &'a Config,
-    system: System,
-    older: OlderArguments,
-    stores: Arc<NodeStores>,
-}
-
-impl<'a> Registrar<'a> {
-    fn new(config: &'a Config, node: &NodeRuntime, older: OlderArguments) -> Self {
-        let stores = Arc::new(NodeStores {
-            stores: Arc::clone(&node.stores),
-            replica: node.replica.clone(),
-            clock: node.clock.clone(),
-            limits: Arc::default(),
-        });
-        Self {
-            config,
-            system: node.app.clone(),
-            older,
-            stores,
-        }
-    }
-
-    /// Returns the resource `own`, which is the singleton `name` or one of its shards.
-    fn resource(&self, name: &'static str, own: &str) -> Result<ResourceId, JoinError> {
-        let own = ResourceName::new(own).map_err(|error| JoinError::Name(name, error))?;
-        Ok(match self.config.singleton(name).scope {
-            SingletonScope::Global => ResourceId::global(own),
-            SingletonScope::Regional => ResourceId::regional(self.config.node.region.clone(), own),
-        })
-    }
-}
-
-struct Registered {
-    /// The singletons with their hosts: one, or the shards of keyed actors.
-    hosts: Vec<(ResourceId, Arc<dyn SingletonHost>)>,
-    /// `None` for a singleton.
-    records: Option<NamedRecords>,
-    /// The `Arc<HostedSingleton<A>>`, or the `KeyedActors<A>`.
-    typed: Box<dyn Any + Send + Sync>,
-}
+/// The value by which users reach a name, as [`NodeNames`] keeps it.
+type Registered = Box<dyn Any + Send + Sync>;
 
 /// Collects what a node needs to join its cluster.
 #[must_use = "a builder does nothing until it joins"]
@@ -123,7 +80,6 @@ impl ClusterBuilder {
     /// wins the lease; otherwise this node only calls it. The configuration file says in which
     /// regions `name` may run.
     pub fn singleton<A: Actor>(self, name: Name<A>, spec: ChildSpec<A>) -> Self {
-        let spec = RefNames::new(&self.config, name.as_str()).singleton_spec(spec);
         self.register(name, Some(spec))
     }
 
@@ -133,16 +89,8 @@ impl ClusterBuilder {
     }
 
     fn register<A: Actor>(mut self, name: Name<A>, spec: Option<ChildSpec<A>>) -> Self {
-        let names = RefNames::new(&self.config, name.as_str());
-        let make = move |node: &Registrar<'_>| {
-            let hosted = Arc::new(HostedSingleton::new(name, spec, node.system.clone()));
-            names.follow_singleton(&node.system, &hosted);
-            Ok(Registered {
-                hosts: vec![(node.resource(name.as_str(), name.as_str())?, hosted.clone())],
-                records: None,
-                typed: Box::new(hosted),
-            })
-        };
+        let make =
+            move |node: &mut Registrar<'_>| Ok(Box::new(node.singleton(name, spec)?) as Registered);
         self.singletons.push((name.as_str(), Box::new(make)));
         self
     }
@@ -163,8 +111,6 @@ impl ClusterBuilder {
         name: Name<A>,
         spec: impl Fn(&str) -> ChildSpec<A> + Send + Sync + 'static,
     ) -> Self {
-        let names = RefNames::new(&self.config, name.as_str());
-        let spec = move |key: &str| spec(key).ref_name(names.of(key));
         self.register_keyed(name, Some(Arc::new(spec)))
     }
 
@@ -174,10 +120,14 @@ impl ClusterBuilder {
     }
 
     fn register_keyed<A: Actor>(self, name: Name<A>, spec: Option<MakeSpec<A>>) -> Self {
-        let actors = move |system: System, _: &OlderArguments| {
-            let log = Arc::new(SharedLog::new(name.as_str()));
-            let keyed = |spec| KeyedFactory { log, spec, system };
-            spec.map(|spec| Arc::new(keyed(spec)) as Arc<dyn ShardFactory>)
+        let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
+            let (spec, names) = (spec.clone()?, placed.refs.clone());
+            let keyed = KeyedFactory {
+                log: Arc::new(SharedLog::new(placed.label)),
+                spec: Arc::new(move |key: &str| spec(key).ref_name(names.of(key))),
+                system: node.system.clone(),
+            };
+            Some(Arc::new(keyed) as Arc<dyn ShardFactory>)
         };
         self.register_shards::<A, _>(name.as_str(), actors, KeyedActors::started_by_casts)
     }
@@ -195,11 +145,12 @@ impl ClusterBuilder {
         name: Name<ClusterSupervisor<A, T>>,
         spec: impl Fn(&str, T) -> ChildSpec<A> + Send + Sync + 'static,
     ) -> Self {
-        let names = RefNames::new(&self.config, name.as_str());
-        let spec = move |id: &str, arguments| spec(id, arguments).ref_name(names.of(id));
-        let actors = move |system: System, older: &OlderArguments| {
-            let log = Arc::new(SharedLog::new(name.as_str()));
-            let (spec, arguments) = older.child_spec(name.as_str(), spec);
+        let spec = Arc::new(spec);
+        let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
+            let (spec, names) = (Arc::clone(&spec), placed.refs.clone());
+            let spec = move |id: &str, arguments| spec(id, arguments).ref_name(names.of(id));
+            let (log, system) = (Arc::new(SharedLog::new(placed.label)), node.system.clone());
+            let (spec, arguments) = node.older.child_spec(name.as_str(), spec);
             let children = ChildrenFactory {
                 log,
                 spec,
@@ -239,33 +190,11 @@ impl ClusterBuilder {
     fn register_shards<A: Actor, T: Any + Send + Sync>(
         mut self,
         name: &'static str,
-        actors: impl FnOnce(System, &OlderArguments) -> Option<Arc<dyn ShardFactory>> + Send + 'static,
+        actors: impl Fn(&Registrar<'_>, &PlacedName) -> Option<Arc<dyn ShardFactory>> + Send + 'static,
         typed: impl FnOnce(KeyedActors<A>) -> T + Send + 'static,
     ) -> Self {
-        let names = RefNames::new(&self.config, name);
-        let make = move |node: &Registrar<'_>| {
-            let (system, actors) = (&node.system, actors(node.system.clone(), &node.older));
-            let own = Vec::from_iter(ShardName::all(name, None)).into_iter();
-            let resources = own.clone().map(|own| node.resource(name, &own));
-            let resources = resources.collect::<Result<Vec<_>, _>>()?;
-            let hosted = HostedName::new(name, resources.clone(), actors.is_some(), &node.stores);
-            let hosted = Arc::new(hosted);
-            let shards = own.enumerate().map(|(number, own)| {
-                // Names in a system are static. This leaks a few kilobytes for each cluster that a
-                // process joins.
-                let own = Name::new(Box::leak(own.into()));
-                HostedShard::new(Arc::clone(&hosted), number, own, actors.clone(), system)
-            });
-            let shards: Vec<_> = shards.collect();
-            let records =
-                NamedRecords::new(hosted, shards.iter().map(HostedShard::actor).collect());
-            let keyed = KeyedActors::new(name, names, records.clone(), system.clone());
-            let hosts = shards.into_iter().map(|shard| Arc::new(shard) as _);
-            Ok(Registered {
-                hosts: resources.into_iter().zip(hosts).collect(),
-                records: Some(records),
-                typed: Box::new(typed(keyed)),
-            })
+        let make = move |node: &mut Registrar<'_>| {
+            Ok(Box::new(typed(node.shards(name, actors)?)) as Registered)
         };
         self.singletons.push((name, Box::new(make)));
         self
@@ -316,29 +245,20 @@ impl ClusterBuilder {
         } = self;
         let mut admin = Admin::start(&config).await?;
         let mut node = NodeRuntime::start(&config, &options).await?;
-        let registrar = Registrar::new(&config, &node, older);
+        let mut registrar = Registrar::new(&config, &node, older);
         let mut typed = BTreeMap::new();
-        let mut resources = BTreeMap::new();
-        let mut singletons = Vec::new();
         for (name, make) in registrations {
-            let mut settings = config.singleton(name);
-            let registered = make(&registrar)?;
-            node.names.extend(registered.records);
-            settings.overrun = options.overrun.unwrap_or(settings.overrun);
-            if typed.insert(name, registered.typed).is_some() {
+            if typed.contains_key(name) {
                 return Err(JoinError::NameTwice(name));
             }
-            for (resource, host) in registered.hosts {
-                if !host.is_shard() {
-                    if node.stores.configured(name).is_some() {
-                        return Err(JoinError::StoreOfSingleton(name));
-                    }
-                    if host.has_lifetime() {
-                        return Err(JoinError::LifetimeOfSingleton(name));
-                    }
-                    resources.insert(name, resource.clone());
-                }
-                singletons.push((resource, settings.clone(), host));
+            typed.insert(name, make(&mut registrar)?);
+        }
+        node.names = registrar.records;
+        let (mut singletons, mut resources) = (registrar.resources, BTreeMap::new());
+        for singleton in &mut singletons {
+            singleton.config.overrun = options.overrun.unwrap_or(singleton.config.overrun);
+            if !singleton.host.is_shard() {
+                resources.insert(singleton.name, singleton.resource.clone());
             }
         }
         for name in config
@@ -348,12 +268,7 @@ impl ClusterBuilder {
         {
             tracing::warn!(%name, "the configuration has a singleton that this program does not register; check its name");
         }
-        let hosts = ExpireOnDrop(
-            singletons
-                .iter()
-                .map(|(_, _, host)| Arc::clone(host))
-                .collect(),
-        );
+        let hosts = ExpireOnDrop(singletons.iter().map(|it| Arc::clone(&it.host)).collect());
         let groups = Arc::new(NodeGroups::new(node.own_node.name.clone()));
         let names = Arc::new(NodeNames { typed, groups });
         // Before the manager runs, which may start an actor at once.

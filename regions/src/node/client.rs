@@ -7,19 +7,23 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate::remote::Peer;
-use quorate::{Actor, ActorRef, Name};
+use quorate::{Actor, ActorRef, Message, Name, System};
 use tokio::task::AbortHandle;
 
-use crate::config::{Config, HostPort, SingletonScope};
+use crate::config::{Config, HostPort};
 use crate::hosting::{HostedSingleton, SingletonHost};
-use crate::id::{Epoch, ResourceId, ResourceName};
+use crate::id::{Epoch, ResourceId};
 use crate::report::MemberStatus;
 use crate::singleton::{DIRECTORY, Directory, ListedMember};
 
-use super::error::{ClientError, FindError};
+use super::error::{ClientError, FindError, JoinError};
 use super::explorer::{Explorer, NODE_TIMEOUT};
+use super::in_cluster::instance_in;
+use super::keyed::KeyedActors;
+use super::locator::Locator;
 use super::lookup::{finder, lookup};
-use super::ref_names::RefNames;
+use super::places::{PlacedName, Places};
+use super::supervisor::ClusterSupervisor;
 
 /// The longest time for [`Client::connect`].
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -28,7 +32,7 @@ const LOCATE_INTERVAL: Duration = Duration::from_millis(500);
 /// The same while its holder is not known.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A program outside of the cluster that calls its singletons and its named actors.
+/// A program outside of the cluster that calls its singletons, keyed actors and named actors.
 ///
 /// It is no member: it votes nowhere, runs nothing, and needs no open port. Dropping it ends its
 /// sessions.
@@ -46,6 +50,8 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 pub struct Client {
     connection: Arc<Connection>,
     singletons: Mutex<BTreeMap<&'static str, Followed>>,
+    /// The `KeyedActors<A>`, `ClusterSupervisor<A, T>` or `SingletonRefs<A>` of each name in use.
+    handles: Mutex<BTreeMap<&'static str, Box<dyn Any + Send + Sync>>>,
 }
 
 /// A singleton whose ref this client has given out.
@@ -106,6 +112,7 @@ impl Client {
         Ok(Self {
             connection,
             singletons: Mutex::default(),
+            handles: Mutex::default(),
         })
     }
 
@@ -122,10 +129,12 @@ impl Client {
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         let followed = singletons.entry(name.as_str()).or_insert_with(|| {
-            let resource = self.connection.resource(name.as_str());
+            let placed = PlacedName::unplaced(&self.connection.config, name.as_str());
+            let resource = placed.singleton().unwrap_or_else(|why| panic!("{why}"));
             let host = HostedSingleton::new(name, None, self.connection.nodes.system.clone());
             let host = Arc::new(host);
-            RefNames::new(&self.connection.config, name.as_str())
+            placed
+                .refs
                 .follow_singleton(&self.connection.nodes.system, &host);
             let follow = follow(Arc::clone(&self.connection), host.clone(), resource);
             Followed {
@@ -136,6 +145,70 @@ impl Client {
         let host = followed.typed.downcast_ref::<Arc<HostedSingleton<A>>>();
         host.unwrap_or_else(|| panic!("the singleton {:?} has another type", name.as_str()))
             .actor()
+    }
+
+    /// Returns a ref to a regional singleton of any region; see
+    /// [`Cluster::singleton_at`](super::Cluster::singleton_at).
+    ///
+    /// # Panics
+    ///
+    /// As [`keyed`](Self::keyed) does.
+    pub fn singleton_at<A: Actor>(&self, name: Name<A>, region: &str) -> ActorRef<A> {
+        let make = |locator: &Locator, placed: &PlacedName, system: &System| {
+            if placed.is_foreign(&self.connection.config) {
+                locator.singleton(placed, system)
+            } else {
+                Ok(Arc::new(self.singleton(name)))
+            }
+        };
+        instance_in(&self.handle(name.as_str(), make, Arc::new), region)
+    }
+
+    /// Returns the keyed actors of a name, with the places that the client's file gives them; see
+    /// [`Cluster::keyed`](super::Cluster::keyed). From now on, refs to them that come in replies
+    /// follow them, too.
+    ///
+    /// The client asks for the holders at the first call and after a failure. Calls of a name that
+    /// no node has wait until their deadlines.
+    ///
+    /// # Panics
+    ///
+    /// When `name` is not valid, or was used with another type before. The first use of a name also
+    /// panics outside of a tokio runtime.
+    pub fn keyed<A: Actor>(&self, name: Name<A>) -> KeyedActors<A> {
+        let typed = |places| KeyedActors::new(places).started_by_casts();
+        self.handle(name.as_str(), Locator::keyed, typed)
+    }
+
+    /// Returns a cluster supervisor; see [`Cluster::supervisor`](super::Cluster::supervisor).
+    ///
+    /// # Panics
+    ///
+    /// As [`keyed`](Self::keyed) does.
+    pub fn supervisor<A: Actor, T: Message>(
+        &self,
+        name: Name<ClusterSupervisor<A, T>>,
+    ) -> ClusterSupervisor<A, T> {
+        let typed = |places| ClusterSupervisor::new(KeyedActors::new(places));
+        self.handle(name.as_str(), Locator::keyed, typed)
+    }
+
+    /// Returns the handle of a name. Its first use calls `make` for each place, and then `typed`.
+    fn handle<P: Clone, T: Any + Clone + Send + Sync>(
+        &self,
+        name: &'static str,
+        make: impl Fn(&Locator, &PlacedName, &System) -> Result<P, JoinError>,
+        typed: impl FnOnce(Places<P>) -> T,
+    ) -> T {
+        let mut handles = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let handle = handles.entry(name).or_insert_with(|| {
+            let Connection { config, nodes, .. } = &*self.connection;
+            let locator = Locator::new(&nodes.sessions, nodes.regions.watch());
+            let places = Places::new(config, name, |it| make(&locator, &it, &nodes.system));
+            Box::new(typed(places.unwrap_or_else(|why| panic!("{why}"))))
+        });
+        let handle = handle.downcast_ref::<T>().cloned();
+        handle.unwrap_or_else(|| panic!("the name {name:?} has another type"))
     }
 
     /// Returns the live nodes of the cluster; none while no node answers.
@@ -248,18 +321,6 @@ impl Connection {
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = found;
         Ok((directory, votes))
-    }
-
-    fn resource(&self, name: &'static str) -> ResourceId {
-        let valid = ResourceName::new(name);
-        let valid =
-            valid.unwrap_or_else(|error| panic!("no singleton can be called {name:?}: {error}"));
-        match self.config.singleton(name).scope {
-            SingletonScope::Global => ResourceId::global(valid),
-            SingletonScope::Regional => {
-                ResourceId::regional(self.config.node.region.clone(), valid)
-            }
-        }
     }
 
     /// Returns the epoch and the address of the singleton's holder, if the asked node knows them.

@@ -76,6 +76,7 @@ impl Cluster {
     ///
     /// For a singleton with `scope = "region"`, the ref leads to the instance of this node's own
     /// region only. If that region is not in `home`, no instance ever runs there.
+    /// [`singleton_at`](Self::singleton_at) reaches the other regions.
     ///
     /// # Panics
     ///
@@ -84,6 +85,20 @@ impl Cluster {
         self.names
             .singleton(name)
             .unwrap_or_else(|why| panic!("{why}"))
+    }
+
+    /// Returns a ref to the instance that a singleton with `scope = "region"` has in one region.
+    /// The ref follows that instance from node to node.
+    ///
+    /// Each call fails if the singleton is global, or if this node's file does not have the region
+    /// as one of its homes.
+    ///
+    /// # Panics
+    ///
+    /// When no singleton with this name and type was registered in the builder.
+    pub fn singleton_at<A: Actor>(&self, name: Name<A>, region: &str) -> ActorRef<A> {
+        let found = self.names.singleton_at(name, region);
+        found.unwrap_or_else(|why| panic!("{why}"))
     }
 
     /// Returns the actors that are registered under this name, one for each key.

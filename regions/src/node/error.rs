@@ -121,6 +121,12 @@ pub enum JoinError {
     Actor(quorate::StartError),
     /// The node's region was removed from the cluster, with this version of the set of regions.
     Removed(RegionName, ConfigVersion),
+    /// The configuration has `places` for the singleton with this name.
+    PlacesOfSingleton(&'static str),
+    /// This name and its place, as in `carts@eu`, have more than 50 bytes together.
+    PlaceTooLong(&'static str),
+    /// These two names would share a lease, as `carts@eu` and `carts.at-eu` would.
+    NamesCollide(&'static str, &'static str),
 }
 
 impl fmt::Display for JoinError {
@@ -138,6 +144,9 @@ impl fmt::Display for JoinError {
             Self::Postgres(reason) => write!(f, "cannot use the section [postgres]: {reason}"),
             Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}]"),
             Self::LifetimeOfSingleton(name) => write!(f, "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {name}"),
+            Self::PlacesOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have places; write `home` instead of `places` in [singletons.{name}]"),
+            Self::PlaceTooLong(name) => write!(f, "the name and the place of {name} have more than 50 bytes together; choose a shorter place"),
+            Self::NamesCollide(one, other) => write!(f, "{one} and {other} would share the lease of a shard; give the newer of them another name or place"),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
             Self::Actor(error) => write!(f, "an actor of the program did not start, so the node has left: {error}"),
@@ -167,6 +176,9 @@ impl std::error::Error for JoinError {
             Self::Postgres(_)
             | Self::StoreOfSingleton(_)
             | Self::LifetimeOfSingleton(_)
+            | Self::PlacesOfSingleton(_)
+            | Self::PlaceTooLong(_)
+            | Self::NamesCollide(..)
             | Self::NameTwice(_)
             | Self::Interrupted(_)
             | Self::Stopped

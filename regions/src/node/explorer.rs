@@ -21,7 +21,7 @@ pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Finds the nodes of each region as a node does, and opens sessions to them. It is no member.
 pub(crate) struct Explorer {
     pub(super) system: System,
-    regions: RegionBook,
+    pub(super) regions: RegionBook,
     pub(super) sessions: Arc<Sessions>,
     /// Watches the files of the certificates.
     _credentials: Credentials,

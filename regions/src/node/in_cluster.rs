@@ -7,14 +7,26 @@ use std::sync::Arc;
 use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Message, Name, System};
 
 use crate::groups::{Group, GroupName, NodeGroups};
-use crate::hosting::HostedSingleton;
 
 use super::keyed::{KeyedActors, failing};
+use super::places::Places;
+use super::ref_names::RefNames;
 use super::supervisor::ClusterSupervisor;
+
+/// The ref to a singleton, and for a regional one also the ref to each region's instance.
+pub(super) type SingletonRefs<A> = Arc<Places<Arc<ActorRef<A>>>>;
+
+/// Returns the ref to the instance of one region, or a ref whose calls say why there is none.
+pub(super) fn instance_in<A: Actor>(refs: &SingletonRefs<A>, region: &str) -> ActorRef<A> {
+    match refs.in_region(region) {
+        Ok(actor) => ActorRef::clone(actor),
+        Err(why) => failing(&why).actor(),
+    }
+}
 
 /// The names of a node. Its system keeps them weakly.
 pub(super) struct NodeNames {
-    /// The `Arc<HostedSingleton<A>>`, `KeyedActors<A>` or `ClusterSupervisor<A, T>` of each name.
+    /// The `SingletonRefs<A>`, `KeyedActors<A>` or `ClusterSupervisor<A, T>` of each name.
     pub(super) typed: BTreeMap<&'static str, Box<dyn Any + Send + Sync>>,
     pub(super) groups: Arc<NodeGroups>,
 }
@@ -29,8 +41,19 @@ impl NodeNames {
     }
 
     pub(super) fn singleton<A: Actor>(&self, name: Name<A>) -> Result<ActorRef<A>, String> {
-        let hosted = self.get::<Arc<HostedSingleton<A>>>(name.as_str());
-        hosted.map(|it| it.actor()).ok_or_else(|| {
+        Ok(ActorRef::clone(self.singleton_refs(name)?.get(None)?))
+    }
+
+    pub(super) fn singleton_at<A: Actor>(
+        &self,
+        name: Name<A>,
+        region: &str,
+    ) -> Result<ActorRef<A>, String> {
+        Ok(instance_in(&self.singleton_refs(name)?, region))
+    }
+
+    fn singleton_refs<A: Actor>(&self, name: Name<A>) -> Result<SingletonRefs<A>, String> {
+        self.get(name.as_str()).ok_or_else(|| {
             format!("no singleton \"{name}\" of this type is registered; add it with `ClusterBuilder::singleton` or `follow`")
         })
     }
@@ -89,6 +112,13 @@ pub trait InCluster: sealed::HasSystem {
         found.unwrap_or_else(|why| failing(&why).actor())
     }
 
+    /// Returns a ref to a regional singleton of any region, as
+    /// [`Cluster::singleton_at`](crate::Cluster::singleton_at) does.
+    fn singleton_at<A: Actor>(&self, name: Name<A>, region: &str) -> ActorRef<A> {
+        let found = NodeNames::of(self.own_system()).and_then(|it| it.singleton_at(name, region));
+        found.unwrap_or_else(|why| failing(&why).actor())
+    }
+
     /// Returns the keyed actors of a name, as [`Cluster::keyed`](crate::Cluster::keyed) does.
     fn keyed<A: Actor>(&self, name: Name<A>) -> KeyedActors<A> {
         let found = NodeNames::of(self.own_system()).and_then(|it| it.keyed(name));
@@ -113,6 +143,19 @@ pub trait InCluster: sealed::HasSystem {
 
 impl InCluster for System {}
 impl<A: Actor> InCluster for Context<A> {}
+
+/// Gives a [`Context`] the method `place`.
+pub trait InPlace: sealed::HasSystem {
+    /// Returns the [place](KeyedActors::at) in this actor's address, wherever the actor runs now.
+    /// For an actor of a regional name this is its region, and for all others `None`.
+    fn place(&self) -> Option<&str>;
+}
+
+impl<A: Actor> InPlace for Context<A> {
+    fn place(&self) -> Option<&str> {
+        RefNames::place_of(self)
+    }
+}
 
 /// Gives a [`ChildSpec`] the method `group`.
 pub trait InGroup<A>: sealed::IsSpec {

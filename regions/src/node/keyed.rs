@@ -15,13 +15,21 @@ use crate::id::shard_of;
 
 use super::key_lookup::key_redirector;
 use super::known_keys::KnownKeys;
+use super::places::{PlacedName, Places};
 use super::ref_names::RefNames;
 
 /// The actors of one type, one for each key. [`Cluster::keyed`](super::Cluster::keyed) returns it.
 /// A clone costs one reference count.
-pub struct KeyedActors<A: Actor>(Result<Arc<KeyedName<A>>, Arc<str>>);
+pub struct KeyedActors<A: Actor> {
+    /// The error is the reason why all requests fail.
+    places: Result<Arc<KeyedPlaces<A>>, Arc<str>>,
+    /// The index of the place that `at` has chosen.
+    place: Option<usize>,
+}
 
-/// A name of keyed actors or of children that this node has registered.
+type KeyedPlaces<A> = Places<Arc<KeyedName<A>>>;
+
+/// A name of keyed actors or of children that this node has registered, in one place.
 pub(super) struct KeyedName<A: Actor> {
     name: &'static str,
     pub(super) names: RefNames,
@@ -35,48 +43,68 @@ pub(super) struct KeyedName<A: Actor> {
 }
 
 impl<A: Actor> KeyedActors<A> {
-    /// # Panics
-    ///
-    /// Outside of a tokio runtime.
-    pub(super) fn new(
-        name: &'static str,
-        names: RefNames,
-        records: NamedRecords,
-        system: System,
-    ) -> Self {
-        let table = |_| Mutex::new(KnownKeys::new(Instant::now()));
-        let known = records.shards().iter().map(table).collect();
-        let inner = Arc::new(KeyedName {
-            name,
-            names,
-            records,
-            system,
-            runtime: Handle::current(),
-            known,
-            cast_limits: OnceLock::new(),
-        });
-        let get = |inner, key: &str| Some(Self(Ok(inner)).get(key));
-        inner.names.follow(&inner.system, &inner, get);
-        Self(Ok(inner))
+    pub(super) fn new(places: KeyedPlaces<A>) -> Self {
+        Self {
+            places: Ok(Arc::new(places)),
+            place: None,
+        }
     }
 
     /// Creates a handle all of whose requests fail for this reason.
     pub(super) fn unregistered(why: &str) -> Self {
-        Self(Err(why.into()))
+        Self {
+            places: Err(why.into()),
+            place: None,
+        }
     }
 
     /// Returns the name, or the reason why it is not registered.
     pub(super) fn registered(&self) -> Result<&KeyedName<A>, String> {
-        self.0.as_deref().map_err(ToString::to_string)
+        let places = self.places.as_ref().map_err(ToString::to_string)?;
+        places.get(self.place).map(Arc::as_ref)
     }
 
     /// Lets a cast start its actor.
     pub(super) fn started_by_casts(self) -> Self {
-        if let Ok(name) = &self.0 {
+        for name in self.places.iter().flat_map(|it| it.values()) {
+            // Each place has its own limits, so that a lost region refuses no casts to the others.
             let limits = || Arc::new(CastLimits::new(name.system.clone()));
             name.cast_limits.get_or_init(limits);
         }
         self
+    }
+
+    /// Returns the actors of this name in one [place](crate::docs::distance). It costs about as
+    /// much as a clone, and sends nothing.
+    ///
+    /// The place is a part of an actor's address: `at("eu").get("ann")` and `at("us").get("ann")`
+    /// are two actors. The places are the entries of `places` in `[singletons.NAME]`, or the home
+    /// regions of a name with `scope = "region"`. With any other place, each request of the result
+    /// fails with a text that says what to add to the file.
+    #[must_use = "this returns the actors of the place, and changes nothing"]
+    pub fn at(&self, place: &str) -> Self {
+        match self.places.as_ref().map(|it| it.find(place)) {
+            Ok(Ok(index)) => Self {
+                places: self.places.clone(),
+                place: Some(index),
+            },
+            Ok(Err(why)) => Self::unregistered(&why),
+            Err(_) => self.clone(),
+        }
+    }
+
+    /// Returns the place that has this node's region earliest in its list, and among equals the
+    /// first by name. Returns `None` if no place has the region.
+    ///
+    /// Use it to choose the place of a new key, and keep the place with the key: other nodes give
+    /// other answers.
+    pub fn own_place(&self) -> Option<&str> {
+        self.places.as_ref().ok()?.own()
+    }
+
+    /// Returns the places that [`at`](Self::at) accepts.
+    pub fn places(&self) -> impl Iterator<Item = &str> {
+        self.places.iter().flat_map(|it| it.names())
     }
 
     /// Returns the ref to the actor of a key. It follows the actor from node to node.
@@ -85,6 +113,8 @@ impl<A: Actor> KeyedActors<A> {
     /// within its deadline. If the start fails, the calls that wait for it end in
     /// [`CallError::Exited`] with the reason, and the next call tries again. Calls of a key with
     /// more than 1,024 bytes always fail in this way.
+    ///
+    /// A name with `places` needs [`at`](Self::at) first, unless it has `unplaced = true`.
     ///
     /// A cast starts the actor too. It waits on this node meanwhile, and later casts and calls wait
     /// behind it. At most 16,384 casts wait for one key, and 65,536 for all keys. Another 16,384
@@ -101,9 +131,9 @@ impl<A: Actor> KeyedActors<A> {
     ///
     /// [`ActorRef::send`] is for actors of this process, and starts none. Use the methods instead.
     pub fn get(&self, key: &str) -> ActorRef<A> {
-        match &self.0 {
+        match self.registered() {
             Ok(name) => name.find(key).actor(),
-            Err(why) => failing(why).actor(),
+            Err(why) => failing(&why).actor(),
         }
     }
 }
@@ -115,6 +145,26 @@ pub(super) fn failing<A: Actor>(why: &str) -> Redirector<A> {
 }
 
 impl<A: Actor> KeyedName<A> {
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime.
+    pub(super) fn new(name: &PlacedName, records: NamedRecords, system: System) -> Arc<Self> {
+        let table = |_| Mutex::new(KnownKeys::new(Instant::now()));
+        let known = records.shards().iter().map(table).collect();
+        let keyed = Arc::new(Self {
+            name: name.label,
+            names: name.refs.clone(),
+            records,
+            system,
+            runtime: Handle::current(),
+            known,
+            cast_limits: OnceLock::new(),
+        });
+        let get = |keyed: Arc<Self>, key: &str| Some(keyed.find(key).actor());
+        keyed.names.follow(&keyed.system, &keyed, get);
+        keyed
+    }
+
     /// Returns the redirector of the ref to a key's actor.
     pub(super) fn find(&self, key: &str) -> Redirector<A> {
         if key.len() > KEY_BYTES_MAX {
@@ -153,7 +203,10 @@ impl<A: Actor> KeyedName<A> {
 
 impl<A: Actor> Clone for KeyedActors<A> {
     fn clone(&self) -> Self {
-        Self(self.0.clone())
+        Self {
+            places: self.places.clone(),
+            place: self.place,
+        }
     }
 }
 

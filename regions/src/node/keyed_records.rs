@@ -49,7 +49,8 @@ impl<A: Actor> KeyedActors<A> {
     /// The state may lack newer saves and deletes, or come from a save that was never confirmed.
     /// Records in a database are read there. This asks the holder as [`saved`](Self::saved) does
     /// while records move to another store, and when the lifetime of the nearby state has ended,
-    /// because only the holder knows whether the actor still runs.
+    /// because only the holder knows whether the actor still runs. A client always asks the holder,
+    /// and so does a node for the regional name of another region.
     ///
     /// # Errors
     ///

@@ -7,6 +7,8 @@
 //!   in the cluster, and `arguments` reads their saved arguments.
 //! - `key_lookup`: leads the ref of one key to its actor.
 //! - `known_keys`: remembers where the actors of keys run; `keyed_records` reads their states.
+//! - `places`: the places of a name; `registrar` makes the shards of each, and `locator` finds
+//!   those of other regions and for clients.
 //! - `in_cluster`: gives actors the refs that the cluster has.
 //! - `ref_names`: the names with which refs are sent and saved.
 //! - `admin`: starts the answers over HTTP.
@@ -56,11 +58,14 @@ mod keyed;
 mod keyed_records;
 mod known_keys;
 mod known_regions;
+mod locator;
 mod lookup;
 mod main_error;
 mod options;
+mod places;
 mod recovery;
 mod ref_names;
+mod registrar;
 mod run;
 mod runtime;
 mod serve;
@@ -80,7 +85,7 @@ pub use events::ClusterEvents;
 pub(crate) use explorer::Explorer;
 pub use guard::guard;
 pub use identity::{CertificatesError, generate_secret};
-pub use in_cluster::{InCluster, InGroup};
+pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use keyed::KeyedActors;
 pub use keyed_records::Nearby;
 pub use main_error::MainError;

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use quorate::remote::RefName;
-use quorate::{Actor, ActorRef, ChildSpec, System};
+use quorate::{Actor, ActorRef, ChildSpec, Context, System};
 
-use crate::config::{Config, SingletonScope};
+use crate::config::Config;
 use crate::hosting::HostedSingleton;
+use crate::id::Scope;
 
 /// The name in all refs to the actors of one registration. Saved states have it, so its form never
 /// changes.
@@ -17,12 +18,20 @@ use crate::hosting::HostedSingleton;
 pub(super) struct RefNames(Arc<str>);
 
 impl RefNames {
-    pub(super) fn new(config: &Config, name: &str) -> Self {
-        let (cluster, region) = (&config.cluster.name, &config.node.region);
-        Self(match config.singleton(name).scope {
-            SingletonScope::Global => format!("{cluster}/{name}").into(),
-            SingletonScope::Regional => format!("{cluster}/{region}/{name}").into(),
+    /// Creates the name for a `label` such as `carts` or `carts@eu`.
+    pub(super) fn new(config: &Config, scope: &Scope, label: &str) -> Self {
+        let cluster = &config.cluster.name;
+        Self(match scope.region() {
+            None => format!("{cluster}/{label}").into(),
+            Some(region) => format!("{cluster}/{region}/{label}").into(),
         })
+    }
+
+    /// Returns the place or the region in the name of an actor.
+    pub(super) fn place_of<A: Actor>(cx: &Context<A>) -> Option<&str> {
+        let (_cluster, name) = RefName::without_key(cx)?.split_once('/')?;
+        let region = name.split_once('/').map(|(region, _)| region);
+        region.or_else(|| Some(name.split_once('@')?.1))
     }
 
     /// Returns the name of a key's actor.

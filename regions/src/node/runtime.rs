@@ -9,9 +9,9 @@ use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
-use crate::config::{Config, SingletonConfig};
-use crate::hosting::{NamedRecords, SingletonHost, StartNotes};
-use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName, ResourceId};
+use crate::config::Config;
+use crate::hosting::{NamedRecords, StartNotes};
+use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
 use crate::os::clock::HostClock;
 use crate::os::random;
@@ -24,7 +24,7 @@ use crate::rpc::{
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
-    SingletonManager,
+    RegisteredResource, SingletonManager,
 };
 use crate::storage::{RegionsClock, RegionsStore, Stores};
 use crate::store::{Freed, StartError};
@@ -251,7 +251,7 @@ impl NodeRuntime {
     pub(crate) async fn join(
         &self,
         config: &Config,
-        singletons: Vec<(ResourceId, SingletonConfig, Arc<dyn SingletonHost>)>,
+        singletons: Vec<RegisteredResource>,
     ) -> Result<Joined, JoinError> {
         let known = self.region_config().await?;
         let drift = known.drift;

@@ -70,6 +70,23 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
         }
     }
 
+    /// Returns the supervisor of this name in one place; see [`KeyedActors::at`]. Each place has
+    /// its own list of children.
+    #[must_use = "this returns the supervisor of the place, and changes nothing"]
+    pub fn at(&self, place: &str) -> Self {
+        Self::new(self.children.at(place))
+    }
+
+    /// Returns the place for a new child; see [`KeyedActors::own_place`].
+    pub fn own_place(&self) -> Option<&str> {
+        self.children.own_place()
+    }
+
+    /// Returns the places that [`at`](Self::at) accepts.
+    pub fn places(&self) -> impl Iterator<Item = &str> {
+        self.children.places()
+    }
+
     /// Starts a child, and waits until it has started. Returns a ref that follows the child from
     /// node to node.
     ///

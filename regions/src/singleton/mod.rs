@@ -52,7 +52,7 @@ pub(crate) use driver::MOVE_TIMEOUT;
 pub use driver::Readiness;
 pub(crate) use driver::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, ListedMember,
-    MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches,
+    MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches, RegisteredResource,
 };
 pub use manager::SingletonManager;
 pub use message::ManagerInput;

@@ -34,6 +34,7 @@ pub struct NodeFacts {
 }
 
 /// A singleton, as the node's file and program describe it.
+#[allow(clippy::struct_excessive_bools, reason = "they are facts, not states")]
 pub struct SingletonFacts {
     /// The home regions in order of preference.
     pub homes: Vec<RegionName>,
@@ -49,6 +50,8 @@ pub struct SingletonFacts {
     pub needs_store: bool,
     /// Whether it is a shard, which moves to its best node by itself.
     pub is_shard: bool,
+    /// Whether it is a shard of a place, which prefers its homes in the written order.
+    pub has_place: bool,
     /// The shapes of saved data that the program reads.
     pub readable: Shapes,
 }
@@ -56,7 +59,7 @@ pub struct SingletonFacts {
 impl SingletonFacts {
     fn order_homes(&mut self, resource: &ResourceId) {
         // Each shard has its own order of home regions, so that a name spreads over all.
-        if self.is_shard {
+        if self.is_shard && !self.has_place {
             let score = |home: &RegionName| id::hash(&[&resource.to_string(), "\0", home.as_str()]);
             self.homes.sort_by_cached_key(|it| Reverse(score(it)));
         }

@@ -15,7 +15,7 @@ use crate::hosting::{
     LeaseProblems, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
     StoreRequest,
 };
-use crate::id::{Epoch, ResourceId, unsharded};
+use crate::id::{Epoch, ResourceId};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
 use crate::rpc::Sessions;
@@ -40,6 +40,17 @@ pub(crate) struct HostedActors {
     starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
     pub(super) problems: NodeProblems,
+}
+
+/// A singleton or a shard that the program has registered.
+pub(crate) struct RegisteredResource {
+    pub(crate) resource: ResourceId,
+    /// The name of its section in the file.
+    pub(crate) name: &'static str,
+    /// Whether it is a shard of a place. The `home` in `config` then has the regions of that place.
+    pub(crate) has_place: bool,
+    pub(crate) config: SingletonConfig,
+    pub(crate) host: Arc<dyn SingletonHost>,
 }
 
 struct Hosted {
@@ -82,12 +93,20 @@ impl HostedActors {
     pub(crate) fn add(
         &mut self,
         file: &Config,
-        (resource, config, host): (ResourceId, SingletonConfig, Arc<dyn SingletonHost>),
+        added: RegisteredResource,
     ) -> (ResourceId, SingletonFacts) {
-        let name = unsharded(&resource.name);
+        let RegisteredResource {
+            resource,
+            name,
+            has_place,
+            config,
+            host,
+        } = added;
+        let is_filed = has_place || !file.has_default_home(name);
         let facts = SingletonFacts {
-            filed_homes: (!file.has_default_home(name)).then(|| config.home.clone()),
+            filed_homes: is_filed.then(|| config.home.clone()),
             homes: config.home,
+            has_place,
             failback: file.failback_after(name),
             lock_delay: config.lock_delay,
             overrun: config.overrun,

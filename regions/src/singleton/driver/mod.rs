@@ -18,7 +18,7 @@ mod inspection;
 mod readiness;
 mod run;
 
-pub(crate) use actors::HostedActors;
+pub(crate) use actors::{HostedActors, RegisteredResource};
 #[cfg(feature = "cli")]
 pub(crate) use calls::MOVE_TIMEOUT;
 pub(crate) use calls::NodeCalls;

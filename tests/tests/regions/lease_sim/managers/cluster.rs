@@ -151,6 +151,7 @@ impl Cluster {
             can_host: !shapes.is_empty(),
             needs_store: true,
             is_shard: *resource != billing(),
+            has_place: false,
             readable: Shapes::of_states(shapes.iter().copied()),
         };
         let own = NodeFacts {

@@ -1,0 +1,265 @@
+//! Refs to singletons and shards whose leases this process does not watch: those of another
+//! region's regional names, and those that a client calls.
+//!
+//! A ref asks other nodes for the holder at its first call, and again when the holder has refused a
+//! call or its session has ended. It sends nothing at rest. Nodes of all releases can answer.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use quorate::__private::CastLimits;
+use quorate::remote::Peer;
+use quorate::{Actor, ActorRef, Name, Redirector, System};
+use tokio::runtime::Handle;
+use tokio::sync::Notify;
+
+use crate::config::HostPort;
+use crate::hosting::{HostedName, NamedRecords};
+use crate::id::{MemberName, RegionName, ResourceId, Scope};
+use crate::rpc::{KnownRegions, Sessions};
+use crate::singleton::{DIRECTORY, Directory, ListedMember};
+
+use super::error::JoinError;
+use super::explorer::NODE_TIMEOUT;
+use super::keyed::KeyedName;
+use super::places::{PlacedName, intern};
+
+/// The pause after a search that has found no holder.
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// The shortest time between two requests for the members, each of which costs a whole status.
+const MEMBERS_PAUSE: Duration = Duration::from_secs(1);
+
+/// Creates refs that find their holders by asking other nodes.
+#[derive(Clone)]
+pub(super) struct Locator {
+    /// Weak, so that a ref which outlives its node or client keeps no session open.
+    sessions: Weak<Sessions>,
+    regions: KnownRegions,
+    runtime: Handle,
+}
+
+impl Locator {
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime.
+    pub(super) fn new(sessions: &Arc<Sessions>, regions: KnownRegions) -> Self {
+        Self {
+            sessions: Arc::downgrade(sessions),
+            regions,
+            runtime: Handle::current(),
+        }
+    }
+
+    /// Returns the ref to a singleton. The system reads refs with its name while the result exists.
+    pub(super) fn singleton<A: Actor>(
+        &self,
+        name: &PlacedName,
+        system: &System,
+    ) -> Result<Arc<ActorRef<A>>, JoinError> {
+        let (_, redirector) = HolderSearch::new(&self.directories(name), name.singleton()?);
+        // Otherwise casts would fail until a call has looked for the holder.
+        redirector.hold_casts(&Arc::new(CastLimits::new(system.clone())));
+        let actor = Arc::new(redirector.actor());
+        name.refs.of("").give_to::<A>(&actor);
+        name.refs.follow(system, &actor, |actor, key| {
+            key.is_empty().then(|| ActorRef::clone(&actor))
+        });
+        Ok(actor)
+    }
+
+    /// Returns the keyed actors or the children of a name.
+    pub(super) fn keyed<A: Actor>(
+        &self,
+        name: &PlacedName,
+        system: &System,
+    ) -> Result<Arc<KeyedName<A>>, JoinError> {
+        let (shards, directories) = (name.shards()?, self.directories(name));
+        let search = |shard: &ResourceId| HolderSearch::new(&directories, shard.clone());
+        let searches: Vec<_> = shards.iter().map(search).collect();
+        let holders = searches.iter().map(|(_, it)| it.actor()).collect();
+        let hosted = Arc::new(HostedName::without_stores(name.label, shards));
+        let keyed = KeyedName::new(name, NamedRecords::new(hosted, holders), system.clone());
+        // The first success looks for all other shards, which spares their first calls the search.
+        let mut regions = self.regions.clone();
+        self.runtime.spawn(async move {
+            tokio::select! {
+                () = directories.found.notified() => {}
+                // The channel closes when the node or the client ends.
+                _ = regions.wait_for(|_| false) => return,
+            }
+            for (search, redirector) in searches {
+                if !redirector.is_located() {
+                    search.begin(redirector);
+                }
+            }
+        });
+        Ok(keyed)
+    }
+
+    fn directories(&self, name: &PlacedName) -> Arc<Directories> {
+        Arc::new(Directories {
+            locator: self.clone(),
+            scope: name.scope.clone(),
+            known: Mutex::default(),
+            found: Notify::new(),
+        })
+    }
+}
+
+/// The nodes that may know the holders of one name.
+struct Directories {
+    locator: Locator,
+    scope: Scope,
+    known: Mutex<KnownNodes>,
+    /// Notified when a holder was found.
+    found: Notify,
+}
+
+#[derive(Default)]
+struct KnownNodes {
+    /// The directory that has led to a holder last.
+    last: Option<ActorRef<Directory>>,
+    /// Discovery may show only nodes whose programs lack the name, so the members are asked too.
+    members: Vec<HostPort>,
+    members_asked: Option<Instant>,
+}
+
+impl Directories {
+    fn known(&self) -> MutexGuard<'_, KnownNodes> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_in_scope(&self, region: &RegionName) -> bool {
+        self.scope.region().is_none_or(|own| own == region)
+    }
+
+    fn nodes(&self) -> BTreeSet<HostPort> {
+        let mut nodes = BTreeSet::from_iter(self.known().members.clone());
+        for (region, known) in self.locator.regions.borrow().all() {
+            if self.is_in_scope(region) {
+                nodes.extend(known.contacts.borrow().targets());
+            }
+        }
+        nodes
+    }
+
+    async fn session(&self, node: &HostPort) -> Option<Arc<Peer>> {
+        let sessions = self.locator.sessions.upgrade()?;
+        let session = sessions.get(node, NODE_TIMEOUT).await.ok()?;
+        // An old address may lead into another region, which has other actors of the same names.
+        let name: MemberName = session.node().name.parse().ok()?;
+        self.is_in_scope(&name.region).then_some(session)
+    }
+
+    async fn refresh_members(&self, directory: &ActorRef<Directory>) {
+        {
+            let asked = &mut self.known().members_asked;
+            if asked.is_some_and(|at| at.elapsed() < MEMBERS_PAUSE) {
+                return;
+            }
+            *asked = Some(Instant::now());
+        }
+        if let Ok(members) = directory.members().await {
+            let members = members.into_iter().filter_map(ListedMember::into_status);
+            let members = members.filter(|it| self.is_in_scope(&it.region));
+            self.known().members = members.filter_map(|it| it.address).collect();
+        }
+    }
+}
+
+/// Looks for the holder of one singleton or shard: once, and again while calls wait for it.
+struct HolderSearch {
+    directories: Arc<Directories>,
+    resource: ResourceId,
+    /// The epoch of the last holder. The ref would ignore an older one, and its calls would hang.
+    epoch: AtomicU64,
+    is_running: AtomicBool,
+}
+
+impl HolderSearch {
+    /// Returns a search, and the redirector of the ref whose calls begin that search.
+    fn new<A: Actor>(
+        directories: &Arc<Directories>,
+        resource: ResourceId,
+    ) -> (Arc<Self>, Redirector<A>) {
+        let search = Arc::new(Self {
+            directories: Arc::clone(directories),
+            resource,
+            epoch: AtomicU64::new(0),
+            is_running: AtomicBool::new(false),
+        });
+        let begun = Arc::clone(&search);
+        (search, ActorRef::located_by(move |it| begun.begin(it)).0)
+    }
+
+    fn begin<A: Actor>(self: &Arc<Self>, redirector: Redirector<A>) {
+        if !self.is_running.swap(true, Ordering::SeqCst) {
+            let runtime = &self.directories.locator.runtime;
+            runtime.spawn(Arc::clone(self).run(redirector));
+        }
+    }
+
+    async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
+        loop {
+            if let Some((actor, epoch)) = self.find().await {
+                self.epoch.store(epoch, Ordering::SeqCst);
+                // Before the calls go on: one that is refused there begins the next search.
+                self.is_running.store(false, Ordering::SeqCst);
+                redirector.set(&actor, epoch);
+                return self.directories.found.notify_one();
+            }
+            tokio::time::sleep(RETRY_PAUSE).await;
+            self.is_running.store(false, Ordering::SeqCst);
+            // A call that came before the line above has begun no search, so this one goes on.
+            if !redirector.is_awaited() || self.is_running.swap(true, Ordering::SeqCst) {
+                return;
+            }
+        }
+    }
+
+    /// Asks the node that has helped last, and then all nodes at once.
+    async fn find<A: Actor>(&self) -> Option<(ActorRef<A>, u64)> {
+        let last = self.directories.known().last.clone();
+        if let Some(directory) = last {
+            if let Ok(Some(found)) = tokio::time::timeout(NODE_TIMEOUT, self.ask(directory)).await {
+                return Some(found);
+            }
+            self.directories.known().last = None;
+        }
+        let mut answers = FuturesUnordered::new();
+        for node in self.directories.nodes() {
+            answers.push(tokio::time::timeout(NODE_TIMEOUT, self.ask_node(node)));
+        }
+        while let Some(answer) = answers.next().await {
+            if let Ok(Some(found)) = answer {
+                return Some(found);
+            }
+        }
+        None
+    }
+
+    async fn ask_node<A: Actor>(&self, node: HostPort) -> Option<(ActorRef<A>, u64)> {
+        let session = self.directories.session(&node).await?;
+        self.ask(session.lookup(DIRECTORY).await.ok()?).await
+    }
+
+    /// Returns the actor at the holder that a directory names, with the epoch of its lease.
+    async fn ask<A: Actor>(&self, directory: ActorRef<Directory>) -> Option<(ActorRef<A>, u64)> {
+        let Some((epoch, holder)) = directory.locate(self.resource.to_string()).await.ok()? else {
+            self.directories.refresh_members(&directory).await;
+            return None;
+        };
+        if epoch < self.epoch.load(Ordering::SeqCst) {
+            return None;
+        }
+        let session = self.directories.session(&HostPort::parse(&holder)?).await?;
+        let name = Name::new(intern(self.resource.name.as_str()));
+        let actor = session.lookup(name).await.ok()?;
+        self.directories.known().last = Some(directory);
+        Some((actor, epoch))
+    }
+}

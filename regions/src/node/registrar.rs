@@ -1,0 +1,150 @@
+//! Makes the singletons and shards of a starting node from the names that its program registers.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use quorate::{Actor, ChildSpec, Name, System};
+
+use crate::config::Config;
+use crate::hosting::{
+    HostedName, HostedShard, HostedSingleton, NamedRecords, NodeStores, ShardFactory, SingletonHost,
+};
+use crate::id::{ResourceId, ResourceName};
+use crate::singleton::RegisteredResource;
+
+use super::arguments::OlderArguments;
+use super::error::JoinError;
+use super::in_cluster::SingletonRefs;
+use super::keyed::{KeyedActors, KeyedName};
+use super::locator::Locator;
+use super::places::{PlacedName, Places, intern};
+use super::runtime::NodeRuntime;
+
+/// The parts of a starting node that a registration needs, and the results of all registrations.
+pub(super) struct Registrar<'a> {
+    config: &'a Config,
+    locator: Locator,
+    pub(super) system: System,
+    pub(super) older: OlderArguments,
+    pub(super) stores: Arc<NodeStores>,
+    /// The singletons and shards whose leases this node watches.
+    pub(super) resources: Vec<RegisteredResource>,
+    pub(super) records: Vec<NamedRecords>,
+    /// The label of the name to which each resource belongs.
+    owners: BTreeMap<ResourceName, &'static str>,
+}
+
+impl<'a> Registrar<'a> {
+    pub(super) fn new(config: &'a Config, node: &NodeRuntime, older: OlderArguments) -> Self {
+        let stores = Arc::new(NodeStores {
+            stores: Arc::clone(&node.stores),
+            replica: node.replica.clone(),
+            clock: node.clock.clone(),
+            limits: Arc::default(),
+        });
+        Self {
+            config,
+            locator: Locator::new(&node.app_sessions, node.regions.regions().clone()),
+            system: node.app.clone(),
+            older,
+            stores,
+            resources: Vec::new(),
+            records: Vec::new(),
+            owners: BTreeMap::new(),
+        }
+    }
+
+    /// Adds a singleton. Without a spec, this node only calls it.
+    pub(super) fn singleton<A: Actor>(
+        &mut self,
+        name: Name<A>,
+        mut spec: Option<ChildSpec<A>>,
+    ) -> Result<SingletonRefs<A>, JoinError> {
+        let text = name.as_str();
+        if self.stores.stores.configured(text).is_some() {
+            return Err(JoinError::StoreOfSingleton(text));
+        }
+        if self.config.places(text).is_some() {
+            return Err(JoinError::PlacesOfSingleton(text));
+        }
+        let refs = Places::new(self.config, text, |placed| {
+            if placed.is_foreign(self.config) {
+                return self.locator.singleton(&placed, &self.system);
+            }
+            let spec = spec.take().map(|it| placed.refs.singleton_spec(it));
+            let host = Arc::new(HostedSingleton::new(name, spec, self.system.clone()));
+            if host.has_lifetime() {
+                return Err(JoinError::LifetimeOfSingleton(text));
+            }
+            placed.refs.follow_singleton(&self.system, &host);
+            let actor = Arc::new(host.actor());
+            self.add(&placed, placed.singleton()?, host)?;
+            Ok(actor)
+        });
+        refs.map(Arc::new)
+    }
+
+    /// Adds the shards of each place. `actors` makes what this node needs to run their actors.
+    pub(super) fn shards<A: Actor>(
+        &mut self,
+        name: &'static str,
+        actors: impl Fn(&Self, &PlacedName) -> Option<Arc<dyn ShardFactory>>,
+    ) -> Result<KeyedActors<A>, JoinError> {
+        let places = Places::new(self.config, name, |placed| {
+            if placed.is_foreign(self.config) {
+                return self.locator.keyed(&placed, &self.system);
+            }
+            let records = self.add_shards(&placed, actors(self, &placed).as_ref())?;
+            Ok(KeyedName::new(&placed, records, self.system.clone()))
+        });
+        places.map(KeyedActors::new)
+    }
+
+    fn add_shards(
+        &mut self,
+        name: &PlacedName,
+        actors: Option<&Arc<dyn ShardFactory>>,
+    ) -> Result<NamedRecords, JoinError> {
+        let shards = name.shards()?;
+        let hosted = Arc::new(HostedName::new(
+            name.label,
+            name.name,
+            shards.clone(),
+            actors.is_some(),
+            &self.stores,
+        ));
+        let mut holders = Vec::new();
+        for (number, resource) in shards.into_iter().enumerate() {
+            let (hosted, own) = (hosted.clone(), Name::new(intern(resource.name.as_str())));
+            let shard = HostedShard::new(hosted, number, own, actors.cloned(), &self.system);
+            holders.push(shard.actor());
+            self.add(name, resource, Arc::new(shard))?;
+        }
+        let records = NamedRecords::new(hosted, holders.into());
+        self.records.push(records.clone());
+        Ok(records)
+    }
+
+    fn add(
+        &mut self,
+        name: &PlacedName,
+        resource: ResourceId,
+        host: Arc<dyn SingletonHost>,
+    ) -> Result<(), JoinError> {
+        if let Some(other) = self.owners.insert(resource.name.clone(), name.label) {
+            return Err(JoinError::NamesCollide(other, name.label));
+        }
+        let mut config = self.config.singleton(name.name);
+        if let Some((_, regions)) = &name.place {
+            config.home.clone_from(regions);
+        }
+        self.resources.push(RegisteredResource {
+            resource,
+            name: name.name,
+            has_place: name.place.is_some(),
+            config,
+            host,
+        });
+        Ok(())
+    }
+}
