@@ -84,7 +84,9 @@ impl Cart {
         order: u64,
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
-        let key = format!("{}/{order}", self.customer);
+        // Customers of two places may have the same name.
+        let place = cx.place().unwrap_or_default();
+        let key = format!("{place}/{}/{order}", self.customer);
         let number = self.invoices.number().once(key).timeout(TIMEOUT).await??;
         self.contents.orders[order as usize].invoice = Some(number);
         Ok(cx.save(&self.contents).done().await?)

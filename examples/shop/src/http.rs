@@ -19,37 +19,40 @@ type Answer<T> = Result<Json<T>, HandlerError>;
 /// Returns the routes. Any node answers any request.
 pub fn routes(cluster: &Cluster) -> Router {
     Router::new()
-        .route("/carts/{customer}", get(show))
-        .route("/carts/{customer}/items/{id}", put(add))
-        .route("/carts/{customer}/orders/{id}", put(check_out))
+        .route("/carts/{place}/{customer}", get(show))
+        .route("/carts/{place}/{customer}/items/{id}", put(add))
+        .route("/carts/{place}/{customer}/orders/{id}", put(check_out))
         .route("/imports/{id}", put(import))
         .with_state(cluster.system().clone())
         .route("/ready", get(ready).with_state(cluster.readiness()))
 }
 
-async fn show(shop: State<System>, Path(customer): Path<String>) -> Answer<Contents> {
-    let cart = cart_of(&shop, &customer)?;
+async fn show(
+    shop: State<System>,
+    Path((place, customer)): Path<(String, String)>,
+) -> Answer<Contents> {
+    let cart = cart_of(&shop, &place, &customer)?;
     Ok(Json(cart.contents().timeout(TIMEOUT).await?))
 }
 
 async fn add(
     shop: State<System>,
-    Path((customer, id)): Path<(String, String)>,
+    Path((place, customer, id)): Path<(String, String, String)>,
     Json(item): Json<String>,
 ) -> Answer<u64> {
     let product = shop.keyed(PRODUCTS).get(&item);
     let price = product.price().timeout(TIMEOUT).await?;
     price.ok_or(HandlerError::new(404, "no such product"))?;
-    let cart = cart_of(&shop, &customer)?;
+    let cart = cart_of(&shop, &place, &customer)?;
     let count = cart.add(item).once(format!("item {id}"));
     Ok(Json(count.timeout(TIMEOUT).await??))
 }
 
 async fn check_out(
     shop: State<System>,
-    Path((customer, id)): Path<(String, String)>,
+    Path((place, customer, id)): Path<(String, String, String)>,
 ) -> Answer<u64> {
-    let cart = cart_of(&shop, &customer)?;
+    let cart = cart_of(&shop, &place, &customer)?;
     let order = cart.check_out().once(format!("order {id}"));
     let order = order.timeout(TIMEOUT).await??;
     let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
@@ -70,10 +73,11 @@ async fn ready(node: State<Readiness>) -> Result<(), HandlerError> {
     node.check()
 }
 
-fn cart_of(shop: &System, customer: &str) -> Result<ActorRef<Cart>, HandlerError> {
+fn cart_of(shop: &System, place: &str, customer: &str) -> Result<ActorRef<Cart>, HandlerError> {
+    let carts = shop.keyed(CARTS);
     // The name becomes a part of the key of each invoice, which has at most 256 bytes.
-    if customer.len() > 200 {
+    if customer.len() > 200 || carts.places().all(|it| it != place) {
         return Err(HandlerError::new(404, "no such customer"));
     }
-    Ok(shop.keyed(CARTS).get(customer))
+    Ok(carts.at(place).get(customer))
 }

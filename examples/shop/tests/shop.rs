@@ -11,20 +11,25 @@ const PATIENCE: Duration = Duration::from_mins(2);
 type Outcome = Result<(), MainError>;
 
 async fn start() -> Result<TestCluster, MainError> {
-    Ok(TestCluster::start(&[("east", 1), ("west", 1), ("south", 1)], shop::actors).await?)
+    let cluster = TestCluster::start_with(
+        &[("east", 1), ("west", 1), ("south", 1)],
+        |config| config.set("singletons.carts.places.east", ["east", "west"]),
+        shop::actors,
+    );
+    Ok(cluster.await?)
 }
 
 #[tokio::test]
 async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> Outcome {
     let cluster = start().await?;
     for region in ["east", "west"] {
-        let cart = cluster.node(region, 0).keyed(CARTS).get("ann");
+        let cart = cluster.node(region, 0).keyed(CARTS).at("east").get("ann");
         let items = cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
         let order = cart.check_out().once("b").timeout(PATIENCE).await??;
         assert_eq!((items, order), (1, Some(0)));
         cluster.kill("east").await;
     }
-    let cart = cluster.node("south", 0).keyed(CARTS).get("ann");
+    let cart = cluster.node("south", 0).keyed(CARTS).at("east").get("ann");
     let is_done = async || {
         cart.contents()
             .await
@@ -36,7 +41,7 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
 #[tokio::test]
 async fn an_abandoned_cart_is_emptied() -> Outcome {
     let cluster = start().await?;
-    let cart = cluster.node("east", 0).keyed(CARTS).get("bob");
+    let cart = cluster.node("east", 0).keyed(CARTS).at("east").get("bob");
     cart.add("tea".into()).once("a").timeout(PATIENCE).await??;
     cluster.pass(2 * ABANDONED_AFTER).await;
     let is_done = async || cart.contents().await.is_ok_and(|it| it.items.is_empty());
