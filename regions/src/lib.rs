@@ -67,6 +67,7 @@
 //! - [`docs::fencing`]: how a database refuses the writes of an old instance.
 //! - [`docs::choosing`]: which kind of actor to use, also for those who know another system.
 //! - [`docs::beside`]: when to take Temporal, Restate, Akka, Orleans or a database instead.
+//! - [`docs::distance`]: actors near their users, and data that stays in one region.
 //! - [`docs::saved_state`], [`docs::keyed_actors`], [`docs::cluster_supervisors`]: actors that
 //!   outlive their node.
 //! - [`docs::groups`]: all actors of a name on all nodes.

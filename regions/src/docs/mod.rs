@@ -40,6 +40,9 @@ pub mod postgres {}
 #[doc = include_str!("regions.md")]
 pub mod regions {}
 
+#[doc = include_str!("distance.md")]
+pub mod distance {}
+
 #[doc = include_str!("nodes.md")]
 pub mod nodes {}
 
