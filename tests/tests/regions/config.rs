@@ -10,6 +10,7 @@ use quorate_regions::config::{
 mod environment;
 mod lost_group;
 mod networks;
+mod places;
 mod random_input;
 mod stores;
 mod survival;

@@ -32,6 +32,7 @@ pub mod lost_cluster;
 pub mod lost_region;
 pub mod operator;
 pub mod overrun;
+pub mod places;
 pub mod planned_moves;
 pub mod postgres;
 pub mod process;
