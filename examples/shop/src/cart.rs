@@ -85,8 +85,8 @@ impl Cart {
         cx: &mut Context<Self>,
     ) -> Result<(), HandlerError> {
         // Customers of two places may have the same name.
-        let place = cx.place().unwrap_or_default();
-        let key = format!("{place}/{}/{order}", self.customer);
+        let place = cx.place().map(|it| format!("@{it}")).unwrap_or_default();
+        let key = format!("{}/{order}{place}", self.customer);
         let number = self.invoices.number().once(key).timeout(TIMEOUT).await??;
         self.contents.orders[order as usize].invoice = Some(number);
         Ok(cx.save(&self.contents).done().await?)

@@ -16,44 +16,46 @@ use crate::product::PRODUCTS;
 /// After the status 503, a client repeats its request with the same id.
 type Answer<T> = Result<Json<T>, HandlerError>;
 
+#[derive(serde::Deserialize)]
+struct CartPath {
+    place: Option<String>,
+    customer: String,
+    /// The id of a change.
+    #[serde(default)]
+    id: String,
+}
+
 /// Returns the routes. Any node answers any request.
 pub fn routes(cluster: &Cluster) -> Router {
+    let cart = Router::new()
+        .route("/", get(show))
+        .route("/items/{id}", put(add))
+        .route("/orders/{id}", put(check_out));
     Router::new()
-        .route("/carts/{place}/{customer}", get(show))
-        .route("/carts/{place}/{customer}/items/{id}", put(add))
-        .route("/carts/{place}/{customer}/orders/{id}", put(check_out))
+        .nest("/carts/{place}/{customer}", cart.clone())
+        .nest("/carts/{customer}", cart)
         .route("/imports/{id}", put(import))
         .with_state(cluster.system().clone())
         .route("/ready", get(ready).with_state(cluster.readiness()))
 }
 
-async fn show(
-    shop: State<System>,
-    Path((place, customer)): Path<(String, String)>,
-) -> Answer<Contents> {
-    let cart = cart_of(&shop, &place, &customer)?;
+async fn show(shop: State<System>, path: Path<CartPath>) -> Answer<Contents> {
+    let cart = cart_of(&shop, &path)?;
     Ok(Json(cart.contents().timeout(TIMEOUT).await?))
 }
 
-async fn add(
-    shop: State<System>,
-    Path((place, customer, id)): Path<(String, String, String)>,
-    Json(item): Json<String>,
-) -> Answer<u64> {
+async fn add(shop: State<System>, path: Path<CartPath>, Json(item): Json<String>) -> Answer<u64> {
     let product = shop.keyed(PRODUCTS).get(&item);
     let price = product.price().timeout(TIMEOUT).await?;
     price.ok_or(HandlerError::new(404, "no such product"))?;
-    let cart = cart_of(&shop, &place, &customer)?;
-    let count = cart.add(item).once(format!("item {id}"));
+    let cart = cart_of(&shop, &path)?;
+    let count = cart.add(item).once(format!("item {}", path.id));
     Ok(Json(count.timeout(TIMEOUT).await??))
 }
 
-async fn check_out(
-    shop: State<System>,
-    Path((place, customer, id)): Path<(String, String, String)>,
-) -> Answer<u64> {
-    let cart = cart_of(&shop, &place, &customer)?;
-    let order = cart.check_out().once(format!("order {id}"));
+async fn check_out(shop: State<System>, path: Path<CartPath>) -> Answer<u64> {
+    let cart = cart_of(&shop, &path)?;
+    let order = cart.check_out().once(format!("order {}", path.id));
     let order = order.timeout(TIMEOUT).await??;
     let order = order.ok_or(HandlerError::new(409, "the cart is empty"))?;
     Ok(Json(order))
@@ -73,11 +75,17 @@ async fn ready(node: State<Readiness>) -> Result<(), HandlerError> {
     node.check()
 }
 
-fn cart_of(shop: &System, place: &str, customer: &str) -> Result<ActorRef<Cart>, HandlerError> {
+fn cart_of(shop: &System, path: &CartPath) -> Result<ActorRef<Cart>, HandlerError> {
     let carts = shop.keyed(CARTS);
+    // A path without a place must mean the same cart on each node.
+    let placed = match path.place.as_deref().or(carts.places().next()) {
+        Some(place) if carts.places().any(|it| it == place) => carts.at(place),
+        Some(_) => return Err(HandlerError::new(404, "no such place")),
+        None => carts.clone(),
+    };
     // The name becomes a part of the key of each invoice, which has at most 256 bytes.
-    if customer.len() > 200 || carts.places().all(|it| it != place) {
+    if path.customer.len() > 200 {
         return Err(HandlerError::new(404, "no such customer"));
     }
-    Ok(carts.at(place).get(customer))
+    Ok(placed.get(&path.customer))
 }
