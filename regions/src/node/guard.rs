@@ -1,7 +1,7 @@
 //! [`guard`]: a parent process that releases the leases of a node as soon as the node is dead.
 //!
-//! The child writes what its parent needs for that into a file, the will. The parent reads it only
-//! when the child is dead.
+//! The child writes what its parent needs for that into a file, the will. The parent follows that
+//! file and keeps a session with each region, because a new one would cost three round trips.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,7 +15,7 @@ use futures_util::future::select_all;
 use quorate::remote::ConnectOptions;
 use quorate::{NodeId, System};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 
 use crate::config::{Config, RegionSection, TlsConfig};
 use crate::discovery::Contacts;
@@ -30,8 +30,10 @@ use crate::rpc::{
 };
 use crate::store::private_file;
 
+use super::connections::IDLE_PAUSE;
 use super::identity::{CertificatesError, Credentials};
 use super::runtime::{STORE, release_dead};
+use super::warming::find_leaders;
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
 /// such variables are keys of the configuration.
@@ -43,11 +45,17 @@ const DIRECTORY: &str = "/dev/shm";
 /// whose leader has died elects the next one within this time.
 const RELEASE_MAX: Duration = Duration::from_secs(3);
 
+/// The time between two looks at the will.
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The looks after which the parent asks for the leaders of the regions again.
+const READS_PER_SEARCH: u32 = 10;
+
 /// The file of this process's will, if it has a guard.
 static WILL: OnceLock<PathBuf> = OnceLock::new();
 
-/// Makes fail-over after a crash take milliseconds instead of the lease term. Call it in the first
-/// line of `main`, before any thread starts:
+/// Makes fail-over after a crash take a few round trips instead of the lease term. Call it in the
+/// first line of `main`, before any thread starts:
 ///
 /// ```no_run
 /// use quorate_regions::{Cluster, Config, MainError, guard};
@@ -97,13 +105,25 @@ pub fn guard() {
     let guarding = std::thread::spawn(|| {
         let will = Path::new(DIRECTORY).join(format!("quorate-will-{:032x}", random::u128()));
         let value = format!("{}:{}", child::own_id(), will.display());
+        let (died, death) = oneshot::channel();
+        let path = will.clone();
+        let executor = std::thread::spawn(move || {
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build();
+            if let Ok(runtime) = runtime {
+                runtime.block_on(execute_at_death(&path, death));
+                runtime.shutdown_background();
+            }
+        });
         match child::run_as_child(VARIABLE, &value) {
             Ok(end) => {
                 if end.is_certain
                     && let Some(will) = Will::take(&will)
                     && !StartNotes::has_died_in_start(&will.data_dir)
                 {
-                    will.execute();
+                    drop(died.send(will));
+                    drop(executor.join());
                 }
                 std::process::exit(end.status);
             }
@@ -117,8 +137,61 @@ pub fn guard() {
     drop(guarding.join());
 }
 
+/// Stays connected by the will at `path`, and executes the last will when it comes.
+///
+/// The leases are released in all regions that answer in time. In the others, the next process of
+/// this node does it, or the leases expire.
+async fn execute_at_death(path: &Path, death: oneshot::Receiver<Will>) {
+    let mut prepared: Option<Executor> = None;
+    let following = async {
+        for look in (0..READS_PER_SEARCH).cycle() {
+            tokio::time::sleep(READ_INTERVAL).await;
+            let changed =
+                Will::read(path).filter(|will| prepared.as_ref().is_none_or(|it| it.will != *will));
+            let is_due = changed.is_some() || look == 0;
+            if let Some(will) = changed
+                && let Ok(next) = will.prepare().await
+                && let Some(outdated) = prepared.replace(next)
+            {
+                drop(outdated.system.shutdown().await);
+            }
+            if let Some(executor) = prepared.as_ref().filter(|_| is_due) {
+                find_leaders(Arc::clone(&executor.clients)).await;
+            }
+        }
+    };
+    let will = tokio::select! {
+        will = death => will.ok(),
+        () = following => None,
+    };
+    let Some(will) = will else { return };
+    let releasing = async {
+        let it = match prepared.filter(|it| it.will == will) {
+            Some(prepared) => prepared,
+            None => will.prepare().await?,
+        };
+        release_dead(it.clients, it.will.groups, it.process, it.will.process).await;
+        Ok::<_, Box<dyn std::error::Error>>(())
+    };
+    if let Ok(Err(error)) = tokio::time::timeout(RELEASE_MAX, releasing).await {
+        eprintln!(
+            "quorate: the leases of the dead node expire by themselves, because they cannot be released: {error}"
+        );
+    }
+}
+
+/// A will, with the parent's clients of its regions.
+struct Executor {
+    will: Will,
+    process: ProcessId,
+    system: System,
+    clients: Arc<RegionClients>,
+    /// These follow the addresses and the certificates until they are dropped.
+    _watches: (RegionBook, Credentials),
+}
+
 /// All that a parent needs to release the leases of its dead child.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Will {
     process: ProcessId,
     cluster: ClusterName,
@@ -134,7 +207,7 @@ pub(super) struct Will {
 }
 
 /// The files of [`TlsConfig`].
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum WillTls {
     Secret(PathBuf),
     Files(PathBuf, PathBuf, PathBuf),
@@ -223,8 +296,13 @@ impl Will {
 
     /// Reads and removes the will. `None` if there is none, as after a regular end.
     fn take(path: &Path) -> Option<Self> {
-        let bytes = private_file::read(path)?;
+        let will = Self::read(path);
         drop(fs::remove_file(path));
+        will
+    }
+
+    fn read(path: &Path) -> Option<Self> {
+        let bytes = private_file::read(path)?;
         format::decode(&bytes).ok().map(|(_, will)| will)
     }
 
@@ -247,24 +325,7 @@ impl Will {
         RegionBook::new(regions.map(|(name, it)| (name, section(it))).collect())
     }
 
-    /// Releases the leases of the dead process in all regions that answer in time. In the others,
-    /// the next process of this node does it, or the leases expire.
-    fn execute(self) {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build();
-        if let Ok(runtime) = runtime {
-            let released =
-                runtime.block_on(async { tokio::time::timeout(RELEASE_MAX, self.release()).await });
-            if let Ok(Err(error)) = released {
-                eprintln!(
-                    "quorate: the leases of the dead node expire by themselves, because they cannot be released: {error}"
-                );
-            }
-        }
-    }
-
-    async fn release(&self) -> Result<(), Box<dyn std::error::Error>> {
+    async fn prepare(self) -> Result<Executor, Box<dyn std::error::Error>> {
         let listen: SocketAddr = self.listen.parse().map_err(|_| "the will is damaged")?;
         let name = MemberName {
             region: self.region.clone(),
@@ -278,6 +339,7 @@ impl Will {
             incarnation: process.0 as u64 | 1,
         };
         let system = System::builder("guard").node(node).start();
+        system.relax_pings(0, IDLE_PAUSE);
         let options = ConnectOptions::new(self.cluster.as_str(), STORE).timeout(self.term);
         let addresses = AddressBook(regions.watch());
         let sessions = Sessions::new(system.clone(), credentials.connect(options), addresses);
@@ -298,7 +360,12 @@ impl Will {
         let voter = system.spawn(voter).await?;
         let actors = Arc::new(RemoteActors::new(sessions.into(), VOTER, own, voter));
         let clients = RegionClients::new(regions.watch(), actors);
-        release_dead(clients, self.groups.clone(), process, self.process).await;
-        Ok(())
+        Ok(Executor {
+            will: self,
+            process,
+            system,
+            clients,
+            _watches: (regions, credentials),
+        })
     }
 }

@@ -95,7 +95,7 @@ impl Warming {
 }
 
 /// Asks each region a question that only its leader answers.
-async fn find_leaders(clients: Arc<RegionClients>) {
+pub(super) async fn find_leaders(clients: Arc<RegionClients>) {
     let regions = clients.regions().borrow().clone();
     let clients: Vec<_> = regions
         .voting()

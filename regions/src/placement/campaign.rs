@@ -99,6 +99,11 @@ impl Campaign {
         self.pace.answered(region, took);
     }
 
+    /// Returns the shortest round trip to a majority of the regions.
+    pub(crate) fn shortest_round_trip(&self) -> Duration {
+        self.pace.shortest()
+    }
+
     /// Sets whether this node has lost the way to the singleton. Then it probes more often.
     pub(crate) fn set_urgent(&mut self, now: Time, resource: &ResourceId, urgent: bool) {
         if let Some(watched) = self.watched.get_mut(resource) {

@@ -71,6 +71,11 @@ impl Pace {
         4 * self.round_trip
     }
 
+    /// Returns the round trip to a majority of the regions that no queue has lengthened.
+    pub(super) fn shortest(&self) -> Duration {
+        self.shortest
+    }
+
     /// Returns how many more attempts may begin.
     pub(super) fn room(&self) -> usize {
         self.window

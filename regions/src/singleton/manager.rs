@@ -167,9 +167,13 @@ impl SingletonManager {
         self.run_holder();
         let (cx, around) = (&mut self.cx, &self.around);
         self.saves.run_savers(cx);
-        let has_left = self
-            .moving
-            .finish_drain(cx, around, &mut self.leases, &self.handover);
+        let has_left = self.moving.finish_drain(
+            cx,
+            around,
+            &mut self.leases,
+            &self.handover,
+            self.campaign.shortest_round_trip(),
+        );
         cx.flush();
         if has_left {
             cx.command(ManagerCommand::Exit);

@@ -40,6 +40,10 @@ const SPREAD_MAX: usize = 4;
 /// The time between two attempts to spread a shard.
 const SPREAD_PAUSE: Duration = Duration::from_secs(10);
 
+/// The round trips for which a node stays after its last move. It may be the nearest voter of the
+/// new holders, whose callers wait for their first loads and saves.
+const LINGER_ROUND_TRIPS: u32 = 6;
+
 #[derive(Default)]
 pub(super) struct Moving {
     /// The searches that are under way, each with the lease that would end.
@@ -356,6 +360,7 @@ impl Moving {
         around: &Surroundings,
         leases: &mut Leases,
         handover: &Handover,
+        round_trip: Duration,
     ) -> bool {
         if around.is_leaving() && self.under_way(handover) == 0 {
             // Last, because `overrun` may abort the process.
@@ -370,8 +375,11 @@ impl Moving {
             if is_over && let Some(validity) = cx.holder().validity(membership) {
                 cx.holder_mut().release(now, membership, validity.epoch);
             }
-            let leave_at = *self.leave_at.get_or_insert(now.after(around.timing().term));
-            is_over = is_over && cx.holder().has_released_all() || leave_at <= now;
+            let leave_at = self.leave_at.get_or_insert(now.after(around.timing().term));
+            if is_over && cx.holder().has_released_all() {
+                *leave_at = now.after(LINGER_ROUND_TRIPS * round_trip).min(*leave_at);
+            }
+            is_over = *leave_at <= now;
         }
         if is_over {
             self.drains.drain(..).for_each(|done| cx.respond(done, ()));
