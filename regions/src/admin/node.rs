@@ -165,9 +165,10 @@ impl AdminNode {
     }
 
     pub(super) async fn moves(&self, name: Option<String>) -> AdminReply {
-        if let Some(name) = &name {
-            names::find(&self.ask(Event::Names).await?, name)?;
-        }
+        let name = match name {
+            Some(name) => Some(names::find(&self.ask(Event::Names).await?, &name)?),
+            None => None,
+        };
         let moves = self.ask(|done| Event::Moves(name, done)).await?;
         let moves: Vec<_> = moves.into_iter().map(JsonMove::from).collect();
         json(&moves)
@@ -225,11 +226,14 @@ impl AdminNode {
     /// Hands a singleton over. An empty `region` stands for its first home region.
     pub(super) async fn hand_off(&self, name: String, region: String) -> AdminReply {
         let status = self.shared_status().await?;
-        let is_named =
-            |resource: &&ResourceId| resource.to_string() == name || resource.name.as_str() == name;
+        let found = names::find(&self.ask(Event::Names).await?, &name);
+        let is_named = |resource: &&ResourceId| {
+            resource.to_string() == *found.as_ref().unwrap_or(&name)
+                || resource.name.as_str() == name
+        };
         let mut known = status.singletons.iter().map(|it| &it.resource);
         let Some(resource) = known.find(is_named).cloned() else {
-            let name = names::find(&self.ask(Event::Names).await?, &name)?;
+            let name = found?;
             let why =
                 format!("{name} is no singleton: its shards move by themselves, or by a drain");
             return Err((NOT_FOUND, why));

@@ -125,6 +125,8 @@ pub enum JoinError {
     PlacesOfSingleton(&'static str),
     /// This name and its place, as in `carts@eu`, have more than 50 bytes together.
     PlaceTooLong(&'static str),
+    /// This name was regional and now has a place with the name of a region, or the reverse.
+    PlaceOrRegion(&'static str),
     /// These two names would share a lease, as `carts@eu` and `carts.at-eu` would.
     NamesCollide(&'static str, &'static str),
 }
@@ -145,7 +147,8 @@ impl fmt::Display for JoinError {
             Self::StoreOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have a store; remove `store` from [singletons.{name}]"),
             Self::LifetimeOfSingleton(name) => write!(f, "only the state of keyed actors has a lifetime; remove `forget_after` from the spec of the singleton {name}"),
             Self::PlacesOfSingleton(name) => write!(f, "only keyed actors and cluster supervisors have places; write `home` instead of `places` in [singletons.{name}]"),
-            Self::PlaceTooLong(name) => write!(f, "the name and the place of {name} have more than 50 bytes together; choose a shorter place"),
+            Self::PlaceOrRegion(name) => write!(f, "{name} cannot change between `scope = \"region\"` and a place with the name of a region, because `at` would lead to two actors; undo the change, or use another name"),
+Self::PlaceTooLong(name) => write!(f, "the name and the place of {name} have more than 50 bytes together; choose a shorter place"),
             Self::NamesCollide(one, other) => write!(f, "{one} and {other} would share the lease of a shard; give the newer of them another name or place"),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
@@ -178,6 +181,7 @@ impl std::error::Error for JoinError {
             | Self::LifetimeOfSingleton(_)
             | Self::PlacesOfSingleton(_)
             | Self::PlaceTooLong(_)
+            | Self::PlaceOrRegion(_)
             | Self::NamesCollide(..)
             | Self::NameTwice(_)
             | Self::Interrupted(_)

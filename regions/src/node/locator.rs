@@ -244,7 +244,16 @@ impl HolderSearch {
 
     async fn ask_node<A: Actor>(&self, node: HostPort) -> Option<(ActorRef<A>, u64)> {
         let session = self.directories.session(&node).await?;
-        self.ask(session.lookup(DIRECTORY).await.ok()?).await
+        let (directory, mut pause) = (session.lookup(DIRECTORY).await.ok()?, RETRY_PAUSE);
+        // A node that answers is asked again without a wait for the silent ones.
+        while session.is_up() {
+            if let Some(found) = self.ask(directory.clone()).await {
+                return Some(found);
+            }
+            tokio::time::sleep(pause).await;
+            pause += RETRY_PAUSE;
+        }
+        None
     }
 
     /// Returns the actor at the holder that a directory names, with the epoch of its lease.

@@ -9,6 +9,8 @@ use std::sync::{Mutex, PoisonError};
 use crate::config::{Config, SingletonScope};
 use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
 
+use crate::lease::Acceptor;
+
 use super::error::JoinError;
 use super::ref_names::RefNames;
 
@@ -179,6 +181,35 @@ impl<T: Clone> Places<T> {
     pub(super) fn own(&self) -> Option<&str> {
         self.own.as_ref().map(PlaceName::as_str)
     }
+}
+
+/// Refuses a name for which `at` with the name of a region has led to other shards before. Nodes
+/// with the old and the new file would run two actors for one address.
+pub(super) fn check_meaning(
+    config: &Config,
+    name: &'static str,
+    regions: &Acceptor,
+) -> Result<(), JoinError> {
+    let scope_in = |place: Option<&PlaceName>| {
+        let first = ResourceName::new(&ShardName::all(name, place).next()?).ok()?;
+        Some(regions.name_scope(&first)?.kind)
+    };
+    let has_changed = config
+        .regions
+        .keys()
+        .any(|region| match config.places(name) {
+            Some(places) => {
+                places.contains_key(region) && scope_in(None) == Some(SingletonScope::Regional)
+            }
+            None => {
+                config.singleton(name).scope == SingletonScope::Regional
+                    && scope_in(Some(region)).is_some()
+            }
+        });
+    if has_changed {
+        return Err(JoinError::PlaceOrRegion(name));
+    }
+    Ok(())
 }
 
 /// Returns a static copy of a text, as the names in a system are static. Each text is leaked only

@@ -1,6 +1,7 @@
 //! Starts, connects and stops the parts of a node: threads, systems, listener, discovery, the
 //! region's group, the manager.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,6 +37,7 @@ use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
 use super::guard::keep_will;
 use super::known_regions::follow_regions;
 use super::options::JoinOptions;
+use super::places::check_meaning;
 use super::settings::{group_settings, timing};
 use super::settling::GroupChanges;
 use super::warming::Warming;
@@ -257,6 +259,15 @@ impl NodeRuntime {
         let drift = known.drift;
         let timing = timing(config);
         timing.check(&known).map_err(JoinError::Timing)?;
+        let shards = singletons.iter().filter(|it| it.host.is_shard());
+        let names: BTreeSet<_> = shards.map(|it| it.name).collect();
+        if let Some(replica) = &*self.replica.borrow() {
+            replica.read(|known, _, _| {
+                names
+                    .iter()
+                    .try_for_each(|it| check_meaning(config, it, known))
+            })?;
+        }
         let (sender, events) = mpsc::channel(EVENTS_MAX);
         let endpoint = self
             .lease

@@ -50,3 +50,29 @@ async fn a_node_refuses_places_that_collide_are_too_long_or_belong_to_a_singleto
         assert!(error.contains(words), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_regional_name_cannot_become_a_place_with_the_name_of_its_region() {
+    let site = TestCluster::start(&[("solo", 1)], |node| {
+        if node.config().singletons.is_empty() {
+            node
+        } else {
+            node.keyed(NOTES, |_| Note::spec())
+        }
+    });
+    let site = site.await.expect("it starts");
+    let node = site.node("solo", 0);
+    let file = std::fs::read_to_string(node.config_file()).expect("a file");
+    let restart_with = async |line: &str| {
+        node.leave().await.expect("it leaves");
+        std::fs::write(node.config_file(), format!("{file}singletons.notes.{line}"))
+            .expect("a file");
+        node.restart().await
+    };
+    restart_with("scope = 'region'").await.expect("it starts");
+    site.settle().await.expect("it settles");
+    let error = restart_with("places.solo = ['solo']")
+        .await
+        .expect_err("it is refused");
+    assert!(error.to_string().contains("two actors"), "{error}");
+}
