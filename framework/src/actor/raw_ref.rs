@@ -319,7 +319,7 @@ fn came_back<A: Actor>(item: MessageNode<Item<A>>) -> Result<(), CastError<A::Me
 }
 
 #[cold]
-pub(crate) fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Message> {
+fn not_sent<A: Actor>(no_room: NoRoom, envelope: A::Envelope) -> CastError<A::Message> {
     let message = A::into_message(envelope);
     match no_room {
         NoRoom::Full => {

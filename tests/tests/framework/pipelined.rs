@@ -252,7 +252,11 @@ async fn a_stop_and_an_idle_end_wait_for_the_write_and_a_kill_does_not() {
 #[tokio::test(start_paused = true)]
 async fn casts_wait_for_room_in_order_and_within_their_bound() {
     let stage = Stage::new().await;
-    stage.audit.stall(Duration::from_secs(3)).cast().unwrap();
+    stage
+        .audit
+        .stall(Duration::from_millis(500))
+        .cast()
+        .unwrap();
     assert_eq!(stage.ledger.flood(40_000).await, Ok(32_768));
     let read = begin!(stage, read());
     assert!(!read.is_finished() && stage.seen().is_empty());
@@ -283,6 +287,17 @@ async fn neither_a_stuck_receiver_nor_its_own_mailbox_stops_the_actor_for_ever()
     stage.audit.stall(Duration::from_hours(1)).cast().unwrap();
     assert_eq!(stage.ledger.flood(10).await, Ok(10));
     assert_eq!(stage.ledger.read().await, Ok(0));
+    assert_eq!(
+        stage.ledger.report().await,
+        Ok(()),
+        "the stalled mailbox takes the casts"
+    );
+    assert_eq!(stage.ledger.flood(32_768).await, Ok(32_768));
+    assert_eq!(
+        stage.ledger.report().await,
+        Err(CallError::Timeout),
+        "but not without a bound"
+    );
     assert_eq!(
         stage.ledger.report().timeout(Duration::from_mins(2)).await,
         Ok(())

@@ -4,6 +4,7 @@
 //! gate      decides when saves are written and effects leave                      (pure)
 //! method    runs a pipelined method, and tells the code within it about its gate
 //! effects   replies, casts and the starts of tasks while they are held
+//! casts     the way of a held cast into a mailbox
 //! writer    the task that writes, and carries out released effects
 //! ```
 //! The actor, its writer and the tasks with its reply ports share the gate under one lock. No code
@@ -11,6 +12,7 @@
 //!
 #![doc = include_str!("rules.md")]
 
+mod casts;
 mod effects;
 mod gate;
 mod method;
@@ -21,13 +23,16 @@ mod writer;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
-pub(crate) use self::effects::{Effect, hold_cast, hold_message, permission, permission_to_send};
+pub(crate) use self::casts::{hold_cast, hold_message};
+pub(crate) use self::effects::{Effect, permission, permission_to_send};
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::Writer;
 use crate::actor::request::CallError;
 use crate::actor::saved::{SaveError, StoredState};
+use crate::id::ActorId;
 
 /// A save of `None` deletes the state.
 type ActorGate = Gate<Option<StoredState>, Effect>;
@@ -39,6 +44,8 @@ pub(crate) struct Pipeline {
     work: Notify,
     /// Wakes those that wait for the writer.
     progress: Notify,
+    /// The last mailbox that was found stalled, and the time. Older casts do not wait for it again.
+    stall: Mutex<Option<(ActorId, Instant)>>,
 }
 
 impl Pipeline {
@@ -47,6 +54,7 @@ impl Pipeline {
             gate: Mutex::new(Gate::new()),
             work: Notify::new(),
             progress: Notify::new(),
+            stall: Mutex::default(),
         }
     }
 

@@ -19,8 +19,8 @@ use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};
 
-/// The casts to an actor are given up when it has taken none for so long. Otherwise two actors with
-/// full mailboxes that cast to each other would wait for ever.
+/// The casts to an actor are given up when it has taken none for so long. Otherwise an actor that
+/// is stuck would stop its senders for ever.
 const STALL_MAX: Duration = Duration::from_mins(1);
 
 /// The owner of a pipeline and of its task. Dropping it aborts both.

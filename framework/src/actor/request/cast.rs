@@ -128,21 +128,6 @@ fn send_after<M: Method>(
     })
 }
 
-/// Sends a message of the public enum, and waits for room without a limit.
-pub(crate) async fn send_patiently<A: Actor>(
-    to: RawRef<A>,
-    message: A::Message,
-) -> Result<(), CastError<()>> {
-    let located = to.located();
-    let sent = match (to.send_message(message), &located.to) {
-        (Err(CastError::Full(message)), To::Local(cell)) => {
-            send_local(&located, cell, message, Instant::now() + LONGEST, false).await
-        }
-        (sent, _) => sent,
-    };
-    sent.map_err(|error| error.map(drop))
-}
-
 /// Sends the message of a cast that has found no room. A redirected ref may lead to another
 /// location after each wait.
 async fn send_when_room<M: Method>(
@@ -180,7 +165,7 @@ async fn send_when_room<M: Method>(
 }
 
 /// Returns the casts that a redirected ref holds, if there are any.
-fn held_by<A: Actor>(to: &RawRef<A>) -> Option<&HeldCasts<A>> {
+pub(crate) fn held_by<A: Actor>(to: &RawRef<A>) -> Option<&HeldCasts<A>> {
     match &to.to {
         To::Redirected(target) => target.held_casts.get().filter(|it| !it.is_empty()),
         To::Local(_) | To::Remote(_) => None,
@@ -189,7 +174,10 @@ fn held_by<A: Actor>(to: &RawRef<A>) -> Option<&HeldCasts<A>> {
 }
 
 /// Waits for the casts that the ref holds, or else for room at a location on another node.
-async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<Reservation> {
+pub(crate) async fn wait_for_room<A: Actor>(
+    to: &RawRef<A>,
+    located: &RawRef<A>,
+) -> Option<Reservation> {
     match (held_by(to), &located.to) {
         (Some(casts), _) => casts.flushed().await,
         (None, To::Remote(remote)) => return Some(remote.link.wait_for_room(remote.target).await),
@@ -200,7 +188,7 @@ async fn wait_for_room<A: Actor>(to: &RawRef<A>, located: &RawRef<A>) -> Option<
 
 /// Sends a message that found a full mailbox in this process, when there is room. A ref that
 /// `can_hold` the message for the next actor gets it back as soon as this actor stops.
-async fn send_local<A: Actor>(
+pub(crate) async fn send_local<A: Actor>(
     located: &RawRef<A>,
     cell: &Arc<ActorCell<A>>,
     mut message: A::Message,

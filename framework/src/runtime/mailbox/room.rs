@@ -130,6 +130,11 @@ impl<T> Mailbox<T> {
             .unwrap_or_else(|message| self.send_on_next_room(message))
     }
 
+    /// Returns the number of senders that wait, and of messages beyond the bound.
+    pub(crate) fn waiting(&self) -> usize {
+        lock(&self.room.0).len()
+    }
+
     #[cold]
     fn send_on_next_room(&self, message: MessageNode<T>) -> Schedule {
         self.acquire_or_wait(Waker::noop(), VecDeque::push_front);

@@ -35,7 +35,7 @@ use crate::runtime::log_limiter::LogLimiter;
 /// The time between two looks whether the sender of a waiting cast has ended.
 const SENDER_CHECK: Duration = Duration::from_secs(1);
 /// The pause after a refusal whose end nothing announces, such as that of a full session.
-const RETRY_PAUSE: Duration = Duration::from_millis(10);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(10);
 /// The longest wait of a due cast for the location of a redirected ref. It outlasts a fail-over.
 const LOCATION_WAIT_MAX: Duration = Duration::from_secs(30);
 
@@ -142,24 +142,6 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
     Delayed { task, progress }
 }
 
-/// Casts at the first poll, or else waits for room and for a location as a cast that is due.
-pub(crate) async fn cast_patiently<M: Method>(
-    to: RawRef<M::Actor>,
-    method: M,
-    due: Instant,
-) -> Result<(), CastError<()>> {
-    let Err(error) = to.cast(method) else {
-        return Ok(());
-    };
-    let cast = DueCast {
-        to,
-        sender: None,
-        due,
-        progress: Arc::new(Progress(AtomicU8::new(Progress::PLANNED))),
-    };
-    cast.send(method_of::<M>(error.into_message())).await
-}
-
 /// A delayed cast without its message.
 struct DueCast<A: Actor> {
     to: RawRef<A>,
@@ -200,22 +182,28 @@ impl<A: Actor> DueCast<A> {
             let request = Request::new(&self.to, method).timeout(LONGEST);
             let mut cast = pin!(request.cast_when_room());
             method = match poll_fn(|cx| self.progress.poll(|| cast.as_mut().poll(cx))).await {
-                Err(error) if self.may_pass(&error) => method_of(error.into_message()),
+                Err(error) if may_pass(&self.to, self.due, &error) => {
+                    method_of(error.into_message())
+                }
                 sent => return sent.map_err(|error| error.map(drop)),
             };
             sleep(RETRY_PAUSE).await;
         }
     }
+}
 
-    /// Returns whether a later attempt may succeed after this error.
-    fn may_pass(&self, error: &CastError<A::Message>) -> bool {
-        match error {
-            CastError::Full(_) | CastError::Overloaded(_) => true,
-            CastError::Gone(_) | CastError::NodeDown(_) => {
-                matches!(self.to.to, To::Redirected(_)) && self.due.elapsed() < LOCATION_WAIT_MAX
-            }
-            _ => false,
+/// Returns whether a later attempt of a cast that was `due` then may succeed after this error.
+pub(crate) fn may_pass<A: Actor>(
+    to: &RawRef<A>,
+    due: Instant,
+    error: &CastError<A::Message>,
+) -> bool {
+    match error {
+        CastError::Full(_) | CastError::Overloaded(_) => true,
+        CastError::Gone(_) | CastError::NodeDown(_) => {
+            matches!(to.to, To::Redirected(_)) && due.elapsed() < LOCATION_WAIT_MAX
         }
+        _ => false,
     }
 }
 
