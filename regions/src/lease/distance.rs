@@ -14,7 +14,7 @@ pub(crate) struct Distance(Option<Duration>);
 
 impl Distance {
     /// The time between two messages on the wire.
-    pub(crate) const SPACING: Duration = Duration::from_millis(3);
+    pub(crate) const SPACING: Duration = Duration::from_millis(2);
 
     pub(crate) fn answered(&mut self, took: Duration) {
         self.0 = Some(self.0.map_or(took, |it| it.min(took)));

@@ -22,7 +22,7 @@ pub(super) const WRITES_MAX: usize = 64;
 pub(super) const WRITE_BYTES_MAX: usize = 256 << 10;
 /// The shortest time between two writes that overlap. Without it, a burst of saves would use up
 /// all writes at once, and the rest of the burst would wait for a whole write.
-pub(super) const WRITE_SPACING: Duration = Duration::from_millis(4);
+pub(super) const WRITE_SPACING: Duration = Duration::from_millis(2);
 
 /// The saves `S` and the effects `E` of one actor, from one load of its state on.
 pub(super) struct Gate<S, E> {
