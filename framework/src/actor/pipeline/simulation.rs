@@ -273,7 +273,8 @@ impl Walk {
     }
 
     fn begin_write(&mut self) {
-        self.now += WRITE_SPACING * self.below(3) as u32;
+        let pause = WRITE_SPACING * self.below(3) as u32;
+        self.now += pause;
         if let Some(state) = self.gate.poll_write(self.now) {
             self.overlaps += usize::from(!self.writes.is_empty());
             let number = self.next_number();
