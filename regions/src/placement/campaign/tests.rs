@@ -384,7 +384,11 @@ fn shards_are_left_to_a_better_node_as_long_as_it_wins_others() {
         shards.campaign.announced(now, &shards.all[won]);
         assert_eq!(shards.step(now, None, &second), []);
     }
-    assert_eq!(shards.step(ms(11_000), None, &second).len(), ATTEMPTS_MIN);
+    let tried = shards.step(ms(11_000), None, &second);
+    assert!(
+        shards.all[10..].iter().all(|it| tried.contains(it)),
+        "far regions take all at once"
+    );
 }
 
 #[test]
