@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::pipeline::Writer;
+use crate::actor::pipeline::GateWriter;
 use crate::actor::saved::{StateStore, StoredState, attempts};
 use crate::actor::spec::{Start, StartFuture};
 use crate::header::exit::ExitReason;
@@ -82,8 +82,11 @@ impl<A: Actor> StartFn<A> {
                 cx.reset_alarm();
                 if A::HAS_PIPELINED {
                     let (header, cell) = (cx.cell().header_ref(), Arc::clone(&cx.cell().arc()));
-                    let writer =
-                        Writer::start(header, Arc::clone(store), Box::new(move || cell.notify()));
+                    let writer = GateWriter::start(
+                        header,
+                        Arc::clone(store),
+                        Box::new(move || cell.notify()),
+                    );
                     cx.storage_in(store).writer = Some(writer);
                 }
                 if attempts::is_woken_at_risk(cx) {

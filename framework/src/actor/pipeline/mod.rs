@@ -29,7 +29,7 @@ pub(crate) use self::casts::{hold_cast, hold_message};
 pub(crate) use self::effects::{Effect, permission, permission_to_send};
 use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
-pub(crate) use self::writer::Writer;
+pub(crate) use self::writer::GateWriter;
 use crate::actor::request::CallError;
 use crate::actor::saved::{SaveError, StoredState};
 use crate::id::ActorId;

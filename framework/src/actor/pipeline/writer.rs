@@ -1,4 +1,4 @@
-//! [`Writer`]: the task that writes the saves of a gate, and carries out the released effects.
+//! [`GateWriter`]: the task that writes the saves of a gate, and carries out the released effects.
 
 use std::collections::{HashMap, VecDeque};
 use std::future::poll_fn;
@@ -24,13 +24,13 @@ use crate::header::{HeaderRef, panics};
 const STALL_MAX: Duration = Duration::from_mins(1);
 
 /// The owner of a pipeline and of its task. Dropping it aborts both.
-pub(crate) struct Writer {
+pub(crate) struct GateWriter {
     pipeline: Arc<Pipeline>,
     store: Arc<dyn StateStore>,
     task: JoinSet<()>,
 }
 
-impl Writer {
+impl GateWriter {
     /// Starts the writer of a state that was just loaded. `wake` wakes the actor's message loop.
     pub(crate) fn start(
         header: HeaderRef,
@@ -77,7 +77,7 @@ impl Writer {
     }
 }
 
-impl Drop for Writer {
+impl Drop for GateWriter {
     fn drop(&mut self) {
         self.abort(CallError::Exited(ExitReason::Killed));
     }

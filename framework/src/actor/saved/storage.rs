@@ -11,7 +11,7 @@ use super::requests::OpenRequest;
 use super::watch::HookWatch;
 use super::{SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::once::AttemptAnswer;
-use crate::actor::pipeline::{self, Writer};
+use crate::actor::pipeline::{self, GateWriter};
 use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
@@ -33,7 +33,7 @@ pub(crate) struct Storage {
     pub(crate) request: Option<OpenRequest>,
     pub(super) watch: Option<HookWatch>,
     /// Set for an actor with a pipelined method.
-    pub(crate) writer: Option<Writer>,
+    pub(crate) writer: Option<GateWriter>,
 }
 
 /// The timer of an actor's next reminder.

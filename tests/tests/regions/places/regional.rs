@@ -78,11 +78,19 @@ async fn a_regional_name_is_called_from_outside_and_no_other_region_has_a_byte_o
 
     // A region whose disk went back in time recovers, and copies the states of the others.
     let disk = south.config_file().with_extension("").join("quorate.redb");
-    south.kill().await;
+    let kill = async || {
+        south.kill().await;
+        // The node's threads write until they have closed the file, which frees its lock.
+        until("a closed file", async || {
+            fs::File::open(&disk).ok()?.try_lock().ok()
+        })
+        .await;
+    };
+    kill().await;
     let backup = fs::read(&disk).expect("a data file");
     south.restart().await.expect("it starts");
     write(&south.singleton(BOSS), "lost", None).await;
-    south.kill().await;
+    kill().await;
     fs::write(&disk, backup).expect("a data file");
     south.restart().await.expect("it starts");
     write(&south.singleton(BOSS), "recovered", None).await;
