@@ -5,7 +5,7 @@ use std::thread::{self, ThreadId};
 
 use quorate::prelude::*;
 use quorate::testing::{Log, wait_for};
-use quorate::{InlineCalls, InlinePolicy, StartError};
+use quorate::{CastError, InlineCalls, InlinePolicy, StartError};
 use tokio::sync::oneshot;
 use tokio::task;
 
@@ -140,7 +140,9 @@ async fn a_start_that_a_shutdown_has_given_up_is_an_error() {
 
         let gate = Arc::new(Barrier::new(2));
         let (passes, spawner) = (Arc::clone(&gate), system.clone());
-        let init: Init = Arc::new(move |_| {
+        let (tell, told) = std::sync::mpsc::channel();
+        let init: Init = Arc::new(move |cx| {
+            tell.send(cx.me().clone()).unwrap();
             task::block_in_place(|| (passes.wait(), passes.wait()));
             Ok(true)
         });
@@ -149,6 +151,11 @@ async fn a_start_that_a_shutdown_has_given_up_is_an_error() {
         gate.wait();
         let (stopped, started) = tokio::join!(system.shutdown(), async {
             is_stopping.await.unwrap();
+            // The root signals the next actor a moment before it closes the stuck one.
+            let starter = told.recv().unwrap();
+            while !matches!(starter.note(0).cast(), Err(CastError::Gone(_))) {
+                task::yield_now().await;
+            }
             gate.wait();
             let started = wait_for(spawned).await.unwrap();
             drop(finish);
