@@ -121,7 +121,7 @@ impl KeyLookup {
     ) -> (Result<Opened, CallError>, Option<EarlyCalls<A>>) {
         let (shard, key) = (&self.shard, || self.key.clone());
         let is_far = |holder: &NodeId| region_of(holder) != region_of(self.system.node());
-        let ahead = redirector.open_key(shard, &self.key, is_far);
+        let ahead = redirector.open_key(&self.system, shard, &self.key, is_far);
         // Longer than the holder's own limit, whose answer says what became of the early calls.
         let (opened, early_calls) = match tokio::time::timeout(2 * OPEN_TIMEOUT, ahead).await {
             Ok(Some((answer, early_calls))) => (Ok(answer.into()), Some(early_calls)),

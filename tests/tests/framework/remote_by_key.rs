@@ -9,6 +9,8 @@ use quorate::prelude::*;
 use quorate::remote::frame::RequestHead;
 use quorate::remote::{ActorAddress, ConnectOptions, ListenOptions, Listener, code};
 use tests::PATIENCE;
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpStream};
 
 use crate::remote_hostile::raw_peer::RawPeer;
 
@@ -65,10 +67,10 @@ async fn each_early_call_is_handled_once_whether_or_not_the_other_node_keeps_it(
         redirector.set(&found, 1);
         let has_begun = AtomicBool::new(false);
         let (_, actor) = ActorRef::located_by(move |redirector: Redirector<Owner>| {
-            let (owner, found) = (owner.clone(), found.clone());
+            let (caller, owner, found) = (caller.clone(), owner.clone(), found.clone());
             if !has_begun.swap(true, Ordering::SeqCst) {
                 tokio::spawn(async move {
-                    let opened = redirector.open_key(&owner, key, |_| true).await;
+                    let opened = redirector.open_key(&caller, &owner, key, |_| true).await;
                     assert_eq!(opened.is_some(), opens_keys);
                     redirector.set(&found, 1);
                 });
@@ -83,6 +85,42 @@ async fn each_early_call_is_handled_once_whether_or_not_the_other_node_keeps_it(
         counts.sort_unstable();
         assert!(counts.into_iter().eq(1..=20), "{opens_keys}, {key}");
     }
+}
+
+#[tokio::test]
+async fn a_key_is_asked_for_in_the_session_that_later_calls_take() {
+    let ((_system, listener), caller) = (serve(true).await, System::new("caller"));
+    let connect = |to| caller.connect_any(vec![to], ConnectOptions::new("shop", "app"));
+    let _session_of_addresses = connect(listener.local_addr()).await.unwrap();
+
+    // The owner is found through a second session, which stands still afterwards.
+    let relay = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut relaying = std::pin::pin!(async {
+        let (mut from, _) = relay.accept().await?;
+        copy_bidirectional(
+            &mut from,
+            &mut TcpStream::connect(listener.local_addr()).await?,
+        )
+        .await
+    });
+    let finding = async {
+        let peer = connect(relay.local_addr().unwrap()).await.unwrap();
+        (peer.lookup(OWNER).await.unwrap(), peer)
+    };
+    let (found, _peer) = tokio::select! {
+        found = finding => found,
+        ended = &mut relaying => panic!("the relay has ended: {ended:?}"),
+    };
+    let (redirector, owner) = ActorRef::redirected();
+    redirector.set(&found, 1);
+
+    let (key, _) = ActorRef::<Owner>::redirected();
+    let opened =
+        tokio::time::timeout(PATIENCE, key.open_key(&caller, &owner, "now", |_| true)).await;
+    assert!(
+        matches!(opened, Ok(Some((KeyAnswer::Running(..), _)))),
+        "{opened:?}"
+    );
 }
 
 #[tokio::test]

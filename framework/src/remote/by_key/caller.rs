@@ -16,6 +16,7 @@ use crate::actor::request::node_link::{
     WaitForRoom,
 };
 use crate::actor::request::{CallError, Failure};
+use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::{self, NodeId};
 use crate::lease::fencing::FencingToken;
@@ -51,6 +52,7 @@ impl<A: Actor> Redirector<A> {
     #[doc(hidden)]
     pub async fn open_key<O: Actor>(
         &self,
+        system: &System,
         owner: &ActorRef<O>,
         key: &str,
         is_far: impl Fn(&NodeId) -> bool,
@@ -67,7 +69,7 @@ impl<A: Actor> Redirector<A> {
             };
             let asked = tokio::select! {
                 biased;
-                asked = self.ask(&remote, located.epoch, key) => asked,
+                asked = self.ask(system, &remote, located.epoch, key) => asked,
                 () = owner.moved_on() => Err(Unanswered::OwnerLost),
             };
             match asked {
@@ -81,10 +83,24 @@ impl<A: Actor> Redirector<A> {
 
     async fn ask(
         &self,
+        system: &System,
         owner: &RemoteActor,
         epoch: u64,
         key: &str,
     ) -> Result<(KeyAnswer, EarlyCalls<A>), Unanswered> {
+        if !owner.link.is_up() {
+            return Err(Unanswered::OwnerLost);
+        }
+        // Two nodes may have several sessions. The actor's address will lead through this one, and
+        // its calls could overtake early calls in any other.
+        let session = system.nodes().link(system, owner.link.node().clone());
+        let lost = || {
+            if owner.link.is_up() {
+                Unanswered::Refused
+            } else {
+                Unanswered::OwnerLost
+            }
+        };
         let promised = id::random();
         let head = MessageHead {
             target: promised,
@@ -99,17 +115,14 @@ impl<A: Actor> Redirector<A> {
             key: key.to_owned(),
         };
         let (sender, reply) = oneshot::channel();
-        let _sent = match owner
-            .link
-            .send(head, &mut |buf| encode(&request, buf), Some(sender))
-        {
-            Ok(id) => id.map(|id| SentCall(&*owner.link, id)),
-            Err(SendError::Down | SendError::Gone) => return Err(Unanswered::OwnerLost),
+        let _sent = match session.send(head, &mut |buf| encode(&request, buf), Some(sender)) {
+            Ok(id) => id.map(|id| SentCall(&*session, id)),
+            Err(SendError::Down | SendError::Gone) => return Err(lost()),
             Err(_) => return Err(Unanswered::Refused),
         };
         let target = watch::Sender::new(promised);
         let link = Arc::new(EarlyLink {
-            session: Arc::clone(&owner.link),
+            session: Arc::clone(&session),
             target: target.subscribe(),
         });
         let at = RawRef::remote(RemoteActor {
@@ -127,9 +140,7 @@ impl<A: Actor> Redirector<A> {
             Ok(Ok((body, _))) => {
                 decode_reply::<KeyReply>(&body).map_err(|_| Unanswered::Refused)?
             }
-            Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => {
-                return Err(Unanswered::OwnerLost);
-            }
+            Ok(Err(Failure::Lost(CallError::NodeDown))) | Err(_) => return Err(lost()),
             Ok(Err(_)) => return Err(Unanswered::Refused),
         };
         if let KeyAnswer::Running(address, _) = &answer
