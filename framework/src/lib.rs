@@ -204,7 +204,9 @@ extern crate self as quorate;
 pub mod __private;
 mod actor;
 mod error;
-#[doc = include_str!("../docs/glossary.md")]
+/// [Glossary][page], in the manual.
+///
+/// [page]: https://github.com/quorate/quorate/blob/main/docs/reference/glossary.md
 pub mod glossary {}
 mod header;
 mod id;

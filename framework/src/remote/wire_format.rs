@@ -1,13 +1,13 @@
-//! The specification of the wire format and the session.
+//! [The specification][page] of the wire format and the session, in the manual.
 //!
-#![doc = include_str!("docs/wire_format.md")]
+//! [page]: https://github.com/quorate/quorate/blob/main/docs/internals/wire-format.md
 
 #[cfg(test)]
 mod tests {
     use crate::remote::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Kind};
     use crate::remote::{fingerprint, session};
 
-    const SPECIFICATION: &str = include_str!("docs/wire_format.md");
+    const SPECIFICATION: &str = include_str!("../../../docs/internals/wire-format.md");
 
     fn assert_row(row: &str) {
         let is_there = SPECIFICATION.lines().any(|line| line.starts_with(row));

@@ -128,7 +128,6 @@
 //! error                       the errors of these changes
 //! child_info, tree            reports: the children of a supervisor, the tree of a system
 //! unclean_exits, given_up     the actors that a shutdown had to kill; those with too many restarts
-//! rules.md                    the rules of OTP and Elixir, and where Quorate differs
 //! ```
 //!
 //! Sources: OTP's `supervisor.erl` and its test suite, and Elixir's `DynamicSupervisor`,
@@ -154,9 +153,10 @@ mod tasks;
 pub(crate) mod tree;
 pub(crate) mod unclean_exits;
 
-pub mod rules {
-    #![doc = include_str!("rules.md")]
-}
+/// [The rules of supervision][page], in the manual.
+///
+/// [page]: https://github.com/quorate/quorate/blob/main/docs/internals/supervision-rules.md
+pub mod rules {}
 
 use std::time::Duration;
 

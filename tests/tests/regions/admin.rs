@@ -41,7 +41,7 @@ const FIELDS: [&str; 26] = [
     "survives",
     "voters",
 ];
-const PAGE: &str = include_str!("../../../regions/src/docs/operating.md");
+const PAGE: &str = include_str!("../../../docs/operate/status.md");
 
 /// Sends a request. Returns the status code and the body.
 pub(crate) async fn get(at: SocketAddr, path: &str, token: Option<&str>) -> Option<(u16, String)> {

@@ -12,8 +12,8 @@ use quorate_regions::Config;
 
 const README: &str = include_str!("../../../README.md");
 const BENCHMARKS: &str = include_str!("../../../benches/README.md");
-const PROGRAM: &str = include_str!("../../../regions/src/docs/program.md");
-const PARTITIONS: &str = include_str!("../../../regions/src/docs/partitions.md");
+const PROGRAM: &str = include_str!("../../../docs/how-to/program.md");
+const PARTITIONS: &str = include_str!("../../../docs/concepts/partitions.md");
 /// Runs the SQL of the page on fencing.
 const FENCING_EXAMPLE: &str =
     include_str!("../../../examples/databases/examples/fencing_postgres.rs");
@@ -27,11 +27,11 @@ const PAGES: [(&str, &str); 7] = [
     ("regions/src/docs", PARTITIONS),
     (
         "regions/src/docs",
-        include_str!("../../../regions/src/docs/fencing.md"),
+        include_str!("../../../docs/how-to/fencing.md"),
     ),
     (
         "regions/src/docs",
-        include_str!("../../../regions/src/docs/guarantees.md"),
+        include_str!("../../../docs/concepts/guarantees.md"),
     ),
 ];
 

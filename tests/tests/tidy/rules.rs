@@ -8,27 +8,27 @@ const PAGES: [(char, &[&str], &str); 5] = [
     (
         'G',
         &["framework/src", "tests/tests"],
-        "framework/src/actor/pipeline/rules.md",
+        "docs/internals/pipelined-saves.md",
     ),
     (
         'K',
         &["regions/src", "tests/tests"],
-        "regions/src/docs/record_protocol.md",
+        "docs/internals/record-protocol.md",
     ),
     (
         'R',
         &["framework/src", "tests/src", "tests/tests"],
-        "framework/src/supervision/rules.md",
+        "docs/internals/supervision-rules.md",
     ),
     (
         'W',
         &["framework/src", "tests/src", "tests/tests"],
-        "framework/src/remote/docs/wire_format.md",
+        "docs/internals/wire-format.md",
     ),
     (
         'L',
         &["regions/src", "tests/tests"],
-        "regions/src/docs/lease_protocol.md",
+        "docs/internals/lease-protocol.md",
     ),
 ];
 

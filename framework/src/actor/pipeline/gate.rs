@@ -1,5 +1,5 @@
 //! [`Gate`]: decides when the saves of pipelined methods are written, and when their effects leave.
-//! Pure code. The rules G1 to G10 are in `rules.md`.
+//! Pure code. The rules G1 to G10 are in `docs/internals/pipelined-saves.md`.
 //!
 //! ```text
 //!               the method returns, or waits      a write begins             the store confirms

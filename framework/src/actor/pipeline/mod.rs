@@ -10,7 +10,7 @@
 //! The actor, its writer and the tasks with its reply ports share the gate under one lock. No code
 //! of users runs under that lock.
 //!
-#![doc = include_str!("rules.md")]
+//! The rules G1 to G10 are in `docs/internals/pipelined-saves.md`.
 
 mod casts;
 mod effects;

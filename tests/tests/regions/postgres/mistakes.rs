@@ -14,7 +14,7 @@ use super::{
 
 /// Returns the statement of the manual that begins with these words, for the cluster of a test.
 fn from_the_manual(start: &str) -> String {
-    let mut blocks = include_str!("../../../../regions/src/docs/postgres.md").split("```");
+    let mut blocks = include_str!("../../../../docs/operate/postgres.md").split("```");
     let block = blocks.find_map(|it| it.strip_prefix("sql\n").filter(|it| it.starts_with(start)));
     block.expect(start).replace("shop", "test")
 }

@@ -5,7 +5,7 @@
 //! - [`invariants`]: random cases where children answer late, in any order, or never
 //! - [`harness`], [`arbitrary`]: what the tests share
 //!
-//! The prefix `r6_` of a test names its rule in `supervision/rules.md`.
+//! The prefix `r6_` of a test names its rule in `docs/internals/supervision-rules.md`.
 
 mod arbitrary;
 mod groups;
