@@ -88,31 +88,9 @@
 //!   rarely, with the number of such events.
 //! - Each incarnation runs in a `tracing` span named `actor`, with its path, type and id.
 //!
-//! # Coming from elsewhere
+//! [The manual][manual] compares these supervisors with those of OTP, Elixir, Akka and ractor.
 //!
-//! | There | Here |
-//! | --- | --- |
-//! | OTP `supervisor`, Elixir `Supervisor` | `#[supervisor]`, with the same strategies, restart types, shutdown values, intensity and automatic shutdown |
-//! | `simple_one_for_one`, `DynamicSupervisor` | [`DynamicSupervisor`] |
-//! | `PartitionSupervisor` | [`PartitionSupervisor`] |
-//! | `Task.Supervisor`: `async`, `async_nolink`, `async_stream` | [`TaskSupervisor`]: `run`, `run_nolink`, `stream` |
-//! | poolboy | [`Pool`](crate::Pool) |
-//! | `supervisor:which_children`, observer | [`ActorRef::which_children`](crate::ActorRef::which_children), [`System::tree`](crate::System::tree) |
-//! | Akka: the supervision strategy of a parent, `BackoffSupervisor` | a supervisor above the actor, and `backoff` on the child. An actor does not supervise others. |
-//! | ractor: `handle_supervisor_evt`, written by hand | the declaration, without code |
-//!
-//! [`rules`] lists every rule of OTP and Elixir that Quorate keeps, and where it differs. The
-//! differences that matter most:
-//!
-//! - **A ref names an actor, not one incarnation (OTP: a pid).** It stays valid across restarts, so
-//!   there is no need to look a child up again. Monitors and links are for one incarnation.
-//! - **`#[stopped]` runs on every stop and after a panic**, without trapping exits. It does not run
-//!   on a kill.
-//! - **A handler that never yields cannot be killed in Rust.** The actor is reported as stuck, and
-//!   its refs answer `Gone`. A shutdown goes on without it, and its next incarnation waits for its
-//!   end.
-//! - **A supervisor is not linked to its children**, so no child can leave supervision.
-//! - **Names belong to specs**, not to processes. A name stays taken during restarts.
+//! [manual]: https://github.com/quorate/quorate/blob/main/docs/concepts/supervision.md
 //!
 //! # Implementation
 //!
