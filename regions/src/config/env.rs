@@ -20,6 +20,8 @@ use super::raw::{Raw, RawTable, Value};
 use super::schema::{DiscoveryConfig, RegionKeys, SECTIONS, SingletonKeys};
 
 const PREFIX: &str = "QUORATE_";
+/// Variables of the command `quorate` and of the framework, which override no key.
+const OTHER_VARIABLES: [&str; 2] = ["QUORATE_CONFIG", "QUORATE_TEST_INLINE_CALLS"];
 
 /// Returns the variables of this process that begin with `QUORATE_`. Reports those that are not
 /// Unicode.
@@ -61,6 +63,7 @@ pub(super) fn apply(
                 let keys = [first.join("."), second.join(".")];
                 problems.report(&origin, "", ProblemKind::AmbiguousVariable { keys });
             }
+            _ if OTHER_VARIABLES.contains(&name.as_str()) => {}
             _ if services
                 .iter()
                 .any(|service| is_service_link(service, &name)) => {}

@@ -56,3 +56,9 @@ fn service_links_of_kubernetes_are_no_mistakes() {
     let alone = with_env(&links[3..4]).expect_err("there is no such Service");
     assert!(alone.to_string().contains("QUORATE_PORT"), "{alone}");
 }
+
+#[test]
+fn the_variable_that_names_the_file_is_no_mistake() {
+    with_env(&[("QUORATE_CONFIG", "regions.toml")]).expect("the command `quorate` reads it");
+    with_env(&[("QUORATE_CONFIGS", "regions.toml")]).expect_err("it is misspelt");
+}
