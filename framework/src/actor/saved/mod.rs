@@ -153,8 +153,8 @@ impl fmt::Display for SaveError {
                     "the state was not saved: it is larger than {bytes_max} bytes"
                 )
             }
-            Self::Full => f.write_str("the state was not saved: the store is full"),
-            Self::Failed(why) => write!(f, "the state was not saved: {why}"),
+            Self::Full => f.write_str("the save has failed: the store is full"),
+            Self::Failed(why) => write!(f, "the save has failed: {why}"),
         }
     }
 }
