@@ -6,22 +6,29 @@ use quorate_regions::{Cluster, Config};
 
 static CARTS: Name<Cart> = Name::new("carts");
 
+/// The saved state of a cart.
+#[message]
+#[derive(Default)]
+struct Contents {
+    items: Vec<String>,
+}
+
 /// The cart of one customer. Its items outlive it, and the node on which it runs.
 #[actor]
-struct Cart(Vec<String>);
+struct Cart(Contents);
 
 #[actor]
 impl Cart {
     #[init]
-    fn open(#[saved] items: Option<Vec<String>>) -> Self {
-        Self(items.unwrap_or_default())
+    fn open(#[saved] saved: Option<Contents>) -> Self {
+        Self(saved.unwrap_or_default())
     }
 
     /// Adds an item and returns the number of items.
     pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.0.push(item.to_owned());
+        self.0.items.push(item.to_owned());
         cx.save(&self.0).await?; // on most regions before the caller hears of it
-        Ok(self.0.len() as u64)
+        Ok(self.0.items.len() as u64)
     }
 }
 

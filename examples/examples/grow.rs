@@ -18,22 +18,29 @@ const REGIONS: [(&str, &str); 3] = [
 
 static TICKETS: Name<Tickets> = Name::new("tickets");
 
+/// The saved state of the tickets.
+#[message]
+#[derive(Default)]
+struct Series {
+    last: u64,
+}
+
 /// Numbers tickets, and never gives a number out twice.
 #[actor]
-struct Tickets(u64);
+struct Tickets(Series);
 
 #[actor]
 impl Tickets {
     #[init]
-    fn open(#[saved] last: Option<u64>) -> Self {
-        Self(last.unwrap_or_default())
+    fn open(#[saved] saved: Option<Series>) -> Self {
+        Self(saved.unwrap_or_default())
     }
 
     /// Returns the next number.
     pub async fn next(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.0 += 1;
+        self.0.last += 1;
         cx.save_with_reply(&self.0).await?;
-        Ok(self.0)
+        Ok(self.0.last)
     }
 }
 

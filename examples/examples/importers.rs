@@ -6,6 +6,13 @@ use quorate_regions::{Cluster, ClusterSupervisor, Config};
 
 static IMPORTERS: Name<ClusterSupervisor<Importer, String>> = Name::new("importers");
 
+/// The saved state of an importer.
+#[message]
+#[derive(Default)]
+struct Progress {
+    position: u64,
+}
+
 /// Imports the items of one feed.
 #[actor]
 struct Importer {
@@ -16,8 +23,8 @@ struct Importer {
 #[actor]
 impl Importer {
     #[init]
-    fn open(url: String, #[saved] position: Option<u64>) -> Self {
-        let position = position.unwrap_or(0);
+    fn open(url: String, #[saved] saved: Option<Progress>) -> Self {
+        let position = saved.unwrap_or_default().position;
         println!("{url} is imported from item {position} on");
         Self { url, position }
     }
@@ -25,9 +32,10 @@ impl Importer {
     #[tick(every = "100ms")]
     async fn import(&mut self, cx: &mut Context<Self>) {
         self.position += 1;
+        let position = self.position;
         // After an error, the importer starts again from its last saved position.
-        if cx.save(&self.position).await.is_ok() {
-            println!("{}: item {}", self.url, self.position);
+        if cx.save(&Progress { position }).await.is_ok() {
+            println!("{}: item {position}", self.url);
         }
     }
 

@@ -3,21 +3,28 @@
 
 use quorate::prelude::*;
 
+/// The saved state of the invoices.
+#[message]
+#[derive(Default)]
+struct Series {
+    last: u64,
+}
+
 #[actor]
-struct Invoices(u64);
+struct Invoices(Series);
 
 #[actor]
 impl Invoices {
     #[init]
-    fn open(#[saved] last: Option<u64>) -> Self {
-        Self(last.unwrap_or(0))
+    fn open(#[saved] saved: Option<Series>) -> Self {
+        Self(saved.unwrap_or_default())
     }
 
     /// Returns the next number.
     pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.0 += 1;
+        self.0.last += 1;
         cx.save_with_reply(&self.0).await?; // before the caller hears the number
-        Ok(self.0)
+        Ok(self.0.last)
     }
 }
 

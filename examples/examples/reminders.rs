@@ -8,30 +8,38 @@ use tokio::sync::mpsc;
 static CARTS: Name<Cart> = Name::new("carts");
 const DAY: Duration = Duration::from_hours(24);
 
+/// The saved state of a cart.
+#[message]
+#[derive(Default)]
+struct Contents {
+    items: Vec<String>,
+}
+
 #[actor]
 struct Cart {
-    items: Vec<String>,
+    contents: Contents,
     mail: mpsc::Sender<String>,
 }
 
 #[actor]
 impl Cart {
     #[init]
-    fn open(mail: mpsc::Sender<String>, #[saved] items: Option<Vec<String>>) -> Self {
-        let items = items.unwrap_or_default();
-        Self { items, mail }
+    fn open(mail: mpsc::Sender<String>, #[saved] saved: Option<Contents>) -> Self {
+        let contents = saved.unwrap_or_default();
+        Self { contents, mail }
     }
 
     /// Adds an item. The same write replaces the reminder, so the day begins again.
     pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        self.items.push(item.to_owned());
-        let saving = cx.save(&self.items);
+        self.contents.items.push(item.to_owned());
+        let saving = cx.save(&self.contents);
         saving.remind("abandoned", |me| me.nudge(), DAY).await
     }
 
     /// Writes to the customer. After an `Err` the reminder comes again.
     pub async fn nudge(&mut self, cx: &mut Context<Self>) -> Result<(), String> {
-        let (customer, items) = (cx.key().unwrap_or("customer"), self.items.join(" and "));
+        let customer = cx.key().unwrap_or("customer");
+        let items = self.contents.items.join(" and ");
         let text = format!("Dear {customer}, your cart still has {items}.");
         self.mail.send(text).await.map_err(|it| it.to_string())
     }

@@ -10,6 +10,13 @@ pub static IMPORTERS: Name<ClusterSupervisor<Importer, Prices>> = Name::new("imp
 /// Products with their prices in cents.
 pub type Prices = Vec<(String, u32)>;
 
+/// The saved state of an import.
+#[message]
+#[derive(Default)]
+pub struct Progress {
+    imported: u64,
+}
+
 /// Imports one list. After a failure or on another node, it goes on where it was.
 #[actor(restart = transient)]
 pub struct Importer {
@@ -20,9 +27,13 @@ pub struct Importer {
 #[actor]
 impl Importer {
     #[init]
-    fn open(prices: Prices, #[saved] imported: Option<u64>, cx: &mut Context<Self>) -> Self {
+    fn open(
+        prices: Prices,
+        #[saved(from = u64)] saved: Option<Progress>,
+        cx: &mut Context<Self>,
+    ) -> Self {
         cx.go_on();
-        let imported = imported.unwrap_or(0);
+        let imported = saved.unwrap_or_default().imported;
         Self { prices, imported }
     }
 
@@ -42,8 +53,16 @@ impl Importer {
         let product = cx.keyed(PRODUCTS).get(name);
         product.set_price(*cents).timeout(TIMEOUT).await??;
         self.imported += 1;
-        cx.save(&self.imported).await?;
+        let imported = self.imported;
+        cx.save(&Progress { imported }).await?;
         cx.go_on();
         Ok(())
+    }
+}
+
+/// Reads a state that was saved as a bare number. A new service does not need this.
+impl From<u64> for Progress {
+    fn from(imported: u64) -> Self {
+        Self { imported }
     }
 }

@@ -6,20 +6,26 @@
 //!
 //! static TICKETS: Name<Tickets> = Name::new("tickets");
 //!
+//! #[message]
+//! #[derive(Default)]
+//! pub struct Series {
+//!     last: u64,
+//! }
+//!
 //! #[actor]
-//! pub struct Tickets(u64);
+//! pub struct Tickets(Series);
 //!
 //! #[actor]
 //! impl Tickets {
 //!     #[init]
-//!     fn open(#[saved] last: Option<u64>) -> Self {
-//!         Self(last.unwrap_or(0))
+//!     fn open(#[saved] saved: Option<Series>) -> Self {
+//!         Self(saved.unwrap_or_default())
 //!     }
 //!
 //!     pub async fn draw(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-//!         self.0 += 1;
+//!         self.0.last += 1;
 //!         cx.save(&self.0).await?;
-//!         Ok(self.0)
+//!         Ok(self.0.last)
 //!     }
 //! }
 //!
@@ -44,7 +50,8 @@
 //! - The lease term is 2 s, and the other timings are half of their defaults, too.
 //! - An actor that blocks beyond its lease is logged, and does not abort the process.
 //! - There is no distance between the regions, until [`TestCluster::set_round_trip`] sets one.
-//! - They share the statics of the process, its log and its metrics.
+//! - They share the statics of the process, its log and its metrics. They also share its open files,
+//!   so the start of a cluster raises the soft limit on these to 10,240.
 
 mod cluster;
 mod delay;

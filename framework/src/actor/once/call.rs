@@ -74,18 +74,26 @@ impl<'a, M: Method> Request<'a, M> {
     ///
     /// ```
     /// # use quorate::{MemoryStore, prelude::*};
-    /// # #[actor] pub struct Account(u64);
+    /// #[message]
+    /// #[derive(Default)]
+    /// pub struct Balance {
+    ///     cents: u64,
+    /// }
+    ///
+    /// #[actor]
+    /// pub struct Account(Balance);
+    ///
     /// #[actor]
     /// impl Account {
     ///     #[init]
-    ///     fn open(#[saved] cents: Option<u64>) -> Self {
-    ///         Self(cents.unwrap_or(0))
+    ///     fn open(#[saved] saved: Option<Balance>) -> Self {
+    ///         Self(saved.unwrap_or_default())
     ///     }
     ///
     ///     pub async fn pay(&mut self, n: u64, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-    ///         self.0 += n;
+    ///         self.0.cents += n;
     ///         cx.save_with_reply(&self.0).await?;
-    ///         Ok(self.0)
+    ///         Ok(self.0.cents)
     ///     }
     /// }
     ///
