@@ -23,7 +23,7 @@ use crate::format::{self, FormatVersion};
 use crate::hosting::StartNotes;
 use crate::id::{ClusterName, MemberName, NodeName, ProcessId, RegionName};
 use crate::lease::RegionSet;
-use crate::os::{child, random};
+use crate::os::{child, platform, random};
 use crate::rpc::{
     AddressBook, KnownRegions, OwnNode, RegionBook, RegionClients, RegionList, RemoteActors,
     Sessions, VOTER, Voter, VoterConfig,
@@ -38,8 +38,6 @@ use super::warming::find_leaders;
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
 /// such variables are keys of the configuration.
 const VARIABLE: &str = "GUARDED_BY_QUORATE";
-/// A directory in memory. The will is of no use after a restart of the machine.
-const DIRECTORY: &str = "/dev/shm";
 
 /// Time limit for the regions' answers. It delays the end of the parent, and so a restart. A region
 /// whose leader has died elects the next one within this time.
@@ -92,9 +90,13 @@ static WILL: OnceLock<PathBuf> = OnceLock::new();
 /// Messages of the dead process may still arrive afterwards. As always, only a fence protects a
 /// store from that.
 ///
-/// If the child cannot be started, this function says so on standard error and returns. The node
-/// then runs without a guard. Works on Linux only.
+/// On other systems than Linux, or if the child cannot be started, this function says so on
+/// standard error and returns. The node then runs without a guard.
 pub fn guard() {
+    // The will is kept in memory, because it is of no use after a restart of the machine.
+    let Some(directory) = platform::MEMORY_DIRECTORY else {
+        return eprintln!("quorate: this node runs without a guard, which needs Linux");
+    };
     if let Ok(value) = std::env::var(VARIABLE)
         && let Some((parent, will)) = value.split_once(':')
         && parent.parse().is_ok_and(child::follow_parent)
@@ -102,8 +104,8 @@ pub fn guard() {
         return drop(WILL.set(will.into()));
     }
     // A thread of its own, because `main` may be async. The child dies with this thread.
-    let guarding = std::thread::spawn(|| {
-        let will = Path::new(DIRECTORY).join(format!("quorate-will-{:032x}", random::u128()));
+    let guarding = std::thread::spawn(move || {
+        let will = Path::new(directory).join(format!("quorate-will-{:032x}", random::u128()));
         let value = format!("{}:{}", child::own_id(), will.display());
         let (died, death) = oneshot::channel();
         let path = will.clone();

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use rustix::time::{ClockId, clock_gettime};
 
+use super::platform;
 use crate::lease::{ClockReadings, ClockRole, Drift, LeaseClock, Time};
 
 /// A lease clock of this process, shared by its threads.
@@ -65,11 +66,11 @@ const READINGS_TRIES: usize = 5;
 fn readings() -> ClockReadings {
     let read = || {
         let readings = ClockReadings {
-            boottime: nanos(ClockId::Boottime),
-            monotonic: nanos(ClockId::Monotonic),
-            monotonic_raw: nanos(ClockId::MonotonicRaw),
+            boottime: platform::boottime(),
+            monotonic: platform::monotonic(),
+            monotonic_raw: platform::monotonic_raw(),
         };
-        let apart = nanos(ClockId::Boottime).saturating_sub(readings.boottime);
+        let apart = platform::boottime().saturating_sub(readings.boottime);
         (apart, readings)
     };
     let mut best = read();
@@ -85,7 +86,7 @@ fn readings() -> ClockReadings {
     best.1
 }
 
-fn nanos(clock: ClockId) -> u64 {
+pub(super) fn nanos(clock: ClockId) -> u64 {
     let now = clock_gettime(clock);
     // These clocks start at zero and never show a negative time.
     u64::try_from(now.tv_sec).unwrap_or(0) * 1_000_000_000 + u64::try_from(now.tv_nsec).unwrap_or(0)
@@ -139,10 +140,10 @@ impl ValidityCell {
         if self.was_ended() {
             return false;
         }
-        let now = nanos(ClockId::Boottime);
+        let now = platform::boottime();
         now < self.halfway.load(Ordering::Acquire)
             || (now < self.boottime.load(Ordering::Acquire)
-                && nanos(ClockId::MonotonicRaw) < self.raw.load(Ordering::Acquire))
+                && platform::monotonic_raw() < self.raw.load(Ordering::Acquire))
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use rustix::process::{Resource, getrlimit, setrlimit};
 use tempfile::TempDir;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -20,6 +21,9 @@ use super::node::{Program, TestNode};
 
 /// The time between two looks at a cluster that has not settled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The open files that the clusters of a process may need. Each version of macOS allows so many.
+const OPEN_FILES: u64 = 10_240;
 
 /// Regions of nodes in this process. Dropping it ends the nodes and deletes their files.
 ///
@@ -82,6 +86,7 @@ impl TestCluster {
         if is_time_paused() {
             return Err(TestClusterError::PausedTime);
         }
+        raise_open_files_limit();
         let program: Program = Arc::new(program);
         let cluster = Self::prepare(regions, configure, &program)?;
         for &(a, b, time) in round_trips {
@@ -300,6 +305,17 @@ fn common_config() -> ConfigBuilder {
         .set("timings.heartbeat", "100ms")
         .set("timings.election_min", "300ms")
         .set("timings.election_max", "575ms")
+}
+
+/// Raises the soft limit on open files. It is 256 on macOS, and each connection between two nodes
+/// takes four files of this process.
+fn raise_open_files_limit() {
+    let mut limit = getrlimit(Resource::Nofile);
+    if limit.current.is_some_and(|it| it < OPEN_FILES) {
+        limit.current = Some(limit.maximum.map_or(OPEN_FILES, |it| it.min(OPEN_FILES)));
+        // After an error, the present limit may still be enough.
+        let _ = setrlimit(Resource::Nofile, limit);
+    }
 }
 
 fn is_time_paused() -> bool {

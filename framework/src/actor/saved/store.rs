@@ -150,7 +150,7 @@ impl StateStore for FileStore {
     }
 }
 
-/// Replaces the file as a whole, or removes it. The change is on disk when this returns.
+/// Replaces the file as a whole, or removes it. On Unix, the change is on disk afterwards.
 fn write_file(path: &Path, state: Option<&StoredState>) -> io::Result<()> {
     if let Some(state) = state {
         let mut new = path.as_os_str().to_owned();
@@ -159,11 +159,16 @@ fn write_file(path: &Path, state: Option<&StoredState>) -> io::Result<()> {
         io::Write::write_all(&mut file, &state.shape.to_le_bytes())?;
         io::Write::write_all(&mut file, &state.bytes)?;
         file.sync_all()?;
+        drop(file);
         std::fs::rename(&new, path)?;
     } else if let Err(error) = std::fs::remove_file(path)
         && error.kind() != io::ErrorKind::NotFound
     {
         return Err(error);
+    }
+    if cfg!(windows) {
+        // Windows refuses to open a directory as a file, so the directory cannot be synced.
+        return Ok(());
     }
     let directory = path.parent().filter(|path| !path.as_os_str().is_empty());
     std::fs::File::open(directory.unwrap_or(Path::new(".")))?.sync_all()

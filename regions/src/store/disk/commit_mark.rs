@@ -14,16 +14,14 @@ use std::path::{Path, PathBuf};
 
 use crate::formation::DiskId;
 use crate::id::ProcessId;
+use crate::os::platform::MEMORY_DIRECTORY;
 
 use super::private_file;
 
-/// A directory in memory, which every Linux has. Elsewhere there are no marks.
-const MEMORY: &str = "/dev/shm";
-
 /// The mark of one data file, and the process that sets it.
 pub(super) struct CommitMark {
-    /// The usual name, and the second one.
-    paths: [PathBuf; 2],
+    /// The usual name, and the second one. `None` on a system that can keep no marks.
+    paths: Option<[PathBuf; 2]>,
     file: Option<File>,
     process: ProcessId,
 }
@@ -33,7 +31,7 @@ impl CommitMark {
         let user = private_file::user();
         let names = [format!("quorate-{disk}"), format!("quorate-{disk}-{user}")];
         Self {
-            paths: names.map(|name| Path::new(MEMORY).join(name)),
+            paths: MEMORY_DIRECTORY.map(|it| names.map(|name| Path::new(it).join(name))),
             file: None,
             process,
         }
@@ -41,7 +39,11 @@ impl CommitMark {
 
     /// Returns the number of commits and the process in the mark.
     pub(super) fn read(&self) -> Option<(u64, ProcessId)> {
-        let mark = self.paths.iter().find_map(|it| private_file::read(it))?;
+        let mark = self
+            .paths
+            .iter()
+            .flatten()
+            .find_map(|it| private_file::read(it))?;
         let (commits, process) = mark.split_first_chunk()?;
         let process = ProcessId(u128::from_le_bytes(*process.first_chunk()?));
         Some((u64::from_le_bytes(*commits), process))
@@ -50,7 +52,7 @@ impl CommitMark {
     /// Sets the mark. If that fails there is none, so that a later start proves nothing.
     pub(super) fn set(&mut self, commits: u64) {
         if let Err(error) = self.try_set(commits) {
-            tracing::debug!("no mark of the data file in {MEMORY}: {error}");
+            tracing::debug!("no mark of the data file in memory: {error}");
             self.remove();
         }
     }
@@ -63,7 +65,7 @@ impl CommitMark {
 
     pub(super) fn remove(&mut self) {
         self.file = None;
-        for path in &self.paths {
+        for path in self.paths.iter().flatten() {
             // Most likely there is none.
             drop(std::fs::remove_file(path));
         }
@@ -72,7 +74,9 @@ impl CommitMark {
     fn try_set(&mut self, commits: u64) -> std::io::Result<()> {
         if self.file.is_none() {
             self.remove();
-            let [usual, second] = &self.paths;
+            let Some([usual, second]) = &self.paths else {
+                return Ok(());
+            };
             let file = private_file::create(usual).or_else(|_| private_file::create(second));
             self.file = Some(file?);
         }

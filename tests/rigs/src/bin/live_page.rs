@@ -5,7 +5,7 @@
 //! ```
 //!
 //! The README shows `readme-light.png` and `readme-dark.png`: copy new ones to
-//! `examples/operating`.
+//! `docs/diagrams`.
 //!
 //! It needs Debian's packages `chromium` and `chromium-driver`. The exit code is 0 when the page
 //! shows what it must, 1 when not, and 2 when it could not be tried.

@@ -1,5 +1,5 @@
 //! The program `cut_regions`: cuts the network between nodes and replaces machines. It checks each
-//! row of the table "What happens in a partition" (`docs/concepts/partitions.md`) that needs
+//! case of the page "What happens in a partition" (`docs/concepts/partitions.md`) that needs
 //! this.
 //!
 //! ```text

@@ -22,6 +22,9 @@ use super::protocol::{self, LINE_BYTES_MAX, Line};
 /// The bound on lines that wait for the driver. Processes wait for room.
 pub const EVENTS_MAX: usize = 1024;
 
+/// Whether nodes have a guard on this system.
+pub const HAS_GUARDS: bool = cfg!(all(target_os = "linux", not(quorate_portable)));
+
 /// The type of the lines that the processes of a rig write.
 pub trait ProcessLine: DeserializeOwned + Send + 'static {
     /// Returns the value that stands for a line that cannot be read.
@@ -182,14 +185,23 @@ fn signal(process: Pid, signal: Signal) -> u64 {
     at_ns
 }
 
-/// Asks the kernel to kill this process when the main thread of its parent ends.
+/// Asks the kernel to kill this process when the main thread of its parent ends. Only Linux can do
+/// that, so a thread watches the parent on other systems.
 ///
 /// # Errors
 ///
 /// The system refuses, or the parent is gone already.
 pub fn die_with_the_parent() -> io::Result<()> {
     let parent = rustix::process::getppid();
+    #[cfg(all(target_os = "linux", not(quorate_portable)))]
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
+    #[cfg(any(quorate_portable, not(target_os = "linux")))]
+    std::thread::spawn(move || {
+        while rustix::process::getppid() == parent {
+            std::thread::sleep(std::time::Duration::from_millis(100));
+        }
+        signal(rustix::process::getpid(), Signal::KILL);
+    });
     // The parent may have gone before the kernel was asked.
     if rustix::process::getppid() == parent && parent != Some(Pid::INIT) {
         Ok(())

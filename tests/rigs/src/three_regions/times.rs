@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use super::process::HAS_GUARDS;
 use super::report::{Cause, Report};
 use super::timeline::Millis;
 
@@ -67,7 +68,7 @@ impl fmt::Display for Failed {
 /// All times of a run. Those of the killed processes with a guard count as one, their median.
 pub fn times(report: &Report) -> Vec<Measured> {
     let (crashes, fail_overs): (Vec<_>, Vec<_>) =
-        (report.fail_overs.iter()).partition(|it| it.cause == Cause::ProcessKilled);
+        (report.fail_overs.iter()).partition(|it| HAS_GUARDS && it.cause == Cause::ProcessKilled);
     let fail_overs = fail_overs.into_iter().map(|it| Measured {
         event: it.cause.as_str(),
         ms: it.unavailable_ms,

@@ -149,7 +149,12 @@ async fn run_steps(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
 /// Opens a page in the user's browser, if the desktop has a way to do that.
 fn open_in_browser(page: &str) {
     let quiet = std::process::Stdio::null;
-    let mut open = std::process::Command::new("xdg-open");
+    let opener = if cfg!(target_os = "macos") {
+        "open"
+    } else {
+        "xdg-open"
+    };
+    let mut open = std::process::Command::new(opener);
     let opened = open.arg(page).stdout(quiet()).stderr(quiet()).spawn();
     if opened.is_err() {
         eprintln!("open {page} in a browser");

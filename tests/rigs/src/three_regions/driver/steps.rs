@@ -12,6 +12,7 @@ use super::takeover;
 use super::testbed::Testbed;
 use crate::three_regions::clock::{ms_between, now_ns};
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
+use crate::three_regions::process::HAS_GUARDS;
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
 use crate::three_regions::report::Cause;
@@ -21,7 +22,7 @@ use crate::three_regions::times::median;
 use crate::three_regions::workers::{KEYS, keys_since};
 
 /// How often the holder's process is killed alone.
-const CRASHES: usize = 5;
+const CRASHES: usize = if HAS_GUARDS { 5 } else { 2 };
 /// The deadline of a call during the hand-off. So only a call that was lost can fail.
 const PATIENT_DEADLINE_MS: u64 = 60_000;
 /// The pause after a refused hand-off, or after a write that the ledger did not answer.
@@ -233,8 +234,13 @@ pub(super) async fn see_children_at_work(testbed: &mut Testbed) -> Result<(), Br
 
 /// Kills the holder's process again and again, but not its guard, and starts the node again.
 pub(super) async fn crash_the_holder(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
+    let guard = if HAS_GUARDS {
+        "Its guard notices it."
+    } else {
+        "A guard needs Linux, so the lease must expire."
+    };
     testbed.timeline.heading(format_args!(
-        "The holder's process dies {CRASHES} times, on a machine that lives. Its guard notices it."
+        "The holder's process dies {CRASHES} times, on a machine that lives. {guard}"
     ));
     let mut times = Vec::new();
     for _ in 0..CRASHES {

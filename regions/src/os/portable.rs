@@ -1,0 +1,40 @@
+//! The items of `linux.rs` for macOS. `--cfg quorate_portable` selects them on Linux too.
+//!
+//! On macOS, `CLOCK_MONOTONIC` counts the time in which the machine sleeps, and [`Instant`] does
+//! not. So a holder's lease still runs out during sleep, and a region still waits longer (L16).
+
+use std::sync::LazyLock;
+use std::time::Instant;
+
+use rustix::io::{Errno, Result};
+use rustix::process::{Pid, Signal};
+use rustix::time::ClockId;
+
+use super::clock::nanos;
+
+/// There is no directory in memory. One on a disk would not do, because it could be restored
+/// together with the data file (L26).
+pub(crate) const MEMORY_DIRECTORY: Option<&str> = None;
+
+pub(super) fn boottime() -> u64 {
+    nanos(ClockId::Monotonic)
+}
+
+pub(super) fn monotonic() -> u64 {
+    // An `Instant` shows no number, so this clock counts on from its first reading of the other.
+    static FIRST: LazyLock<(u64, Instant)> = LazyLock::new(|| (boottime(), Instant::now()));
+    let (nanos, instant) = *FIRST;
+    nanos + instant.elapsed().as_nanos() as u64
+}
+
+pub(super) fn monotonic_raw() -> u64 {
+    monotonic()
+}
+
+pub(super) fn set_child_subreaper(_: Option<Pid>) -> Result<()> {
+    Err(Errno::NOSYS)
+}
+
+pub(super) fn set_parent_process_death_signal(_: Option<Signal>) -> Result<()> {
+    Err(Errno::NOSYS)
+}
