@@ -41,7 +41,8 @@
 //! A timeout does not interrupt a method that blocks its thread: a caller that runs the method
 //! [inline](InlineCalls) waits for the reply. Declare such an actor `#[actor(inline_calls = off)]`.
 //!
-//! Further pages:
+//! [The manual](https://github.com/quorate/quorate/blob/main/docs/README.md) has a tutorial and
+//! explains the concepts. These pages are the reference of the API:
 //!
 //! - [`supervision`]: how actors are restarted and stopped, with [the rules](supervision::rules) of
 //!   OTP that are kept
@@ -99,88 +100,9 @@
 //!
 //! The `mod.rs` of each folder lists its files.
 //!
-//! # The way of a call
+//! The manual follows [a call, a restart and a shutdown][ways] through these files.
 //!
-//! The steps of `counter.add(2).await`, for an actor in the same process:
-//!
-//! 1. `add` is a method of `CounterHandle`, to which the ref dereferences. `#[actor]` generates it
-//!    (`macros/src/actor/expand/public.rs`). It returns a [`Request`] with the arguments; nothing
-//!    is sent yet (`actor/request/mod.rs`).
-//! 2. `.await` makes the request a [`Call`]. If the actor is idle and fast, the caller takes the
-//!    actor's *turn*, the sole right to run it, and runs the method itself. An async method runs to
-//!    its first wait (`call.rs` and `inline_calls.rs` in `actor/request/`). That is ruled out if
-//!    the actor has a lease, or the caller is in a trace or on another runtime (`may_run_inline` in
-//!    `actor/cell/mod.rs`).
-//! 3. Otherwise the call is `Queued`. It packs the arguments and a [`ReplyPort`] into an envelope,
-//!    and puts that into the mailbox of the `ActorCell`. If the mailbox is full, the call waits for
-//!    room (`actor/request/queued.rs`, `send` in `actor/cell/mod.rs`, `runtime/mailbox/queue.rs`).
-//! 4. The first message for an idle actor also puts the actor into a run queue. A dispatcher takes
-//!    it out and gives it a turn (`actor/cell/schedule.rs`, `runtime/scheduler/dispatcher.rs`).
-//! 5. In its turn, the actor takes one envelope after another. It drops those whose deadline has
-//!    passed, and runs the method for the others (`actor/cell/incarnation/message_loop.rs`, which
-//!    begins with a list of the steps of a turn).
-//! 6. The result goes through the reply port to the caller, and wakes it (`actor/request/reply.rs`,
-//!    `runtime/oneshot/`).
-//!
-//! If the actor ends meanwhile, the messages that were in its mailbox fail with
-//! [`CallError::Exited`]. Later ones wait for the next incarnation, and fail with `Gone` if there
-//! is none: see the way of a restart, below.
-//!
-//! For an actor on another node, steps 3 to 6 are:
-//!
-//! 1. The call appends a frame to the outgoing batch of the session: the archived arguments behind
-//!    a header. The header has the id of the method, its shape and the time left
-//!    (`send_remote` in `actor/request/queued.rs`, then `remote/open_session.rs`).
-//! 2. The other node reads the frame, and finds the actor by its number (`remote/driver.rs`,
-//!    `remote/node_table.rs`).
-//! 3. The actor's cell looks up the method and compares the shape. It validates the archive, and
-//!    puts an envelope into the mailbox (`actor/cell/endpoint.rs`). While the mailbox is full, the
-//!    call waits in a backlog (`remote/delivery.rs`). A version without this method answers
-//!    [`CallError::UnknownMessage`], and one with other types [`CallError::SchemaMismatch`].
-//! 4. The actor handles the message like any other. Its reply port archives the reply, and the
-//!    session returns it to the caller.
-//!
-//! # The way of a restart
-//!
-//! The steps from a panic to the next incarnation:
-//!
-//! 1. A method panics. The message loop, or the inline caller, catches the panic, which becomes
-//!    [`ExitReason::Panic`]. A mark in the mailbox divides the messages: those before it belong to
-//!    the incarnation that ends, and those behind it to the next (`actor/cell/handover.rs`).
-//! 2. The caller of the method gets [`CallError::Exited`] with the reason, and so do the callers
-//!    before the mark. Casts before the mark are given to [`Actor::undelivered`].
-//! 3. The `#[stopped]` hook runs, the state is dropped, and the actor's tasks end
-//!    (`actor/cell/incarnation/`).
-//! 4. `actor/cell/schedule.rs` ends the incarnation: monitors get a [`Down`] and linked actors an
-//!    exit signal (`header/`). Then the supervisor gets a report (`actor/child.rs`).
-//! 5. The supervisor's state machine decides by the child's [`Policy`], the strategy and the number
-//!    of recent restarts. It starts the child, perhaps after a back-off. After too many restarts it
-//!    stops all children and fails itself; the root gives up only that child, or pauses a pool
-//!    (`supervision/state/restart.rs`).
-//! 6. The supervisor's driver carries the command out (`supervision/driver/commands.rs`). A start
-//!    begins the next incarnation in the same cell: `#[init]` makes a new state, and the messages
-//!    behind the mark are handled.
-//! 7. If the child is given up, its cell is closed: the messages behind the mark and all later ones
-//!    are answered `Gone`.
-//!
-//! # The way of a shutdown
-//!
-//! The steps of [`System::shutdown`]:
-//!
-//! 1. The root supervisor gets the signal `Shutdown` (`supervision/root.rs`). A signal is a flag,
-//!    so no full mailbox delays it (`header/signals.rs`).
-//! 2. The root's state machine restarts no child any more. It asks the last child to stop, and sets
-//!    a deadline by that child's [`Shutdown`] (`supervision/state/stop.rs`).
-//! 3. A child that is a supervisor does the same with its own children. A dynamic supervisor asks
-//!    all of them at once (`supervision/server.rs`).
-//! 4. An actor finishes its current handler, and sees the signal before the next message. It then
-//!    ends as in steps 2 to 4 of a restart, with [`ExitReason::Shutdown`].
-//! 5. At its deadline a child is killed: its handler is dropped at an await, and `#[stopped]` does
-//!    not run. A child that still runs 500 ms later is reported as stuck, and is left behind.
-//! 6. The supervisor closes the child's cell, so that messages are answered `Gone`, and goes on
-//!    with the child before it.
-//! 7. After the first child the root ends. The sessions monitor the root, and close
-//!    (`remote/driver.rs`). `shutdown` returns, with [`Error::Stuck`] if an actor was left behind.
+//! [ways]: https://github.com/quorate/quorate/blob/main/docs/internals/way-of-a-call.md
 //!
 //! # Architecture invariants
 //!

@@ -61,28 +61,14 @@
 //!
 //! # Where to read on
 //!
-//! - [`docs::program`]: how to write and configure a program.
-//! - [`docs::service`]: calls between actors, requests that may be repeated, and an HTTP server.
-//! - `testing`, with the feature `test-util`: a whole cluster inside of one test.
-//! - [`docs::fencing`]: how a database refuses the writes of an old instance.
-//! - [`docs::choosing`]: which kind of actor to use, also for those who know another system.
-//! - [`docs::beside`]: when to take Temporal, Restate, Akka, Orleans or a database instead.
-//! - [`docs::distance`]: actors near their users, and data that stays in one region.
-//! - [`docs::saved_state`], [`docs::keyed_actors`], [`docs::cluster_supervisors`]: actors that
-//!   outlive their node.
-//! - [`docs::groups`]: all actors of a name on all nodes.
-//! - [`docs::reminders`]: messages for a later time, which outlive all nodes.
-//! - [`docs::postgres`]: records in your own database, with the feature `postgres`.
-//! - [`docs::nodes`]: which nodes come and go, and how to empty one.
-//! - [`docs::operating`]: the command `quorate`, the live page, health checks, metrics and alerts.
-//! - [`docs::certificates`]: how nodes prove their identity.
-//! - [`docs::upgrades`]: how to replace a program, and Quorate, node by node.
-//! - [`docs::partitions`]: how singletons and their callers behave in each kind of failure.
-//! - [`docs::guarantees`]: the guarantees and limits in full.
-//! - [`docs::lease_protocol`]: the specification. Code and tests cite its rules as `L1` to `L36`.
-//! - [`docs::record_protocol`]: the same for the records of keys, with the rules `K1` to `K14`.
-//! - [`docs::way_of_a_key`]: how a keyed actor starts and moves, file by file.
-//! - [`docs::glossary`]: the words of this crate.
+//! [The manual](https://github.com/quorate/quorate/blob/main/docs/README.md) has a tutorial, the
+//! concepts, and guides for developers and operators. These pages are the reference of the API:
+//!
+//! - [`ClusterBuilder`] registers actors and joins the cluster. [`Cluster`] is the running node.
+//! - [`KeyedActors`], [`ClusterSupervisor`] and [`Group`] reach many actors under one name.
+//! - [`InCluster`] finds all of these from inside an actor, and [`Client`] from another program.
+//! - [`config`] describes each key of `regions.toml`.
+//! - `testing`, with the feature `test-util`, runs a whole cluster inside of one test.
 //!
 //! # Layers
 //!
@@ -95,9 +81,9 @@
 //! records      one record for each key: region, holder and import                     pure
 //! config       regions.toml and the environment; reports all mistakes at once
 //! discovery    addresses of a region's nodes, from DNS or from a list
+//! os           clocks, random numbers, threads
 //! formation    how a region's voters, and then the regions, become one cluster        pure
 //! store        a region's replicated state: openraft on redb
-//! os           clocks, random numbers, threads
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! report       status, problems, history, and what a loss would stop                  pure
@@ -114,39 +100,11 @@
 //! other modules carry the commands out. Programs use [`config`] and the items below. Some of the
 //! other modules are public without documentation, so that programs for version 0.1 still compile.
 //!
-//! # The way of one lease
+//! The manual follows [one lease][way] through these modules. Comments cite the rules of the
+//! [lease protocol](docs::lease_protocol) as `L1`, and those of the
+//! [record protocol](docs::record_protocol) as `K1`.
 //!
-//! ```text
-//! this node                                       requests
-//! ---------                                       --------
-//! 1 placement::Campaign says when to try          Probe
-//! 2 lease::Candidate wins the lease               Probe, Prepare, Accept
-//! 3 lease::Holder keeps it                        Renew
-//! 4 singleton::SingletonManager starts the actor
-//! 5 hosting::SingletonHost runs the actor
-//! 6 lease::Holder gives the lease back            Release
-//!
-//! each region, for every request
-//! ------------------------------
-//! a rpc::Voter takes the request
-//! b store::RegionStore passes it on, if this replica leads the region
-//! c lease::ApplyTimes answers, or proposes a log entry
-//! d lease::Acceptor applies the entry when a majority of voters has it: that is the answer
-//! ```
-//!
-//! 1. The campaign probes the regions about each singleton that this node does not hold. It starts
-//!    an attempt when a majority has no live grant and the delay of this node's rank is over.
-//! 2. The candidate needs a majority of promises, which make its ballot the epoch of the lease, and
-//!    then a majority of grants.
-//! 3. The holder renews the lease every quarter of its term. The lease is valid for one term, less
-//!    the stop budget, from the instant at which a majority's requests were *sent*.
-//! 4. The manager starts the actor. Its driver writes the end of the lease into the epoch's
-//!    validity cell, and moves that end with each renewal.
-//! 5. The framework checks the cell before each message that the actor handles and each effect that
-//!    it has. The refs of all nodes lead to the actor.
-//! 6. A lease ends in one of three ways. It expires, and the actor is dropped; a hand-off shuts the
-//!    actor down; or the actor cannot be run here. The Release always follows the actor's end. At a
-//!    hand-off the target takes over as soon as a majority has the Release.
+//! [way]: https://github.com/quorate/quorate/blob/main/docs/internals/way-of-a-lease.md
 //!
 //! # Architecture invariants
 //!

@@ -1,5 +1,5 @@
-//! The answers as JSON. The names of the fields are part of the public API: the page `operating`
-//! lists them, and a test compares them. The command `quorate` reads them.
+//! The answers as JSON. The names of the fields are part of the public API:
+//! `docs/reference/http.md` lists them, and a test compares them. The command `quorate` reads them.
 
 use std::time::Duration;
 

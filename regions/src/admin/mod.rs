@@ -1,4 +1,4 @@
-//! Answers operators (feature `admin`). The page `operating` describes each answer.
+//! Answers operators (feature `admin`). `docs/reference/http.md` describes each answer.
 //!
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.

@@ -1,4 +1,4 @@
-//! The command `quorate` (feature `cli`). The page `operating` describes it.
+//! The command `quorate` (feature `cli`). `docs/reference/command.md` describes it.
 //!
 //! It connects to the cluster as a [`Client`] with the configuration file of a node, and asks the
 //! inspector (module `admin`) of a node. So it needs no open port for operators, and the cluster's

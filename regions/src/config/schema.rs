@@ -60,11 +60,11 @@ section! {
         name: ClusterName = { name, required, example "shop" },
         /// Whether nodes with empty disks may form a new region, and so a new cluster. Set it to
         /// false once the cluster exists. Then nodes that do not find it wait, and never form a
-        /// second one beside it.
+        /// second one beside it. They still form a region that the running cluster does not have.
         form: bool = { boolean, default true, example false },
         /// The highest epoch of a lost cluster that this one replaces, or any higher number. All
         /// epochs of this cluster are higher, so that fences admit it. An epoch from before a
-        /// change of the regions is too low; the page [`program`](crate::docs::program) says where
+        /// change of the regions is too low; the page [`regions`](crate::docs::regions) says where
         /// to find a safe value. Used only while the cluster forms.
         epochs_after: Option<Epoch> = { epoch, optional, example 1099511627776 },
         /// The loss that the cluster must survive, `"node"` or `"region"`. A file that does not

@@ -15,8 +15,7 @@ use crate::id::Epoch;
 /// # Examples
 ///
 /// ```
-/// use quorate_regions::id::Epoch;
-/// use quorate_regions::lease::Fence;
+/// use quorate_regions::{Epoch, Fence};
 ///
 /// let mut fence = Fence::default();
 /// assert!(fence.admit(Epoch(7)).is_ok());

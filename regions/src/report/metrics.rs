@@ -1,5 +1,5 @@
-//! The numbers that the manager gives to the program's metrics recorder. The page
-//! [`operating`](crate::docs::operating) describes them.
+//! The numbers that the manager gives to the program's metrics recorder.
+//! `docs/reference/metrics.md` describes them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -106,7 +106,9 @@ impl Failbacks {
                 .filter(|_| failures > 0)
             {
                 problems.push(format!(
-                    "{resource} stays on this node, because it has failed in a preferred region                      (attempts: {failures}); the next attempt comes after {wait:?}; see the problems                      and the logs of that region's nodes"
+                    "{resource} stays on this node, because it has failed in a preferred region \
+                     (attempts: {failures}); the next attempt comes after {wait:?}; see the problems \
+                     and the logs of that region's nodes"
                 ));
             }
         }

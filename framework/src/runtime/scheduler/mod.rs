@@ -19,7 +19,7 @@
 //!
 //! Tokio wakes a sleeping thread for the second task that becomes runnable on a thread, and a
 //! hand-over between cores takes a hundred times as long as an actor's turn. A task also adds a
-//! quarter to the memory of an idle actor. `benches/README.md` compares both designs.
+//! quarter to the memory of an idle actor. `docs/internals/optimisations.md` compares both designs.
 //!
 //! Yielding to tokio is dear, too. Tokio then searches the queues of other workers, and wakes
 //! another worker when it finds work, which takes 20 to 50 µs on a virtual machine. That is why a
