@@ -26,6 +26,7 @@ jobs:
           version=$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)
           rustup toolchain install "$version" --profile minimal --component clippy,rustfmt
           rustup default "$version"
+      - uses: mamba-org/setup-micromamba@v2
       # Root can install missing tools and create network namespaces.
       - name: Run every check
         run: sudo env "PATH=$PATH" "HOME=$HOME" "CI=$CI" .ci/run

@@ -1,4 +1,4 @@
-//! Helpers that several test files share, and the programs of the README, which compile here as
+//! Helpers that several test files share, and the programs of the manual, which compile here as
 //! documentation tests.
 
 pub mod authority;
@@ -7,6 +7,8 @@ pub mod crash_storm;
 pub mod event_counter;
 pub mod frames;
 pub mod log_capture;
+#[cfg(all(doctest, feature = "regions"))]
+mod manual;
 pub mod ports;
 pub mod processor_share;
 pub mod test_process;
@@ -28,23 +30,3 @@ pub fn skip(why: &str) {
     assert!(!is_required, "{why}, and CI must run this test");
     eprintln!("{why}: this test was skipped");
 }
-
-/// The README.
-#[cfg(all(doctest, feature = "regions"))]
-#[doc = include_str!("../../README.md")]
-pub struct Readme;
-
-/// The documentation of `#[actor]`.
-#[cfg(doctest)]
-#[doc = include_str!("../../macros/docs/actor.md")]
-pub struct ActorDocs;
-
-/// The documentation of `#[message]`.
-#[cfg(doctest)]
-#[doc = include_str!("../../macros/docs/message.md")]
-pub struct MessageDocs;
-
-/// The documentation of `#[supervisor]`.
-#[cfg(doctest)]
-#[doc = include_str!("../../macros/docs/supervisor.md")]
-pub struct SupervisorDocs;

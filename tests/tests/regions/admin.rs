@@ -41,7 +41,8 @@ const FIELDS: [&str; 26] = [
     "survives",
     "voters",
 ];
-const PAGE: &str = include_str!("../../../docs/operate/status.md");
+const HTTP_PAGE: &str = include_str!("../../../docs/reference/http.md");
+const METRICS_PAGE: &str = include_str!("../../../docs/reference/metrics.md");
 
 /// Sends a request. Returns the status code and the body.
 pub(crate) async fn get(at: SocketAddr, path: &str, token: Option<&str>) -> Option<(u16, String)> {
@@ -119,7 +120,7 @@ async fn a_node_says_over_http_how_it_is_and_whether_it_may_stop() {
     assert_eq!(fields, FIELDS.map(str::to_owned).into());
     for field in FIELDS {
         assert!(
-            PAGE.contains(&format!("`{field}`")),
+            HTTP_PAGE.contains(&format!("`{field}`")),
             "{field} is not described"
         );
     }
@@ -183,7 +184,7 @@ fn metrics_in(text: &str) -> BTreeSet<String> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_metric_is_described_and_those_of_alerts_and_dashboard_exist() {
-    let described = metrics_in(PAGE);
+    let described = metrics_in(METRICS_PAGE);
     let site = ThreeRegions::new(3);
     let (config, admin) = with_admin(site.config(0), None);
     let join = |config| {

@@ -36,7 +36,6 @@ pub mod places;
 pub mod planned_moves;
 pub mod postgres;
 pub mod process;
-pub mod readme;
 pub mod received_refs;
 pub mod record_sim;
 mod refs;

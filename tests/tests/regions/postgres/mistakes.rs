@@ -62,6 +62,11 @@ async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
     restart_without("carts.store", "").await;
     assert_eq!(items(node, "ann").await, ["tea"]);
 
+    server
+        .sql(r#"UPDATE quorate_records SET view = '{"items": 11}'"#)
+        .await;
+    assert_eq!(server.sql(&from_the_manual("SELECT")).await, ["ann"]);
+
     server.sql("TRUNCATE quorate_records").await;
     assert_refused(node, "ann", "was emptied").await;
     server.sql(&from_the_manual("INSERT")).await;
