@@ -50,8 +50,8 @@
 //! - The lease term is 2 s, and the other timings are half of their defaults, too.
 //! - An actor that blocks beyond its lease is logged, and does not abort the process.
 //! - There is no distance between the regions, until [`TestCluster::set_round_trip`] sets one.
-//! - They share the statics of the process, its log and its metrics. They also share its open files,
-//!   so the start of a cluster raises the soft limit on these to 10,240.
+//! - They share the statics of the process, its log and its metrics. They also share its open
+//!   files, so the start of a cluster raises the soft limit on these to 10,240.
 
 mod cluster;
 mod delay;

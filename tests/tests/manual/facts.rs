@@ -101,6 +101,9 @@ async fn the_reference_has_every_subcommand() {
     );
     let (_, list) = help.split_once("Commands:\n").unwrap();
     for command in list.lines().map_while(|it| it.split_whitespace().next()) {
-        assert!(page.contains(&format!("quorate {command}")), "{command}");
+        assert!(
+            command == "help" || page.contains(&format!("### `{command} ")),
+            "{command}"
+        );
     }
 }

@@ -35,7 +35,7 @@ impl Room {
     }
 }
 
-/// Subscribes as the page `saved_state` says, and counts the failed saves that it hears of.
+/// Subscribes as the page `saved-state` says, and counts the failed saves that it hears of.
 #[actor]
 struct Listener {
     room: ActorRef<Room>,

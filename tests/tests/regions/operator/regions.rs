@@ -330,7 +330,7 @@ async fn a_name_gets_another_scope_when_it_has_no_holder() {
     );
 }
 
-/// The first two steps of the page `program`.
+/// The first two steps of growing a cluster, in `docs/operate/regions.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_node_moves_to_another_address_gets_two_more_voters_and_then_is_not_needed() {
     let site = Site::new("");
