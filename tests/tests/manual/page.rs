@@ -45,7 +45,7 @@ impl Page {
             match event {
                 Event::Text(part) | Event::Code(part) => text += &part,
                 Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
-                    page.links.push(dest_url.to_string())
+                    page.links.push(dest_url.to_string());
                 }
                 Event::Html(html) => {
                     let sources = [" src=\"", " srcset=\""].iter();
@@ -54,7 +54,7 @@ impl Page {
                     }));
                 }
                 Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(name))) => {
-                    (kind, text) = (name.to_string(), String::new())
+                    (kind, text) = (name.to_string(), String::new());
                 }
                 Event::Start(Tag::Heading { .. } | Tag::CodeBlock(_)) => text.clear(),
                 Event::End(TagEnd::CodeBlock) => page.blocks.push(Block {
