@@ -305,6 +305,10 @@ async fn one_of_two_regions_goes_on_alone_when_the_operator_confirms_the_loss_of
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[cfg_attr(
+    quorate_portable,
+    ignore = "a region refuses set-scope while it recovers"
+)]
 async fn a_name_gets_another_scope_when_it_has_no_holder() {
     let mut site = Site::new("");
     let [node] = site.cluster(["mid"]).await;

@@ -41,7 +41,6 @@ async fn restart(region: &mut Region, name: &NodeName, change: impl FnOnce(&Path
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[cfg_attr(quorate_portable, ignore = "commit marks need Linux")]
 async fn a_replica_that_was_only_restarted_raises_no_doubt() {
     let mut region = Region::of_three(fast_timing()).await;
     for name in ["a", "b", "c"].map(node) {
@@ -149,7 +148,6 @@ async fn an_older_copy_of_a_disk_is_doubted_until_it_is_proved() {
 }
 
 #[tokio::test]
-#[cfg_attr(quorate_portable, ignore = "commit marks need Linux")]
 async fn the_next_process_of_a_directory_learns_which_one_is_dead() {
     let home = tempfile::tempdir().unwrap();
     let name = node("a");

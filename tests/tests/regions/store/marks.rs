@@ -41,7 +41,6 @@ async fn doubts(region: &Region) -> [bool; 2] {
 }
 
 #[tokio::test]
-#[cfg_attr(quorate_portable, ignore = "commit marks need Linux")]
 async fn a_mark_of_another_user_proves_nothing() {
     let (region, mark) = marked().await;
     // Only root can give a file away. A link is no file of this user either.
@@ -55,7 +54,6 @@ async fn a_mark_of_another_user_proves_nothing() {
 }
 
 #[tokio::test]
-#[cfg_attr(quorate_portable, ignore = "commit marks need Linux")]
 async fn a_node_keeps_a_mark_although_the_name_is_taken() {
     let (region, mark) = marked().await;
     // Like the file of another user, a directory can be neither written nor unlinked.
