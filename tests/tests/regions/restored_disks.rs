@@ -57,8 +57,10 @@ async fn node_process() {
             println!("\nstarted");
             is_new = true;
         }
-        let role = cluster.status().await.expect("it runs").role;
-        if is_new && matches!(role, Some(Role::Leader | Role::Follower { .. })) {
+        let status = cluster.status().await.expect("it runs");
+        let votes = matches!(status.role, Some(Role::Leader | Role::Follower { .. }));
+        // A new voter has its role while the change of the voters still needs all the old ones.
+        if is_new && votes && status.regions.iter().any(|it| it.losses_survived() == 1) {
             println!("\nvotes");
             is_new = false;
         }
