@@ -8,7 +8,7 @@
 //! be derived from capitals. A variable that matches two keys is refused (singletons `a-b` and
 //! `a_b`). A `discovery` with several methods has no variables. Every other variable that begins
 //! with `QUORATE_` is refused too: it is probably misspelt and would have no effect. The variables
-//! that Kubernetes sets for a Service such as `quorate` are ignored.
+//! that Kubernetes sets for a Service such as `quorate` are ignored, and so are `OTHER_VARIABLES`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;

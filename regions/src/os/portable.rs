@@ -12,8 +12,8 @@ use rustix::time::ClockId;
 
 use super::clock::nanos;
 
-/// There is no directory in memory. One on a disk would not do, because it could be restored
-/// together with the data file (L26).
+/// macOS has no directory in memory. A directory on a disk would be unsafe, because a commit mark
+/// there could be restored together with the data file (L26).
 pub(crate) const MEMORY_DIRECTORY: Option<&str> = None;
 
 pub(super) fn boottime() -> u64 {
@@ -21,7 +21,7 @@ pub(super) fn boottime() -> u64 {
 }
 
 pub(super) fn monotonic() -> u64 {
-    // An `Instant` shows no number, so this clock counts on from its first reading of the other.
+    // An `Instant` shows no number, so the elapsed time is added to one reading of `boottime`.
     static FIRST: LazyLock<(u64, Instant)> = LazyLock::new(|| (boottime(), Instant::now()));
     let (nanos, instant) = *FIRST;
     nanos + instant.elapsed().as_nanos() as u64
@@ -31,6 +31,7 @@ pub(super) fn monotonic_raw() -> u64 {
     monotonic()
 }
 
+// The next two functions only let `child.rs` compile: `guard` returns before it would need them.
 pub(super) fn set_child_subreaper(_: Option<Pid>) -> Result<()> {
     Err(Errno::NOSYS)
 }

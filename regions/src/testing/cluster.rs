@@ -22,7 +22,7 @@ use super::node::{Program, TestNode};
 /// The time between two looks at a cluster that has not settled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The open files that the clusters of a process may need. Each version of macOS allows so many.
+/// The soft limit on open files that a test cluster asks for.
 const OPEN_FILES: u64 = 10_240;
 
 /// Regions of nodes in this process. Dropping it ends the nodes and deletes their files.

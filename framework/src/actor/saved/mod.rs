@@ -121,7 +121,7 @@ fn shape_of<T: Message>() -> u64 {
     StoredState::shape_for(T::SHAPE)
 }
 
-/// Reason why a state was not saved. It can be a reply, also to another node.
+/// Reason why a save has failed. It can be a reply, also to another node.
 #[quorate::message]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SaveError {

@@ -91,9 +91,10 @@ impl<A: Actor> Redirector<A> {
         if !owner.link.is_up() {
             return Err(Unanswered::OwnerLost);
         }
-        // Two nodes may have several sessions. The actor's address will lead through this one, and
-        // its calls could overtake early calls in any other.
+        // Two nodes may have several sessions. Early calls take the session that later calls to the
+        // actor's address will take, because order holds only within one session.
         let session = system.nodes().link(system, owner.link.node().clone());
+        // While the owner's session is up, the caller can still ask the owner by a plain message.
         let lost = || {
             if owner.link.is_up() {
                 Unanswered::Refused
