@@ -83,7 +83,7 @@
 //! discovery    addresses of a region's nodes, from DNS or from a list
 //! os           clocks, random numbers, threads
 //! formation    how a region's voters, and then the regions, become one cluster        pure
-//! store        a region's replicated state: openraft on redb
+//! replica      a region's replicated state: openraft on redb
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! report       status, problems, history, and what a loss would stop                  pure
@@ -148,6 +148,8 @@ mod records;
 #[cfg(feature = "mutations")]
 #[doc(hidden)]
 pub mod records;
+#[doc(hidden)]
+pub mod replica;
 mod report;
 mod rpc;
 #[cfg(not(feature = "mutations"))]
@@ -177,10 +179,10 @@ pub use node::{
     Nearby, ServeError, StartChildError, StopChildError, Stopping, WorkGuard, generate_secret,
     guard,
 };
+#[doc(inline)]
+pub use replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};
 pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
     Move, MoveCause, RegionStatus, SingletonStatus, Status,
 };
 pub use singleton::Readiness;
-#[doc(inline)]
-pub use store::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};

@@ -12,10 +12,10 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use crate::formation::RegionChange;
 use crate::hosting::NamedRecords;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
+use crate::replica::Replica;
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
-use crate::rpc::{RegionClients, Replica, Sessions};
+use crate::rpc::{OwnReplica, RegionClients, Sessions};
 use crate::singleton::{Event, Readiness};
-use crate::store::RegionStore;
 
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonStatus};
@@ -70,7 +70,7 @@ pub(crate) struct NodeParts {
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
-    pub(crate) replica: Weak<Replica>,
+    pub(crate) replica: Weak<OwnReplica>,
     pub(crate) regions: Weak<RegionClients>,
     /// The proposer of changes. The group's task has another id, so that no ballot is used twice.
     pub(crate) process: ProcessId,
@@ -92,7 +92,7 @@ impl AdminNode {
         self.parts.get().ok_or_else(not_ready)
     }
 
-    pub(super) fn replica(&self) -> Option<RegionStore> {
+    pub(super) fn replica(&self) -> Option<Replica> {
         self.parts().ok()?.replica.upgrade()?.borrow().clone()
     }
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::hosting::{KeyAction, KeyCursor, NameUsage, NamedRecords, ReadError, stored};
 use crate::id::name_of;
 use crate::records::WallTime;
+use crate::replica::DiskRoom;
 use crate::report::printable;
-use crate::store::DiskRoom;
 
 use super::names;
 use super::node::{AdminNode, AdminReply, CONFLICT, NO_ANSWER, NOT_FOUND, json};

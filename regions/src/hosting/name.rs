@@ -12,7 +12,7 @@ use crate::config::StoreKind;
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::lease::Mutations;
 use crate::records::{Record, ShardUsage, WallTime};
-use crate::rpc::Replica;
+use crate::rpc::OwnReplica;
 use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
 
 use super::lease::ShardLease;
@@ -29,7 +29,7 @@ const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
 /// The parts of a node that its shards use.
 pub(crate) struct NodeStores {
     pub(crate) stores: Arc<Stores>,
-    pub(crate) replica: Replica,
+    pub(crate) replica: OwnReplica,
     pub(crate) clock: RegionsClock,
     pub(crate) limits: Arc<BackgroundLimits>,
 }

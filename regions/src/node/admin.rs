@@ -15,7 +15,7 @@ pub(super) struct Admin {
     #[cfg(feature = "admin")]
     node: AdminNode,
     #[cfg(feature = "admin")]
-    replica: Option<Arc<crate::rpc::Replica>>,
+    replica: Option<Arc<crate::rpc::OwnReplica>>,
     pub(super) address: Option<std::net::SocketAddr>,
     /// Aborted when this is dropped.
     pub(super) tasks: tokio::task::JoinSet<()>,

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::config::Config;
 use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, ProcessId};
-use crate::store::{DataDir, DataDirOwner, OpenError};
+use crate::replica::{DataDir, DataDirOwner, OpenError};
 
 use super::error::JoinError;
 use super::options::JoinOptions;

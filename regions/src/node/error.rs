@@ -7,7 +7,7 @@ use quorate::remote::{BindError, LookupError};
 
 use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
-use crate::store;
+use crate::replica;
 
 use super::identity::CertificatesError;
 
@@ -89,7 +89,7 @@ pub enum JoinError {
     /// Two singletons were registered under this name.
     NameTwice(&'static str),
     /// The data directory cannot be used.
-    DataDir(store::OpenError),
+    DataDir(replica::OpenError),
     /// The certificates that `[tls]` names cannot be used.
     Certificates(CertificatesError),
     /// The node cannot listen on its address.
@@ -109,7 +109,7 @@ pub enum JoinError {
     /// An internal actor did not start.
     Control(quorate::StartError),
     /// The node's replica of its region did not start, or its disk failed.
-    Replica(store::StartError),
+    Replica(replica::StartError),
     /// The lease term or the stop budget in this node's file does not fit the limits that the
     /// region agreed on.
     Timing(TimingError),

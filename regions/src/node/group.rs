@@ -25,10 +25,10 @@ use crate::lease::{ConfigVote, Recovery, SavedState, Time, VoteRecovery};
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
-use crate::rpc::{FormationCall, RegionClients, RemoteActors, Voter, VoterTransport};
-use crate::store::{
-    DataDir, KnownDoubts, RaftTiming, RegionStore, ReplicaStatus, StartError, StopCause,
+use crate::replica::{
+    DataDir, KnownDoubts, RaftTiming, Replica, ReplicaStatus, StartError, StopCause,
 };
+use crate::rpc::{FormationCall, RegionClients, RemoteActors, Voter, VoterTransport};
 
 use super::group_leader::may_speak_for_region;
 use super::recovery::is_recovering;
@@ -95,7 +95,7 @@ pub(super) struct RaftGroup {
     pub(super) formation: Formation,
     pub(super) cluster: ClusterFormation,
     pub(super) dir: Option<DataDir>,
-    pub(super) replica: watch::Sender<Option<RegionStore>>,
+    pub(super) replica: watch::Sender<Option<Replica>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
     pub(super) regions: Arc<RegionClients>,
@@ -132,7 +132,7 @@ pub(super) struct GroupParts {
     pub(super) settings: GroupSettings,
     pub(super) clock: HostClock,
     pub(super) dir: DataDir,
-    pub(super) replica: watch::Sender<Option<RegionStore>>,
+    pub(super) replica: watch::Sender<Option<Replica>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
     pub(super) regions: Arc<RegionClients>,
@@ -362,8 +362,7 @@ impl RaftGroup {
         let clock = self.clock.clone();
         let clock = Arc::new(move || clock.now());
         let (raft, skipped) = (self.settings.raft, self.settings.skipped.clone());
-        let replica =
-            RegionStore::start_with(dir, raft, Arc::new(transport), clock, skipped).await?;
+        let replica = Replica::start_with(dir, raft, Arc::new(transport), clock, skipped).await?;
         tracing::info!(group = %formed.group, id = %formed.id, "this node has started its replica of the region");
         if let Some(voters) = formed.bootstrap_voters()
             && let Err(error) = replica.bootstrap(voters).await

@@ -9,8 +9,8 @@ use crate::config::HostPort;
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, FormationSeq, NoAnswer};
 use crate::id::{GroupId, RaftId, RaftNode, RegionName};
+use crate::replica::{Replica, Role};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
-use crate::store::{RegionStore, Role};
 
 use super::group::{RaftGroup, RaftGroupEvent};
 
@@ -82,7 +82,7 @@ impl RaftGroup {
 
     /// Asks the leader for a vote while this replica has none, or while it hears of no leader: then
     /// another node may have taken its seat.
-    pub(super) fn keep_seat(&self, replica: RegionStore, id: RaftId) {
+    pub(super) fn keep_seat(&self, replica: Replica, id: RaftId) {
         let (actors, node) = (Arc::clone(&self.actors), self.settings.node.clone());
         let (region, contacts) = (self.settings.cluster.region.clone(), self.contacts.clone());
         tokio::spawn(async move {

@@ -7,7 +7,7 @@ use crate::formation::{ClusterCommand, ClusterProblem, ClusterSettings, RegionVi
 use crate::id::{GroupId, StoreGeneration};
 use crate::lease::{Binding, Op, OpKind, RegionSet, Time};
 use crate::os::random;
-use crate::store::RegionStore;
+use crate::replica::Replica;
 
 use super::group::RaftGroup;
 
@@ -37,7 +37,7 @@ impl RaftGroup {
         }
     }
 
-    fn keep_in_cluster(&mut self, now: Time, replica: &RegionStore, own: RegionView) {
+    fn keep_in_cluster(&mut self, now: Time, replica: &Replica, own: RegionView) {
         let binding = Binding {
             config: own.current.version,
             group: own.group,
@@ -101,7 +101,7 @@ impl RaftGroup {
 
     /// Proposes an operation without waiting. The next pass of the task reads the outcome from the
     /// replica's state.
-    pub(super) fn propose(replica: &RegionStore, op: Op) {
+    pub(super) fn propose(replica: &Replica, op: Op) {
         let replica = replica.clone();
         tokio::spawn(async move {
             if let Err(error) = replica.propose(vec![op], PROPOSE_TIMEOUT).await {
@@ -114,6 +114,6 @@ impl RaftGroup {
 }
 
 /// Whether the replica leads its region, or has no leader.
-pub(super) fn may_speak_for_region(replica: &RegionStore) -> bool {
+pub(super) fn may_speak_for_region(replica: &Replica) -> bool {
     replica.status().is_leader() || !replica.is_led()
 }

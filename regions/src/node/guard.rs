@@ -24,11 +24,11 @@ use crate::hosting::StartNotes;
 use crate::id::{ClusterName, MemberName, NodeName, ProcessId, RegionName};
 use crate::lease::RegionSet;
 use crate::os::{child, platform, random};
+use crate::replica::private_file;
 use crate::rpc::{
     AddressBook, KnownRegions, OwnNode, RegionBook, RegionClients, RegionList, RemoteActors,
     Sessions, VOTER, Voter, VoterConfig,
 };
-use crate::store::private_file;
 
 use super::connections::IDLE_PAUSE;
 use super::identity::{CertificatesError, Credentials};

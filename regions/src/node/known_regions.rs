@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::id::ConfigVersion;
 use crate::lease::{Introductions, RegionSet};
-use crate::rpc::{RegionBook, Replica};
+use crate::replica::Replica;
+use crate::rpc::{OwnReplica, RegionBook};
 use crate::storage::RegionsStore;
-use crate::store::RegionStore;
 
 /// The shortest time between two looks at the replica, which applies thousands of entries a second.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -14,7 +14,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// Follows each replica that this node starts, until the node stops.
 pub(super) async fn follow_regions(
     mut book: RegionBook,
-    mut replica: Replica,
+    mut replica: OwnReplica,
     store: RegionsStore,
 ) {
     loop {
@@ -35,7 +35,7 @@ pub(super) async fn follow_regions(
     }
 }
 
-async fn follow_replica(book: &mut RegionBook, replica: &RegionStore, store: &RegionsStore) {
+async fn follow_replica(book: &mut RegionBook, replica: &Replica, store: &RegionsStore) {
     let mut applied = replica.watch_applied();
     let mut known: (Option<RegionSet>, Introductions) = Default::default();
     loop {

@@ -12,8 +12,8 @@ use crate::lease::{
     VoteProposal, VoteRecovery,
 };
 use crate::records::{ImportAnswer, ImportRequest, ImportTag};
+use crate::replica::{OpenError, ProposeError, Replica, StartError, StopCause};
 use crate::rpc::RegionError;
-use crate::store::{OpenError, ProposeError, RegionStore, StartError, StopCause};
 
 use super::group::{RaftGroup, RaftGroupEvent, formation};
 use super::group_calls::{REQUEST_TIMEOUT, new_id};
@@ -91,7 +91,7 @@ impl RaftGroup {
     /// Sends a request of the import of records (K5).
     pub(super) fn send_import(
         &self,
-        replica: &RegionStore,
+        replica: &Replica,
         import: ImportRequest,
         event: fn(ImportTag, ImportAnswer) -> RaftGroupEvent,
     ) {
@@ -166,7 +166,7 @@ impl RaftGroup {
 
     /// Takes the next steps by which the region becomes able to grant again after it may have lost
     /// log entries (L26).
-    pub(super) fn recover(&mut self, replica: &RegionStore) {
+    pub(super) fn recover(&mut self, replica: &Replica) {
         let doubted = replica.doubted_starts();
         let (recovery, vote) = (&mut self.recovery, &mut self.vote_recovery);
         let import = &mut self.import;
@@ -245,7 +245,7 @@ impl RaftGroup {
 }
 
 /// Whether the replica may have to take a step of a recovery, if it leads.
-pub(super) fn is_recovering(replica: &RegionStore) -> bool {
+pub(super) fn is_recovering(replica: &Replica) -> bool {
     replica.read(|acceptor, _, _| acceptor.recovery().is_some())
         || !replica.doubted_starts().is_empty()
 }

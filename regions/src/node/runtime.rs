@@ -17,9 +17,10 @@ use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, S
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
+use crate::replica::{Freed, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
-    AddressBook, FORMATION_CALLS_MAX, OwnNode, RegionBook, RegionClients, RemoteActors, Replica,
+    AddressBook, FORMATION_CALLS_MAX, OwnNode, OwnReplica, RegionBook, RegionClients, RemoteActors,
     Sessions, VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
@@ -28,7 +29,6 @@ use crate::singleton::{
     RegisteredResource, SingletonManager,
 };
 use crate::storage::{RegionsClock, RegionsStore, Stores};
-use crate::store::{Freed, StartError};
 
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::data_dir;
@@ -72,7 +72,7 @@ pub(crate) struct NodeRuntime {
     pub(crate) stores: Arc<Stores>,
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
-    pub(super) replica: Replica,
+    pub(super) replica: OwnReplica,
     group: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) group_events: mpsc::Sender<RaftGroupEvent>,
     /// The reason why certificates keep this node from its cluster.
@@ -80,7 +80,7 @@ pub(crate) struct NodeRuntime {
     pub(super) listener: Listener,
     // Dropped last: the parts above use these threads.
     lease_thread: Thread,
-    _store_thread: Thread,
+    _replica_thread: Thread,
 }
 
 /// The channels between a node's singleton manager and its [`Cluster`](super::Cluster).
@@ -112,7 +112,7 @@ impl NodeRuntime {
             name: name.to_string().into(),
             incarnation: process.0 as u64 | 1,
         };
-        let store_thread = Thread::start("quorate-store").map_err(JoinError::Thread)?;
+        let replica_thread = Thread::start("quorate-replica").map_err(JoinError::Thread)?;
         let lease_thread = Thread::start("quorate-lease").map_err(JoinError::Thread)?;
         let system = |handle: &tokio::runtime::Handle, label| {
             let _entered = handle.enter();
@@ -120,23 +120,23 @@ impl NodeRuntime {
             system.relax_pings(SESSIONS_FEW, IDLE_PAUSE);
             system
         };
-        let store = system(store_thread.handle(), STORE);
+        let store = system(replica_thread.handle(), STORE);
         let lease = system(lease_thread.handle(), LEASE);
         let app = system(&tokio::runtime::Handle::current(), APP);
 
         let book = {
-            let _entered = store_thread.handle().enter();
+            let _entered = replica_thread.handle().enter();
             RegionBook::of(config)
         };
         let known = book.watch();
-        let loading = store_thread
+        let loading = replica_thread
             .handle()
             .spawn(load_credentials(config.clone(), known.clone()));
         let credentials = loading.await.map_err(|_| JoinError::Stopped)?;
         let credentials = credentials.map_err(JoinError::Certificates)?;
         let options = credentials.listen(ListenOptions::cluster(config.cluster.name.as_str()));
         let bind = Listener::bind_with(config.node.listen, options.heartbeat(ACCEPTED));
-        let listener = store_thread.handle().spawn(bind).await;
+        let listener = replica_thread.handle().spawn(bind).await;
         let listener = listener
             .map_err(|_| JoinError::Config("the listener panicked"))?
             .map_err(JoinError::Listen)?;
@@ -185,7 +185,7 @@ impl NodeRuntime {
         let actors = voters(connections.sessions(store.clone(), STORE));
         let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
-        store_thread.handle().spawn(asking);
+        replica_thread.handle().spawn(asking);
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
         let regions = RegionClients::new(known.clone(), Arc::clone(&actors));
         let group = RaftGroup::new(GroupParts {
@@ -216,9 +216,9 @@ impl NodeRuntime {
             }),
         );
         let following = follow_regions(book, replica.clone(), records.clone());
-        store_thread.handle().spawn(following);
+        replica_thread.handle().spawn(following);
         let (failed, group_failed) = watch::channel(None);
-        store_thread.handle().spawn(async move {
+        replica_thread.handle().spawn(async move {
             if let Err(error) = group.run().await {
                 tracing::error!("this node's replica of its region failed: {error}");
                 failed.send_replace(Some(Arc::new(error)));
@@ -245,7 +245,7 @@ impl NodeRuntime {
             rejection: watch::Sender::default(),
             listener,
             lease_thread,
-            _store_thread: store_thread,
+            _replica_thread: replica_thread,
         })
     }
 
@@ -412,7 +412,7 @@ impl NodeRuntime {
 
 /// Returns the set of regions that a replica knows, as soon as it has one. Waits for ever if the
 /// replica stops before.
-async fn config_of(mut replica: Replica) -> RegionSet {
+async fn config_of(mut replica: OwnReplica) -> RegionSet {
     let found = match replica.wait_for(Option::is_some).await {
         Ok(found) => found.clone(),
         Err(_) => None,
@@ -433,7 +433,7 @@ async fn config_of(mut replica: Replica) -> RegionSet {
 }
 
 /// Tells the manager when this node's region has freed a grant, until the node stops.
-async fn report_freed(mut replica: Replica, manager: mpsc::Sender<Event>) {
+async fn report_freed(mut replica: OwnReplica, manager: mpsc::Sender<Event>) {
     loop {
         let found = replica.wait_for(Option::is_some).await;
         let Ok(Some(store)) = found.map(|found| found.clone()) else {

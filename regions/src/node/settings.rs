@@ -4,8 +4,8 @@ use crate::config::{Config, DiscoveryConfig, RegionConfig};
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::id::{ProcessId, RaftNode};
 use crate::lease::{Drift, Timing};
+use crate::replica::RaftTiming;
 use crate::rpc::OwnNode;
-use crate::store::RaftTiming;
 
 use super::group::GroupSettings;
 use super::options::JoinOptions;

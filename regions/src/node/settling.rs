@@ -16,7 +16,7 @@ use crate::lease::{
     SettleCommand, SettleProgress, Settling, Time,
 };
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
-use crate::store::RegionStore;
+use crate::replica::Replica;
 
 use super::data_dir::note_removal;
 use super::group::{RaftGroup, RaftGroupEvent};
@@ -149,7 +149,7 @@ impl RaftGroup {
         }
     }
 
-    fn settle(&mut self, replica: &RegionStore) {
+    fn settle(&mut self, replica: &Replica) {
         let GroupChanges {
             settling,
             import,
@@ -192,7 +192,7 @@ impl RaftGroup {
         }
     }
 
-    fn copy_page(&self, replica: RegionStore, copy: PageCopy) {
+    fn copy_page(&self, replica: Replica, copy: PageCopy) {
         let (client, sender) = (self.regions.get(&copy.source), self.sender.clone());
         tokio::spawn(async move {
             let copied = async {
@@ -255,7 +255,7 @@ impl RaftGroup {
 }
 
 /// Proposes an operation in the own log. Returns whether it is applied.
-async fn write(replica: RegionStore, binding: Binding, op: ChangeOp) -> bool {
+async fn write(replica: Replica, binding: Binding, op: ChangeOp) -> bool {
     let request = ChangeRequest::Write(binding, op);
     replica.handle_change(request, COPY_TIMEOUT).await == Ok(ChangeReply::Done)
 }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use crate::config::Config;
 use crate::id::ConfigVersion;
 use crate::lease::Time;
-use crate::store::Role;
+use crate::replica::Role;
 
 use super::group::{RaftGroup, RaftGroupEvent};
 use super::runtime::NodeRuntime;

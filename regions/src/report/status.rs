@@ -8,7 +8,7 @@ use crate::config::{HostPort, SurvivalGoal};
 use crate::format::FormatVersion;
 use crate::id::{ConfigVersion, Epoch, NodeName, RegionName, ResourceId, ShardSets};
 use crate::lease::{STATES_BYTES_MAX, VoterRow, majority};
-use crate::store::Role;
+use crate::replica::Role;
 
 /// A node's view of the cluster at one moment. The view may be out of date.
 #[derive(Debug, Clone, PartialEq, Eq)]

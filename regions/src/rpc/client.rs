@@ -26,7 +26,7 @@ use crate::formation::RegionView;
 use crate::id::RegionName;
 use crate::lease::{Answer, ChangeReply, ChangeRequest, RegionReport, Request};
 use crate::records::{RecordAnswer, RecordRequest};
-use crate::store::transfer_time;
+use crate::replica::transfer_time;
 
 use super::exchange::Exchange;
 use super::lock;

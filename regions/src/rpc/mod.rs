@@ -24,7 +24,7 @@ pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use sessions::{AddressBook, Sessions};
 pub(crate) use transport::VoterTransport;
 pub(crate) use voter::{
-    FORMATION_CALLS_MAX, FormationCall, JoinReply, Replica, VOTER, Voter, VoterConfig,
+    FORMATION_CALLS_MAX, FormationCall, JoinReply, OwnReplica, VOTER, Voter, VoterConfig,
 };
 
 /// Locks a mutex even after a panic: those of this module guard only caches and hints.

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::id::{MemberName, RegionName};
-use crate::store::{RaftId, RaftNode, RaftTransport, RpcFuture, RpcKind, TransportError};
+use crate::replica::{RaftId, RaftNode, RaftTransport, RpcFuture, RpcKind, TransportError};
 
 use super::remote_actors::RemoteActors;
 use super::voter::{RaftReply, Voter};

@@ -18,7 +18,7 @@ use crate::id::{MemberName, NodeName, ProcessId, ResourceId};
 use crate::lease::{ChangeReply, ConfigVote, OPS_MAX, Request, RequestKind, SettleProgress};
 use crate::os::wall_clock;
 use crate::records::{RecordOp, RecordRequest, WallTime};
-use crate::store::{Admission, GroupError, ProposeError, RaftId, RaftNode, RegionStore, RpcKind};
+use crate::replica::{Admission, ProposeError, RaftGroupError, RaftId, RaftNode, Replica, RpcKind};
 
 /// The most requests that are under way, for leases, for records and for Raft messages each.
 const IN_FLIGHT_MAX: usize = 1_024;
@@ -32,7 +32,7 @@ const ADMIT_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) static VOTER: Name<Voter> = Name::new("quorate.voter");
 
 /// This node's replica; `None` until it has started.
-pub(crate) type Replica = watch::Receiver<Option<RegionStore>>;
+pub(crate) type OwnReplica = watch::Receiver<Option<Replica>>;
 
 /// The answer to lease requests, or to a record request.
 #[message]
@@ -104,7 +104,7 @@ pub(crate) struct FormationCall {
 pub(crate) struct VoterConfig {
     /// This node.
     pub(crate) own: MemberName,
-    pub(crate) replica: Replica,
+    pub(crate) replica: OwnReplica,
     /// Time limit for a request to the region.
     pub(crate) timeout: Duration,
     /// The number of voters that the region should have.
@@ -318,7 +318,7 @@ impl Voter {
         caller.is_some_and(|caller| caller.region == self.config.own.region)
     }
 
-    fn acquire(&self, to: &Arc<Semaphore>) -> Option<(RegionStore, OwnedSemaphorePermit)> {
+    fn acquire(&self, to: &Arc<Semaphore>) -> Option<(Replica, OwnedSemaphorePermit)> {
         let replica = self.config.replica.borrow().clone()?;
         Some((replica, Arc::clone(to).try_acquire_owned().ok()?))
     }
@@ -351,7 +351,7 @@ fn records_of(op: &RecordOp) -> Option<&ResourceId> {
 
 /// Returns the region's state. Until the region has settled, it shows no vote, so that no group is
 /// replaced meanwhile (L37).
-fn view(replica: &RegionStore) -> Option<RegionView> {
+fn view(replica: &Replica) -> Option<RegionView> {
     let can_settle = replica.format_version() >= FormatVersion::CHANGES;
     replica.read(|acceptor, _, _| {
         let mut view = RegionView::of(acceptor)?;
@@ -363,7 +363,7 @@ fn view(replica: &RegionStore) -> Option<RegionView> {
 }
 
 async fn answer(
-    replica: &RegionStore,
+    replica: &Replica,
     version: FormatVersion,
     requests: &[Request],
     relay: bool,
@@ -400,7 +400,7 @@ async fn answer(
 }
 
 async fn answer_records(
-    replica: &RegionStore,
+    replica: &Replica,
     version: FormatVersion,
     request: RecordRequest,
     relay: bool,
@@ -416,7 +416,7 @@ async fn answer_records(
 
 /// Encodes an answer, or `None` if the region writes a format without it.
 fn optional(
-    replica: &RegionStore,
+    replica: &Replica,
     version: FormatVersion,
     answer: Result<impl serde::Serialize, ProposeError>,
 ) -> LeaseReply {
@@ -428,7 +428,7 @@ fn optional(
 }
 
 fn encoded(
-    replica: &RegionStore,
+    replica: &Replica,
     version: FormatVersion,
     answer: &impl serde::Serialize,
 ) -> LeaseReply {
@@ -442,7 +442,7 @@ fn encoded(
 /// Gives the node a replica id, or admits the replica `id` to the group. Only the leader can do
 /// this.
 async fn join(
-    replica: &RegionStore,
+    replica: &Replica,
     node: RaftNode,
     id: Option<RaftId>,
     voters_max: usize,
@@ -462,7 +462,7 @@ async fn join(
     };
     match answer {
         Ok(reply) => reply,
-        Err(error @ GroupError::NameInUse { .. }) => JoinReply::Refused(error.to_string()),
+        Err(error @ RaftGroupError::NameInUse { .. }) => JoinReply::Refused(error.to_string()),
         Err(_) => JoinReply::Unavailable,
     }
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorate::prelude::*;
-use quorate_regions::store::Role;
+use quorate_regions::replica::Role;
 use quorate_regions::{Client, Cluster, Config};
 use tests::PATIENCE;
 use tests::log_capture::LogCapture;

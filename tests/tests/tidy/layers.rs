@@ -3,7 +3,7 @@
 use crate::sources::{Rule, allows, keeps, read};
 
 /// The folders of the regions, lowest first: each may use those before it, and never one after it.
-const REGION_LAYERS: [&str; 20] = [
+const REGION_LAYERS: &[&str] = &[
     "id",
     "format",
     "lease",
@@ -12,7 +12,7 @@ const REGION_LAYERS: [&str; 20] = [
     "discovery",
     "os",
     "formation",
-    "store",
+    "replica",
     "placement",
     "rpc",
     "report",
@@ -140,7 +140,7 @@ fn the_lease_knows_no_module_but_id() {
         &[
             (
                 "regions/src/lease/x.rs",
-                "use crate::id::ProcessId;\nuse crate::store::Role;",
+                "use crate::id::ProcessId;\nuse crate::replica::Role;",
             ),
             ("regions/src/lease/x.rs", "use crate::{config, id};"),
             (
@@ -168,7 +168,7 @@ fn the_lease_knows_no_module_but_id() {
             ),
             (
                 "regions/src/singleton/manager.rs",
-                "use crate::store::Role;",
+                "use crate::replica::Role;",
             ),
         ],
     );

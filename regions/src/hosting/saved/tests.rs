@@ -10,7 +10,8 @@ use quorate::{SaveError, StateStore, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::config::StoreKind::{self, Postgres, Regions};
+use crate::config::StoreKind;
+use crate::config::StoreKind::{Postgres, Regions};
 use crate::hosting::LeaseProblems;
 use crate::hosting::store::Task;
 use crate::lease::{Mutation, Mutations};

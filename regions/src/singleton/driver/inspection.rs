@@ -11,10 +11,10 @@ use crate::config::SurvivalGoal;
 use crate::hosting::{NamedRecords, StartNotes};
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
+use crate::replica::{Replica, Role};
 use crate::report::{ClusterView, Lateness, Status, Trust};
-use crate::rpc::{KnownRegions, Replica};
+use crate::rpc::{KnownRegions, OwnReplica};
 use crate::singleton::answers::Answers;
-use crate::store::{RegionStore, Role};
 
 use super::calls::NodeCalls;
 
@@ -22,7 +22,7 @@ use super::calls::NodeCalls;
 pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) starts: Arc<StartNotes>,
-    pub(crate) replica: Replica,
+    pub(crate) replica: OwnReplica,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
     /// True while this node is a member, and its region belongs to the cluster.
@@ -77,8 +77,8 @@ impl Inspection {
         let replica = self.node.replica.borrow();
         Status {
             role: replica.as_ref().map(|replica| replica.status().role),
-            unapplied: replica.as_ref().map_or(0, RegionStore::unapplied),
-            format: replica.as_ref().map(RegionStore::format_version),
+            unapplied: replica.as_ref().map_or(0, Replica::unapplied),
+            format: replica.as_ref().map(Replica::format_version),
             survive: self.survive,
             ..answers.status()
         }

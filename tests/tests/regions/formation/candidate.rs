@@ -5,7 +5,7 @@ use quorate_regions::formation::{
     FormedGroup, Identity, NoAnswer, NodeStatus, Promise,
 };
 use quorate_regions::id::GroupId;
-use quorate_regions::store::RaftId;
+use quorate_regions::replica::RaftId;
 
 use super::node::{Node, free, identity, name, promise, promised, remembers, voters};
 

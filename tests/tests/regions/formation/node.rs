@@ -9,7 +9,7 @@ use quorate_regions::formation::{
 };
 use quorate_regions::id::{GroupId, NodeName};
 use quorate_regions::lease::Time;
-use quorate_regions::store::{RaftId, RaftNode};
+use quorate_regions::replica::{RaftId, RaftNode};
 
 const SEED: u128 = 100;
 

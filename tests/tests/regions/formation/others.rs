@@ -7,7 +7,7 @@ use quorate_regions::formation::{
     FormedGroup, Identity, NodeStatus,
 };
 use quorate_regions::id::GroupId;
-use quorate_regions::store::RaftId;
+use quorate_regions::replica::RaftId;
 
 use super::node::{Node, contacts, free, identity, name, promise, promised, remembers, voters};
 

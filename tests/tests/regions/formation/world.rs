@@ -11,7 +11,7 @@ use quorate_regions::formation::{
 };
 use quorate_regions::id::{GroupId, NodeName};
 use quorate_regions::lease::Time;
-use quorate_regions::store::RaftId;
+use quorate_regions::replica::RaftId;
 
 /// A small random generator. A seed always gives the same schedule.
 pub(crate) struct Dice(u64);

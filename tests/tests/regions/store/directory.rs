@@ -5,7 +5,7 @@ use std::path::Path;
 
 use quorate_regions::formation::{FormationState, FormedGroup};
 use quorate_regions::id::{GroupId, RegionName};
-use quorate_regions::store::{DataDir, DataDirOwner, OpenError, RaftId, RegionStore, StartError};
+use quorate_regions::replica::{DataDir, DataDirOwner, OpenError, RaftId, Replica, StartError};
 
 use super::region::{Region, fast_timing, node, owner};
 
@@ -198,7 +198,6 @@ async fn a_replica_does_not_start_before_its_region_has_formed() {
     let name = node("a");
     let dir = DataDir::open(region.path(&name), owner(&name)).unwrap();
     let clock = std::sync::Arc::new(Default::default);
-    let started =
-        RegionStore::start(dir, fast_timing(), region.network.transport(name), clock).await;
+    let started = Replica::start(dir, fast_timing(), region.network.transport(name), clock).await;
     assert!(matches!(started, Err(StartError::NotFormed)));
 }

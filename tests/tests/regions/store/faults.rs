@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use proptest::prelude::Rng;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate_regions::store::{ProposeError, Role, RpcKind};
+use quorate_regions::replica::{ProposeError, Role, RpcKind};
 
 use super::region::{
     Region, TIMEOUT, acceptor, claim, fast_timing, resource, wait_for_status, wait_until_caught_up,

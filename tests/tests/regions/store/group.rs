@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use quorate_regions::formation::FormedGroup;
 use quorate_regions::id::{NodeName, RegionName};
 use quorate_regions::lease::{ConfigBallot, Outcome, Reply, Request, RequestKind, members_digest};
-use quorate_regions::store::{
-    Admission, GroupError, ProposeError, RaftId, RaftTiming, RegionStore, Role,
+use quorate_regions::replica::{
+    Admission, ProposeError, RaftGroupError, RaftId, RaftTiming, Replica, Role,
 };
 
 use tests::three_regions::until;
@@ -21,9 +21,9 @@ use super::region::{
 /// Gives `name` an id and starts its replica on an empty disk.
 pub(super) async fn join(
     region: &mut Region,
-    leader: &RegionStore,
+    leader: &Replica,
     name: &NodeName,
-) -> (RaftId, RegionStore) {
+) -> (RaftId, Replica) {
     let id = leader.assign_id(TIMEOUT).await.unwrap();
     region
         .save_formation(
@@ -66,7 +66,9 @@ async fn a_node_with_an_emptied_disk_returns_as_a_new_voter() {
     // The name counts as in use until the former replica has been silent for long enough.
     let admitted = loop {
         match leader.admit(id, raft_node(&name), 3, TIMEOUT).await {
-            Err(GroupError::NameInUse { .. } | GroupError::Busy) => tokio::task::yield_now().await,
+            Err(RaftGroupError::NameInUse { .. } | RaftGroupError::Busy) => {
+                tokio::task::yield_now().await
+            }
             admitted => break admitted,
         }
     };
@@ -107,7 +109,7 @@ async fn a_second_node_with_the_same_name_is_refused() {
     let id = leader.assign_id(TIMEOUT).await.unwrap();
     let refused = leader.admit(id, raft_node(&name), 3, TIMEOUT).await;
     assert!(
-        matches!(refused, Err(GroupError::NameInUse { .. })),
+        matches!(refused, Err(RaftGroupError::NameInUse { .. })),
         "{refused:?}"
     );
     assert_eq!(leader.status().voters.len(), 3);
@@ -149,7 +151,7 @@ async fn a_node_takes_the_seat_of_a_voter_that_stays_silent() {
         async move {
             loop {
                 match leader.admit(id, raft_node(&name), 3, TIMEOUT).await {
-                    Err(GroupError::Busy) => tokio::task::yield_now().await,
+                    Err(RaftGroupError::Busy) => tokio::task::yield_now().await,
                     admitted => return admitted,
                 }
             }
@@ -175,7 +177,7 @@ async fn a_node_takes_the_seat_of_a_voter_that_stays_silent() {
 }
 
 /// Asks for a seat, and gives up as soon as the leader has begun to change the voters.
-async fn ask_and_give_up(leader: &RegionStore, id: RaftId, name: &NodeName, voters_max: usize) {
+async fn ask_and_give_up(leader: &Replica, id: RaftId, name: &NodeName, voters_max: usize) {
     let asks = async {
         loop {
             drop(leader.admit(id, raft_node(name), voters_max, TIMEOUT).await);
@@ -235,7 +237,7 @@ async fn a_new_voter_is_not_reported_while_the_old_ones_are_needed() {
     let voters: Vec<_> = voters.iter().map(|it| it.node.as_str()).collect();
     assert_eq!(voters, ["a", "b", "c"]);
     let meanwhile = leader.admit(id, raft_node(&name), 5, TIMEOUT).await;
-    assert_eq!(meanwhile, Err(GroupError::Busy));
+    assert_eq!(meanwhile, Err(RaftGroupError::Busy));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_regions::lease::OpKind;
-use quorate_regions::store::{Admission, RaftTiming, RegionStore};
+use quorate_regions::replica::{Admission, RaftTiming, Replica};
 use tokio::task::JoinSet;
 
 use super::group::join;
@@ -15,7 +15,7 @@ use super::region::{
 const ROUND: Duration = Duration::from_secs(2);
 
 /// Returns a region, its leader, a follower and a learner.
-async fn with_learner() -> (Region, [RegionStore; 3]) {
+async fn with_learner() -> (Region, [Replica; 3]) {
     let timing = RaftTiming {
         election_min: Duration::from_secs(3),
         election_max: Duration::from_secs(4),
@@ -41,7 +41,7 @@ async fn a_learner_gets_all_renewals_in_far_fewer_messages_than_a_voter() {
         leader.propose(renewal, TIMEOUT).await.unwrap();
     }
     let appends = region.appends.lock().unwrap().clone();
-    let sent_to = |it: &RegionStore| appends.get(&it.id()).copied().unwrap_or(0);
+    let sent_to = |it: &Replica| appends.get(&it.id()).copied().unwrap_or(0);
     assert!(2 * sent_to(&learner) < sent_to(&follower), "{appends:?}");
     wait_until_caught_up(&learner, &leader).await;
     assert_eq!(acceptor(&learner), acceptor(&leader));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_regions::lease::{
     Drift, MemberRecord, OPS_MAX, OpKind, Outcome, RECORD_BYTES_MAX, Reply,
 };
-use quorate_regions::store::{ProposeError, RaftTiming, Role};
+use quorate_regions::replica::{ProposeError, RaftTiming, Role};
 
 use super::region::{
     Region, TERM, TIMEOUT, acceptor, claim, claim_request, fast_timing, initial_replicas, node, op,

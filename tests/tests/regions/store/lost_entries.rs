@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_regions::id::{Ballot, NodeName, ResourceId, ResourceName};
 use quorate_regions::lease::{OpKind, Outcome, Refusal, Reply, Request, RequestKind, Seq};
 use quorate_regions::records::RecordRequest;
-use quorate_regions::store::{DataDir, ProposeError, RegionStore};
+use quorate_regions::replica::{DataDir, ProposeError, Replica};
 
 use super::region::{
     GROUP, Region, TIMEOUT, acceptor, binding, claim, east, fast_timing, node, op, owner, resource,
@@ -34,7 +34,7 @@ fn copy_file(from: &Path, to: &Path) {
 }
 
 /// Runs `change` while the replica of `name` is stopped, and starts the replica again.
-async fn restart(region: &mut Region, name: &NodeName, change: impl FnOnce(&Path)) -> RegionStore {
+async fn restart(region: &mut Region, name: &NodeName, change: impl FnOnce(&Path)) -> Replica {
     region.stop(name).await;
     change(&region.path(name).join("quorate.redb"));
     region.start(name).await

@@ -5,7 +5,7 @@ use std::os::unix::fs::{chown, symlink};
 use std::path::{Path, PathBuf};
 
 use quorate_regions::formation::FormedGroup;
-use quorate_regions::store::{DataDir, RaftId};
+use quorate_regions::replica::{DataDir, RaftId};
 
 use super::region::{GROUP, Region, fast_timing, node, owner};
 

@@ -8,7 +8,7 @@ use quorate_regions::lease::State;
 use quorate_regions::records::{
     Order, Record, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead,
 };
-use quorate_regions::store::{Admission, DataDir, OpenError, RaftTiming, RegionStore};
+use quorate_regions::replica::{Admission, DataDir, OpenError, RaftTiming, Replica};
 
 use super::group::join;
 use super::region::{
@@ -98,7 +98,7 @@ async fn region() -> Region {
     .await
 }
 
-async fn admit(region: &Region, store: &RegionStore) {
+async fn admit(region: &Region, store: &Replica) {
     let node = raft_node(&region.name_of(store));
     within_timeout("a seat", async {
         loop {

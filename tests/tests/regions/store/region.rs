@@ -14,8 +14,8 @@ use quorate_regions::id::{
 use quorate_regions::lease::{
     Acceptor, Binding, Drift, Op, OpKind, Outcome, RegionSet, Request, RequestKind, Seq, Time,
 };
-use quorate_regions::store::{
-    DataDir, DataDirOwner, MemoryNetwork, RaftId, RaftNode, RaftTiming, RaftTransport, RegionStore,
+use quorate_regions::replica::{
+    DataDir, DataDirOwner, MemoryNetwork, RaftId, RaftNode, RaftTiming, RaftTransport, Replica,
     ReplicaStatus, RpcFuture, RpcKind,
 };
 use tempfile::TempDir;
@@ -28,7 +28,7 @@ pub(crate) const TERM: Duration = Duration::from_secs(4);
 
 pub(crate) struct Region {
     pub(crate) network: MemoryNetwork,
-    pub(crate) stores: BTreeMap<NodeName, RegionStore>,
+    pub(crate) stores: BTreeMap<NodeName, Replica>,
     pub(crate) timing: RaftTiming,
     /// The number of pre-votes that each replica has asked for.
     pub(crate) pre_votes: BTreeMap<NodeName, watch::Sender<u64>>,
@@ -99,7 +99,7 @@ impl Region {
         dir.close().await;
     }
 
-    pub(crate) async fn start(&mut self, name: &NodeName) -> RegionStore {
+    pub(crate) async fn start(&mut self, name: &NodeName) -> Replica {
         let dir = DataDir::open(self.path(name), owner(name)).unwrap();
         let clock = self.clock.clone();
         let clock = Arc::new(move || Time(clock.load(Ordering::SeqCst)));
@@ -110,7 +110,7 @@ impl Region {
             appends: Arc::clone(&self.appends),
             behind_slow_link: Arc::clone(&self.behind_slow_link),
         };
-        let store = RegionStore::start(dir, self.timing, Arc::new(transport), clock)
+        let store = Replica::start(dir, self.timing, Arc::new(transport), clock)
             .await
             .unwrap();
         self.network.attach(name.clone(), store.clone());
@@ -139,12 +139,12 @@ impl Region {
     }
 
     /// Returns the leader, which has proved its role by a linearizable read.
-    pub(crate) async fn leader(&self) -> RegionStore {
+    pub(crate) async fn leader(&self) -> Replica {
         let stores: Vec<_> = self.stores.values().cloned().collect();
         Self::leader_of(stores).await
     }
 
-    pub(crate) async fn leader_of(stores: Vec<RegionStore>) -> RegionStore {
+    pub(crate) async fn leader_of(stores: Vec<Replica>) -> Replica {
         within_timeout("a leader", async {
             loop {
                 for store in &stores {
@@ -174,7 +174,7 @@ impl Region {
     }
 
     /// Returns the replicas other than `store`.
-    pub(crate) fn others(&self, store: &RegionStore) -> Vec<RegionStore> {
+    pub(crate) fn others(&self, store: &Replica) -> Vec<Replica> {
         self.stores
             .values()
             .filter(|other| other.id() != store.id())
@@ -182,7 +182,7 @@ impl Region {
             .collect()
     }
 
-    pub(crate) fn name_of(&self, store: &RegionStore) -> NodeName {
+    pub(crate) fn name_of(&self, store: &Replica) -> NodeName {
         let found = self
             .stores
             .iter()
@@ -248,7 +248,7 @@ pub(crate) async fn within_timeout<T>(what: &str, future: impl Future<Output = T
 }
 
 pub(crate) async fn wait_for_status(
-    store: &RegionStore,
+    store: &Replica,
     what: &str,
     wanted: impl Fn(&ReplicaStatus) -> bool,
 ) -> ReplicaStatus {
@@ -264,7 +264,7 @@ pub(crate) async fn wait_for_status(
 }
 
 /// Waits until `store` has applied all entries that `other` has applied.
-pub(crate) async fn wait_until_caught_up(store: &RegionStore, other: &RegionStore) {
+pub(crate) async fn wait_until_caught_up(store: &Replica, other: &Replica) {
     let goal = *other.watch_applied().borrow();
     let mut applied = store.watch_applied();
     within_timeout("the same state", async {
@@ -273,7 +273,7 @@ pub(crate) async fn wait_until_caught_up(store: &RegionStore, other: &RegionStor
     .await;
 }
 
-pub(crate) fn acceptor(store: &RegionStore) -> Acceptor {
+pub(crate) fn acceptor(store: &Replica) -> Acceptor {
     store.read(|acceptor, _, _| acceptor.clone())
 }
 

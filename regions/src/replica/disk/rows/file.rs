@@ -1,0 +1,410 @@
+//! The file `records.redb`: the whole applied state of a replica that has records.
+//!
+//! The file always has one complete checkpoint. A later checkpoint is one transaction. The first
+//! checkpoint, a snapshot from the leader and a copy are written under another name, and renamed.
+//! Each commit saves redb's allocator, so a start after a crash does not read the rows.
+//!
+//! Opening, writing and closing block on the disk.
+
+use std::fs::{self, File};
+use std::io;
+use std::panic::catch_unwind;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use crate::format::{self, DecodeError, FormatVersion};
+use crate::formation::DiskId;
+use crate::replica::disk::{TemporaryPath, closed, io_error, sync_dir};
+use crate::replica::error::OpenError;
+use crate::replica::raft::SnapshotMeta;
+
+use super::copy::RowCopy;
+use super::room::DiskRoom;
+use super::stored::{Row, StoredRows, with_checksum};
+use super::view::{ChangedRow, RowView};
+
+/// The name of the file in the data directory.
+pub(super) const FILE: &str = "records.redb";
+/// The start of the name of a file that is not complete.
+const NEW_FILE: &str = "records.redb.new-";
+/// The size of redb's page cache. It holds the inner pages of a million records, and the operating
+/// system caches the rest.
+const CACHE_BYTES: usize = 24 << 20;
+/// The most rows that are written between two syncs. A sync of the log may wait for that many.
+const UNSYNCED_ROWS_MAX: usize = 2_048;
+/// How long a measure of the disk's room is used.
+const ROOM_AGE_MAX: Duration = Duration::from_millis(100);
+
+pub(super) type BytesTable = TableDefinition<'static, &'static [u8], &'static [u8]>;
+
+/// The rows of [`crate::records`].
+pub(super) const ROWS: BytesTable = TableDefinition::new("rows");
+/// The table of the following two values.
+const VALUES: BytesTable = TableDefinition::new("values");
+const HEADER: &[u8] = b"header";
+const ACCEPTOR: &[u8] = b"acceptor";
+
+/// The applied state at one position of the log, as it is on disk.
+#[derive(Clone)]
+pub(in crate::replica) struct Checkpoint {
+    pub(in crate::replica) meta: SnapshotMeta,
+    /// The encoded acceptor.
+    pub(in crate::replica) acceptor: Bytes,
+    /// `None` until the region has records. Such a checkpoint is in `quorate.redb`.
+    pub(in crate::replica) rows: Option<StoredRows>,
+}
+
+/// The description of the checkpoint in a file.
+#[derive(Serialize, Deserialize)]
+pub(in crate::replica) struct CheckpointHeader {
+    /// The id in the `quorate.redb` whose log continues this checkpoint.
+    disk: DiskId,
+    meta: SnapshotMeta,
+    sizes: RowSizes,
+}
+
+/// The size of all keys and values in a file.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct RowSizes {
+    pub(super) bytes: u64,
+    /// The most that this file ever had.
+    pub(super) peak: u64,
+}
+
+/// The `records.redb` of one data directory, which may not exist yet.
+pub(in crate::replica) struct RecordsFile {
+    dir: PathBuf,
+    disk: DiskId,
+    /// Locked during a write.
+    pub(super) state: Mutex<FileState>,
+    /// A copy of the file's sizes that can be read during a write.
+    sizes: Mutex<RowSizes>,
+    room: Mutex<Option<(Instant, DiskRoom)>>,
+}
+
+pub(super) enum FileState {
+    Absent,
+    Open(RowDatabase, Option<Box<RowCopy>>),
+    Closed,
+}
+
+impl RecordsFile {
+    /// Opens the file that belongs to `disk`. Removes the file of the `discarded` disk, and
+    /// incomplete files. The caller has locked the directory, by opening `quorate.redb`.
+    pub(in crate::replica) fn open(
+        dir: &Path,
+        disk: DiskId,
+        discarded: Option<DiskId>,
+    ) -> Result<(Self, Option<Checkpoint>), OpenError> {
+        for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+            if entry.file_name().to_string_lossy().starts_with(NEW_FILE) {
+                drop(TemporaryPath(entry.path()));
+            }
+        }
+        let (path, failed) = (dir.join(FILE), |error| open_error(dir, error));
+        let (mut state, mut sizes, mut checkpoint) = (FileState::Absent, RowSizes::default(), None);
+        if path.try_exists().map_err(failed)? {
+            // redb panics at some kinds of damage.
+            let opened = catch_unwind(|| RowDatabase::open(&path));
+            let opened = opened.unwrap_or_else(|_| Err(invalid("its pages cannot be read")));
+            let (database, owner, found) = opened.map_err(failed)?;
+            if owner == disk {
+                (sizes, checkpoint) = (database.sizes, Some(found));
+                state = FileState::Open(database, None);
+            } else if Some(owner) == discarded {
+                fs::remove_file(&path).map_err(failed)?;
+                sync_dir(dir).map_err(failed)?;
+            } else {
+                return Err(failed(invalid("it belongs to another quorate.redb")));
+            }
+        }
+        let file = Self {
+            dir: dir.into(),
+            disk,
+            state: Mutex::new(state),
+            sizes: Mutex::new(sizes),
+            room: Mutex::default(),
+        };
+        Ok((file, checkpoint))
+    }
+
+    /// Returns the data directory.
+    pub(in crate::replica) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Returns the id of the data directory.
+    pub(in crate::replica) fn disk(&self) -> DiskId {
+        self.disk
+    }
+
+    /// Returns the size of the last checkpoint; 0 without a file.
+    pub(in crate::replica) fn bytes(&self) -> u64 {
+        lock(&self.sizes).bytes
+    }
+
+    /// Returns how full the disk is. Waits for no write.
+    pub(in crate::replica) fn room(&self) -> DiskRoom {
+        let last = lock(&self.room).filter(|(at, _)| at.elapsed() < ROOM_AGE_MAX);
+        if let Some((_, room)) = last {
+            return room;
+        }
+        let sizes = *lock(&self.sizes);
+        let room = DiskRoom::measure(&self.dir, sizes);
+        *lock(&self.room) = Some((Instant::now(), room));
+        room
+    }
+
+    /// Writes the next checkpoint. Only one call of this or of `replace` may be under way.
+    pub(in crate::replica) fn write(
+        &self,
+        rows: &RowView,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        if let FileState::Open(database, copy) = &mut *lock(&self.state) {
+            // The pages that the last checkpoint has replaced were still read at its commit. An
+            // empty commit frees them, so that this checkpoint need not grow the file.
+            database.begin()?.commit().map_err(io_error)?;
+            let transaction = database.begin()?;
+            database.change(&transaction, ROWS, rows.changes())?;
+            let stored = self.commit(database, transaction, meta, acceptor)?;
+            // A copy that fails is dropped, and begins again.
+            *copy = copy
+                .take()
+                .and_then(|it| it.follow(rows).ok().map(Box::new));
+            return Ok(stored);
+        }
+        let mut new = self.create()?;
+        new.add(rows.changes())?;
+        self.replace(new, meta, acceptor)
+    }
+
+    /// Creates an empty file that can replace this one.
+    pub(in crate::replica) fn create(&self) -> io::Result<NewRecordsFile> {
+        if matches!(*lock(&self.state), FileState::Closed) {
+            return Err(closed());
+        }
+        self.create_new()
+    }
+
+    pub(super) fn create_new(&self) -> io::Result<NewRecordsFile> {
+        let name = format!("{NEW_FILE}{:x}", getrandom::u64()?);
+        let (path, file) = TemporaryPath::create(&self.dir, &name)?;
+        let database = RowDatabase::new(builder().create(&path.0).map_err(io_error)?, file);
+        Ok(NewRecordsFile { database, path })
+    }
+
+    /// Adds rows of a snapshot to `new`, unless that would leave the log no room.
+    pub(in crate::replica) fn receive(
+        &self,
+        new: &mut NewRecordsFile,
+        rows: Vec<Row>,
+    ) -> io::Result<()> {
+        if self.room().is_exhausted() {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        new.add(rows.into_iter().map(|(key, it)| Ok((key, Some(it)))))
+    }
+
+    /// Completes `new`, and puts it in the place of this file. Reads of the old file then fail.
+    pub(in crate::replica) fn replace(
+        &self,
+        new: NewRecordsFile,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        let mut state = lock(&self.state);
+        if matches!(*state, FileState::Closed) {
+            return Err(closed());
+        }
+        let (database, rows) = self.complete(new, meta, acceptor)?;
+        *state = FileState::Open(database, None);
+        Ok(rows)
+    }
+
+    /// Completes `new`, and gives it the name of this file. The caller has locked the state.
+    pub(super) fn complete(
+        &self,
+        mut new: NewRecordsFile,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<(RowDatabase, StoredRows)> {
+        let transaction = new.database.begin()?;
+        transaction.open_table(ROWS).map_err(io_error)?;
+        let rows = self.commit(&mut new.database, transaction, meta, acceptor)?;
+        fs::rename(&new.path.0, self.dir.join(FILE))?;
+        sync_dir(&self.dir)?;
+        Ok((new.database, rows))
+    }
+
+    /// Waits for a write that is under way, and closes the file. Later reads and writes fail.
+    pub(in crate::replica) fn close(&self) {
+        *lock(&self.state) = FileState::Closed;
+    }
+
+    fn commit(
+        &self,
+        database: &mut RowDatabase,
+        transaction: WriteTransaction,
+        meta: &SnapshotMeta,
+        acceptor: &[u8],
+    ) -> io::Result<StoredRows> {
+        let acceptor = (ACCEPTOR.into(), Some(Bytes::copy_from_slice(acceptor)));
+        database.change(&transaction, VALUES, [Ok(acceptor)])?;
+        let header = CheckpointHeader {
+            disk: self.disk,
+            meta: meta.clone(),
+            sizes: database.sizes,
+        };
+        let header = format::encode(FormatVersion::RECORDS, &header).map_err(io::Error::other)?;
+        let mut values = transaction.open_table(VALUES).map_err(io_error)?;
+        let header = with_checksum(HEADER, &header);
+        values.insert(HEADER, &header[..]).map_err(io_error)?;
+        drop(values);
+        transaction.commit().map_err(io_error)?;
+        *lock(&self.sizes) = database.sizes;
+        database.read(ROWS)
+    }
+}
+
+/// A file that is being filled. Dropping it removes it.
+pub(in crate::replica) struct NewRecordsFile {
+    database: RowDatabase,
+    path: TemporaryPath,
+}
+
+impl NewRecordsFile {
+    /// Returns the size of the rows.
+    pub(super) fn bytes(&self) -> u64 {
+        self.database.sizes.bytes
+    }
+
+    pub(super) fn add(
+        &mut self,
+        rows: impl Iterator<Item = io::Result<ChangedRow>>,
+    ) -> io::Result<()> {
+        let transaction = self.database.database.begin_write().map_err(io_error)?;
+        self.database.change(&transaction, ROWS, rows)?;
+        transaction.commit().map_err(io_error)
+    }
+}
+
+/// An open file.
+pub(super) struct RowDatabase {
+    database: Database,
+    /// A second handle, for syncs within a transaction.
+    file: File,
+    sizes: RowSizes,
+    /// Has a receiver in each [`StoredRows`] of this file.
+    pub(super) readers: watch::Sender<()>,
+}
+
+impl RowDatabase {
+    fn new(database: Database, file: File) -> Self {
+        Self {
+            database,
+            file,
+            sizes: RowSizes::default(),
+            readers: watch::Sender::default(),
+        }
+    }
+
+    fn open(path: &Path) -> io::Result<(Self, DiskId, Checkpoint)> {
+        let database = builder().open(path).map_err(io_error)?;
+        let mut database = Self::new(database, File::options().write(true).open(path)?);
+        let values = database.read(VALUES)?;
+        let value = |key| {
+            values
+                .get(key)?
+                .ok_or_else(|| invalid("it has no checkpoint"))
+        };
+        let header = format::decode(&value(HEADER)?).map_err(invalid)?;
+        let (_, CheckpointHeader { disk, meta, sizes }) = header;
+        let checkpoint = Checkpoint {
+            meta,
+            acceptor: value(ACCEPTOR)?,
+            rows: Some(database.read(ROWS)?),
+        };
+        database.sizes = sizes;
+        Ok((database, disk, checkpoint))
+    }
+
+    pub(super) fn read(&self, table: BytesTable) -> io::Result<StoredRows> {
+        let transaction = self.database.begin_read().map_err(io_error)?;
+        Ok(StoredRows {
+            table: Arc::new(transaction.open_table(table).map_err(io_error)?),
+            _reader: self.readers.subscribe(),
+        })
+    }
+
+    fn begin(&self) -> io::Result<WriteTransaction> {
+        let mut transaction = self.database.begin_write().map_err(io_error)?;
+        transaction.set_quick_repair(true);
+        Ok(transaction)
+    }
+
+    fn change(
+        &mut self,
+        transaction: &WriteTransaction,
+        table: BytesTable,
+        changes: impl IntoIterator<Item = io::Result<ChangedRow>>,
+    ) -> io::Result<()> {
+        let mut table = transaction.open_table(table).map_err(io_error)?;
+        for (count, change) in (1..).zip(changes) {
+            let (key, value) = change?;
+            let size = |value: &[u8]| (key.len() + value.len()) as u64;
+            let old = match value.map(|value| with_checksum(&key, &value)) {
+                Some(value) => {
+                    self.sizes.bytes += size(&value);
+                    table.insert(&key[..], &value[..])
+                }
+                None => table.remove(&key[..]),
+            };
+            let old = old.map_err(io_error)?.map_or(0, |old| size(old.value()));
+            self.sizes.bytes = self.sizes.bytes.saturating_sub(old);
+            if count % UNSYNCED_ROWS_MAX == 0 {
+                self.file.sync_data()?;
+            }
+        }
+        self.sizes.peak = self.sizes.peak.max(self.sizes.bytes);
+        Ok(())
+    }
+}
+
+fn builder() -> redb::Builder {
+    let mut builder = Database::builder();
+    builder.set_cache_size(CACHE_BYTES);
+    builder
+}
+
+fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+fn open_error(dir: &Path, source: io::Error) -> OpenError {
+    let path = dir.into();
+    match source.get_ref().and_then(|inner| inner.downcast_ref()) {
+        Some(&DecodeError::OtherVersion(found)) => OpenError::OtherFormat {
+            path,
+            found,
+            newest: FormatVersion::newest(),
+        },
+        _ if source.raw_os_error().is_some() => OpenError::NotUsable { path, source },
+        _ => OpenError::Damaged {
+            path,
+            what: format!("{FILE}: {source}"),
+        },
+    }
+}
+
+/// Locks a mutex even after a panic. That has stopped the replica, and the file must still close.
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,410 @@
+//! The thread that writes to `quorate.redb`, and reads the log entries that are not in memory.
+//!
+//! It writes in the order of the requests, and syncs all waiting requests together. After a failure
+//! it refuses every further write. After a failed sync nothing is certain about the disk, and a
+//! later sync that succeeds proves nothing: the kernel may have dropped the pages.
+
+use std::io;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+
+use redb::{Database, Table, WriteTransaction};
+use serde::Serialize;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::format::{self, FormatVersion};
+
+use super::super::formats::Formats;
+use super::super::raft::LogEntry;
+use super::commit_mark::CommitMark;
+use super::new_file::sync_dir;
+use super::rewrite::replace_by_copy;
+use super::rows::RecordsFile;
+use super::tables::{DiskKey, LOG, VALUES, open_log};
+
+/// The most jobs that wait for the disk. When the queue is full, callers wait.
+const JOBS_MAX: usize = 1_024;
+/// The most jobs that are synced together.
+const JOBS_TOGETHER_MAX: usize = 64;
+/// The size of a page in redb.
+const PAGE_BYTES: usize = 4_096;
+
+/// A change of the data file.
+pub(in super::super) enum Write {
+    /// Sets a single value.
+    Put(DiskKey, Vec<u8>),
+    /// Removes a single value.
+    Remove(DiskKey),
+    /// Adds an entry to the log.
+    Entry(u64, Vec<u8>),
+    /// Removes all log entries from this index on.
+    TruncateFrom(u64),
+    /// Removes all log entries up to this index.
+    PurgeUpTo(u64),
+    /// Removes the whole Raft state.
+    RemoveRaftState,
+}
+
+impl Write {
+    /// Returns the size of the value or entry.
+    pub(in super::super) fn bytes(&self) -> usize {
+        match self {
+            Self::Put(_, bytes) | Self::Entry(_, bytes) => bytes.len(),
+            Self::Remove(_)
+            | Self::TruncateFrom(_)
+            | Self::PurgeUpTo(_)
+            | Self::RemoveRaftState => 0,
+        }
+    }
+}
+
+/// Called with the result when the writes are on disk or have failed.
+type OnWritten = Box<dyn FnOnce(io::Result<()>) + Send>;
+
+enum Job {
+    Write(Vec<Write>, OnWritten),
+    Read(
+        RangeInclusive<u64>,
+        oneshot::Sender<io::Result<Vec<LogEntry>>>,
+    ),
+    /// Replaces the file by a copy. The answer is the old file, whose close would delay writes.
+    Rewrite(oneshot::Sender<io::Result<Database>>),
+    Close(oneshot::Sender<()>),
+}
+
+/// Sends jobs to the writing thread. The thread ends when it is closed, or when all clones of this
+/// value are dropped.
+#[derive(Clone)]
+pub(in super::super) struct Writer {
+    jobs: mpsc::Sender<Job>,
+    formats: Arc<Formats>,
+    records: Arc<RecordsFile>,
+    is_proved: Arc<AtomicBool>,
+}
+
+impl Writer {
+    /// Starts the thread. `on_disk` is the newest version of the values in the file, which has had
+    /// `commits` commits.
+    pub(super) fn start(
+        database: Database,
+        records: RecordsFile,
+        on_disk: FormatVersion,
+        commits: u64,
+        mark: CommitMark,
+    ) -> io::Result<Self> {
+        let (jobs, waiting) = mpsc::channel(JOBS_MAX);
+        let is_proved = Arc::new(AtomicBool::new(false));
+        let records = Arc::new(records);
+        let file = DataFile {
+            records: Arc::clone(&records),
+            database,
+            commits,
+            mark,
+            is_proved: Arc::clone(&is_proved),
+        };
+        thread::Builder::new()
+            .name("quorate-log".into())
+            .spawn(move || run(file, waiting))?;
+        Ok(Self {
+            jobs,
+            formats: Arc::new(Formats::new(on_disk)),
+            records,
+            is_proved,
+        })
+    }
+
+    /// Records that the file has all that this replica ever confirmed, or that the region has begun
+    /// a recovery. From now on each commit sets the mark of the file.
+    pub(in super::super) fn prove(&self) {
+        self.is_proved.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the versions of this replica.
+    pub(in super::super) fn formats(&self) -> &Arc<Formats> {
+        &self.formats
+    }
+
+    /// Returns the other file of the directory. The thread closes it too.
+    pub(in super::super) fn records(&self) -> &Arc<RecordsFile> {
+        &self.records
+    }
+
+    /// Reads log entries, after all writes that are queued.
+    pub(in super::super) async fn read(
+        &self,
+        indexes: RangeInclusive<u64>,
+    ) -> io::Result<Vec<LogEntry>> {
+        let (done, read) = oneshot::channel();
+        let sent = self.jobs.send(Job::Read(indexes, done)).await;
+        sent.map_err(|_| closed())?;
+        read.await.unwrap_or_else(|_| Err(closed()))
+    }
+
+    /// Replaces the file by a copy without the bytes of removed entries, after all writes that are
+    /// queued. Later writes wait meanwhile.
+    pub(in super::super) async fn rewrite(&self) -> io::Result<()> {
+        let (done, rewritten) = oneshot::channel();
+        let sent = self.jobs.send(Job::Rewrite(done)).await;
+        sent.map_err(|_| closed())?;
+        let old = rewritten.await.unwrap_or_else(|_| Err(closed()))?;
+        Ok(tokio::task::spawn_blocking(move || drop(old)).await?)
+    }
+
+    /// Returns a write that sets a single value to the encoding of `value`.
+    pub(in super::super) fn put<T: Serialize>(&self, key: DiskKey, value: &T) -> io::Result<Write> {
+        Ok(Write::Put(key, self.encode(value)?))
+    }
+
+    /// Returns a write that adds an entry to the log.
+    pub(in super::super) fn entry<T: Serialize>(&self, index: u64, entry: &T) -> io::Result<Write> {
+        Ok(Write::Entry(index, self.encode(entry)?))
+    }
+
+    fn encode<T: Serialize>(&self, value: &T) -> io::Result<Vec<u8>> {
+        format::encode(self.formats.written(), value).map_err(io::Error::other)
+    }
+
+    /// Writes, and returns when the writes are on disk.
+    pub(in super::super) async fn write(&self, writes: Vec<Write>) -> io::Result<()> {
+        let (done, written) = oneshot::channel();
+        let done = move |result| drop(done.send(result));
+        self.submit(writes, done).await?;
+        written.await.unwrap_or_else(|_| Err(closed()))
+    }
+
+    /// Queues writes. `done` is called when they are on disk or have failed.
+    pub(in super::super) async fn submit(
+        &self,
+        writes: Vec<Write>,
+        done: impl FnOnce(io::Result<()>) + Send + 'static,
+    ) -> io::Result<()> {
+        self.jobs
+            .send(Job::Write(writes, Box::new(done)))
+            .await
+            .map_err(|_| closed())
+    }
+
+    /// Finishes the waiting jobs and closes the file.
+    pub(in super::super) async fn close(&self) {
+        let (done, closed) = oneshot::channel();
+        if self.jobs.send(Job::Close(done)).await.is_ok() {
+            // On an error the thread has already ended and closed the file.
+            closed.await.unwrap_or(());
+        }
+    }
+}
+
+/// Returns the error of a file that is closed.
+pub(in super::super) fn closed() -> io::Error {
+    io::Error::new(io::ErrorKind::BrokenPipe, "the data directory is closed")
+}
+
+/// The data file, as the writing thread has it.
+struct DataFile {
+    records: Arc<RecordsFile>,
+    database: Database,
+    commits: u64,
+    mark: CommitMark,
+    is_proved: Arc<AtomicBool>,
+}
+
+fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
+    let mut failure: Option<(io::ErrorKind, String)> = None;
+    let mut closing = None;
+    while closing.is_none() {
+        let Some(first) = waiting.blocking_recv() else {
+            return file.close();
+        };
+        let mut writes = Vec::new();
+        let mut dones = Vec::new();
+        let (mut reading, mut rewriting) = (None, None);
+        let mut next = Some(first);
+        while let Some(job) = next {
+            match job {
+                Job::Write(mut more, done) => {
+                    writes.append(&mut more);
+                    dones.push(done);
+                }
+                Job::Read(indexes, done) => {
+                    reading = Some((indexes, done));
+                    break;
+                }
+                Job::Rewrite(done) => {
+                    rewriting = Some(done);
+                    break;
+                }
+                Job::Close(done) => {
+                    closing = Some(done);
+                    break;
+                }
+            }
+            next = if dones.len() < JOBS_TOGETHER_MAX {
+                waiting.try_recv().ok()
+            } else {
+                None
+            };
+        }
+        if failure.is_none()
+            && !dones.is_empty()
+            && let Err(error) = file.commit(writes)
+        {
+            failure = Some(report(&error));
+        }
+        let result = || match &failure {
+            Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
+            None => Ok(()),
+        };
+        for done in dones {
+            done(result());
+        }
+        if let Some((indexes, done)) = reading {
+            drop(done.send(result().and_then(|()| file.read(indexes))));
+        }
+        if let Some(done) = rewriting {
+            let dir = file.records.dir();
+            let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
+            // Until the new name is durable, a crash may bring the old file back without the next
+            // writes.
+            if copy.is_ok()
+                && let Err(error) = sync_dir(dir)
+            {
+                failure = Some(report(&error));
+            }
+            drop(done.send(copy.map(|it| std::mem::replace(&mut file.database, it))));
+        }
+    }
+    file.close();
+    if let Some(done) = closing {
+        // The caller may have stopped waiting.
+        done.send(()).unwrap_or(());
+    }
+}
+
+/// Logs a failure after which nothing is written any more, and returns its kind and its text.
+fn report(error: &io::Error) -> (io::ErrorKind, String) {
+    tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
+    (error.kind(), error.to_string())
+}
+
+impl DataFile {
+    fn commit(&mut self, mut writes: Vec<Write>) -> io::Result<()> {
+        self.commits += 1;
+        let commits = format::encode(FormatVersion::OLDEST, &self.commits);
+        writes.push(Write::Put(
+            DiskKey::Commits,
+            commits.map_err(io::Error::other)?,
+        ));
+        let discards = writes.iter().any(|it| matches!(it, Write::RemoveRaftState));
+        let transaction = self.database.begin_write().map_err(io_error)?;
+        apply(&transaction, writes).map_err(io_error)?;
+        transaction.commit().map_err(io_error)?;
+        if discards {
+            self.is_proved.store(false, Ordering::Relaxed);
+            self.mark.remove();
+        } else if self.is_proved.load(Ordering::Relaxed) {
+            self.mark.set(self.commits);
+        }
+        Ok(())
+    }
+
+    fn read(&self, indexes: RangeInclusive<u64>) -> io::Result<Vec<LogEntry>> {
+        let log = open_log(&self.database).map_err(io_error)?;
+        let entries = log.range(indexes).map_err(io_error)?.map(|row| {
+            let entry = format::decode(row.map_err(io_error)?.1.value());
+            Ok(entry.map_err(io::Error::other)?.1)
+        });
+        entries.collect()
+    }
+
+    fn close(mut self) {
+        // The lock of this file guards the whole directory, so the other file closes first.
+        self.records.close();
+        if self.is_proved.load(Ordering::Relaxed) {
+            self.mark.close(self.commits);
+        }
+    }
+}
+
+fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb::Error> {
+    let mut values = transaction.open_table(VALUES)?;
+    let mut log = transaction.open_table(LOG)?;
+    for write in writes {
+        match write {
+            Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, &value)?,
+            Write::Put(key, value) => drop(values.insert(key.name(), value.as_slice())?),
+            Write::Remove(key) => drop(values.remove(key.name())?),
+            Write::Entry(index, entry) => drop(log.insert(index, entry.as_slice())?),
+            Write::TruncateFrom(first) => log.retain_in(first.., |_, _| false)?,
+            Write::PurgeUpTo(last) => log.retain_in(..=last, |_, _| false)?,
+            Write::RemoveRaftState => {
+                for key in [
+                    DiskKey::Vote,
+                    DiskKey::Committed,
+                    DiskKey::Purged,
+                    DiskKey::Snapshot,
+                ] {
+                    drop(values.remove(key.name())?);
+                }
+                log.retain(|_, _| false)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Stores a snapshot in a leaf of its own.
+///
+/// redb copies a whole leaf to change one value. Beside a large snapshot, small values would delay
+/// renewals by seconds. redb adds nothing to a leaf with a single large value, so the table is
+/// built again around a placeholder, which is cheaper to pass than the snapshot.
+pub(super) fn put_snapshot(
+    values: &mut Table<'_, &str, &[u8]>,
+    snapshot: &[u8],
+) -> Result<(), redb::Error> {
+    let name = DiskKey::Snapshot.name();
+    values.remove(name)?;
+    let mut others = Vec::new();
+    while let Some((key, value)) = values.pop_first()? {
+        others.push((key.value().to_owned(), value.value().to_vec()));
+    }
+    values.insert(name, [0; 2 * PAGE_BYTES].as_slice())?;
+    for (key, value) in &others {
+        values.insert(key.as_str(), value.as_slice())?;
+    }
+    values.insert(name, snapshot)?;
+    Ok(())
+}
+
+pub(in super::super) fn io_error(error: impl Into<redb::Error>) -> io::Error {
+    match error.into() {
+        redb::Error::Io(error) => error,
+        redb::Error::DatabaseClosed => closed(),
+        other => io::Error::other(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use redb::ReadableTableMetadata;
+
+    use super::*;
+
+    #[test]
+    fn a_large_snapshot_shares_its_leaf_with_no_other_value() {
+        let dir = tempfile::tempdir().unwrap();
+        let database = Database::create(dir.path().join("file")).unwrap();
+        let transaction = database.begin_write().unwrap();
+        let sizes = [
+            (DiskKey::Commits, 8),
+            (DiskKey::Vote, 8),
+            (DiskKey::Snapshot, 1 << 20),
+        ];
+        let writes = sizes.map(|(key, bytes)| Write::Put(key, vec![7; bytes]));
+        apply(&transaction, writes.into()).unwrap();
+        let values = transaction.open_table(VALUES).unwrap();
+        assert_eq!(values.len().unwrap(), 3);
+        assert_eq!(values.stats().unwrap().leaf_pages(), 3);
+    }
+}

@@ -1,0 +1,132 @@
+//! A Raft transport within one process, for tests and simulations. Its links can be cut and
+//! delayed.
+//!
+//! Unlike a real network, it loses a message only when a link is cut.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::id::{NodeName, RaftId, RaftNode};
+
+use super::Replica;
+use super::transport::{RaftTransport, RpcFuture, RpcKind, TransportError};
+
+/// A network of replicas in one process. Clones share the same network.
+#[derive(Clone, Default)]
+pub struct MemoryNetwork {
+    state: Arc<Mutex<NetworkState>>,
+}
+
+#[derive(Default)]
+struct NetworkState {
+    stores: BTreeMap<NodeName, Replica>,
+    cut: BTreeSet<(NodeName, NodeName)>,
+    delay: Duration,
+}
+
+impl MemoryNetwork {
+    /// Creates a network without replicas.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Returns the transport for the replica of the node `from`.
+    pub fn transport(&self, from: NodeName) -> Arc<dyn RaftTransport> {
+        Arc::new(MemoryTransport {
+            network: self.clone(),
+            from,
+        })
+    }
+
+    /// Delivers calls for `name` to `store` from now on.
+    pub fn attach(&self, name: NodeName, store: Replica) {
+        self.state().stores.insert(name, store);
+    }
+
+    /// Makes `name` unreachable from now on.
+    pub fn detach(&self, name: &NodeName) {
+        let store = self.state().stores.remove(name);
+        drop(store);
+    }
+
+    /// Loses all messages from `from` to `to`, in this direction only.
+    pub fn cut(&self, from: &NodeName, to: &NodeName) {
+        self.state().cut.insert((from.clone(), to.clone()));
+    }
+
+    /// Cuts all links of `name`, in both directions.
+    pub fn isolate(&self, name: &NodeName) {
+        let mut state = self.state();
+        let others: Vec<_> = state
+            .stores
+            .keys()
+            .filter(|other| *other != name)
+            .cloned()
+            .collect();
+        for other in others {
+            state.cut.insert((other.clone(), name.clone()));
+            state.cut.insert((name.clone(), other));
+        }
+    }
+
+    /// Repairs all links.
+    pub fn heal(&self) {
+        self.state().cut.clear();
+    }
+
+    /// Sets the delay of each message, in each direction.
+    pub fn delay(&self, delay: Duration) {
+        self.state().delay = delay;
+    }
+
+    /// Delays a message. Never completes when the link is cut, since a lost message has no answer.
+    async fn cross(&self, from: &NodeName, to: &NodeName) {
+        if self.state().cut.contains(&(from.clone(), to.clone())) {
+            std::future::pending::<()>().await;
+        }
+    }
+
+    fn store(&self, name: &NodeName) -> Option<Replica> {
+        self.state().stores.get(name).cloned()
+    }
+
+    fn state(&self) -> MutexGuard<'_, NetworkState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+struct MemoryTransport {
+    network: MemoryNetwork,
+    from: NodeName,
+}
+
+impl RaftTransport for MemoryTransport {
+    fn rpc(
+        &self,
+        _: RaftId,
+        node: &RaftNode,
+        kind: RpcKind,
+        body: Vec<u8>,
+        timeout: Duration,
+    ) -> RpcFuture {
+        let (network, from, to) = (self.network.clone(), self.from.clone(), node.name.clone());
+        let call = async move {
+            let delay = network.state().delay;
+            tokio::time::sleep(delay).await;
+            network.cross(&from, &to).await;
+            let Some(store) = network.store(&to) else {
+                return Err(TransportError::Unreachable);
+            };
+            let answer = store.handle_rpc(kind, &body).await;
+            tokio::time::sleep(delay).await;
+            network.cross(&to, &from).await;
+            Ok(answer)
+        };
+        Box::pin(async move {
+            tokio::time::timeout(timeout, call)
+                .await
+                .unwrap_or(Err(TransportError::TimedOut))
+        })
+    }
+}

@@ -1,0 +1,60 @@
+//! A node's replica of its region: the acceptor of the lease protocol and the records, replicated by Raft.
+//!
+//! [`DataDir`] is a node's data directory, and [`Replica`] is its running replica. The engine
+//! (openraft, with its log and snapshots in redb) is private to this module, so that it can be
+//! replaced.
+//!
+//! - `handle`, `admission`, `voters`, `status`: the replica, and its place in the Raft group.
+//! - `requests`: the way of a request into the log.
+//! - `raft`: the log, the applied state, and calls between replicas.
+//! - `disk`: the files `quorate.redb` and `records.redb`.
+//!
+//! A replica keeps these rules of the [lease protocol](crate::docs::lease_protocol):
+//!
+//! * L1: an answer is the result of *applying* a committed entry. An entry has at most
+//!   [`OPS_MAX`](crate::lease::OPS_MAX) operations.
+//! * L2, L4: apply times come from this replica's own [`ReplicaClock`]. After a restart or a
+//!   snapshot, all grants count as applied now.
+//! * L22: a replica id is never reused. A replica refuses calls for another group or another
+//!   replica.
+//! * L25: a vote and an entry are on disk before they count, and the state is on disk before its
+//!   log is purged. After a failed write the replica stops, and does not vote until it is started
+//!   again.
+//!
+//! [`formation`](crate::formation) decides which nodes form a Raft group. A replica opens no
+//! connection; a [`RaftTransport`] carries its bytes.
+
+mod admission;
+mod disk;
+mod doubts;
+mod error;
+mod formats;
+mod handle;
+mod heartbeats;
+mod memory_network;
+mod raft;
+mod region_state;
+mod requests;
+mod settings;
+mod status;
+mod transport;
+mod voters;
+
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::disk::private_file;
+pub use self::disk::{DataDir, DataDirOwner};
+pub(crate) use self::doubts::KnownDoubts;
+pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
+pub use self::memory_network::MemoryNetwork;
+pub(crate) use self::raft::Freed;
+pub use self::settings::{RaftTiming, RaftTimingError, SNAPSHOT_EVERY};
+pub use self::status::{ReplicaStatus, Role};
+pub use self::transport::{RPC_BYTES_MAX, RaftTransport, RpcFuture, RpcKind, TransportError};
+pub use crate::id::{RaftId, RaftNode};
+pub use admission::Admission;
+pub use disk::DiskRoom;
+pub use handle::{Replica, ReplicaClock};
+pub use requests::{ENTRY_BYTES_MAX, PROPOSALS_MAX};
+pub(crate) use transport::transfer_time;

@@ -1,0 +1,362 @@
+//! The calling end between replicas: openraft's network on top of a [`RaftTransport`].
+//!
+//! Every call has the group and the replica id of its target. So a replica of a second group, or a
+//! node with an emptied disk at an old address, refuses the call.
+//!
+//! Pre-votes are implemented here, so that a replica which cannot be reached counts as an error.
+//! openraft's default would count it as a granted pre-vote.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openraft::errors::{
+    NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable,
+};
+use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse,
+};
+use openraft::type_config::alias::SnapshotOf;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use tokio::sync::watch;
+
+use crate::format::{self, FormatVersion};
+use crate::id::{GroupId, RaftId, RaftNode};
+
+use super::super::doubts::Doubts;
+use super::super::formats::Formats;
+use super::super::transport::{RaftTransport, RpcKind, TransportError, transfer_time};
+use super::followers::Followers;
+use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::learners::{Delivery, LearnerPace};
+use super::rpc_server::{Relayed, RpcAnswer, RpcRefusal, RpcRequest};
+use super::state::{SnapshotRows, SnapshotState, StateMachine};
+use super::{Types, Vote};
+
+/// The size at which a page of a snapshot's rows is full.
+const SNAPSHOT_PAGE_BYTES: usize = 1 << 20;
+/// How often a page is sent again, before a transfer that has begun is given up.
+const PAGE_RETRIES_MAX: usize = 5;
+/// The pause before a page is sent again.
+const PAGE_RETRY_PAUSE: Duration = Duration::from_millis(400);
+/// The most bytes of a snapshot's acceptor in one call.
+const SNAPSHOT_CHUNK_BYTES: usize = 256 * 1024;
+/// The shortest time limit for a message with log entries. A message that has timed out is sent
+/// again, so a short limit would only add to the work of a slow replica.
+const ENTRIES_TIMEOUT_MIN: Duration = Duration::from_secs(1);
+/// The longest time limit for a message, before the time for its bytes.
+const ENTRIES_TIMEOUT_MAX: Duration = Duration::from_secs(8);
+
+/// Creates a client for each replica of the group.
+#[derive(Clone)]
+pub(in super::super) struct RpcNetwork {
+    pub(in super::super) group: GroupId,
+    pub(in super::super) id: RaftId,
+    pub(in super::super) transport: Arc<dyn RaftTransport>,
+    pub(in super::super) formats: Arc<Formats>,
+    pub(in super::super) doubts: Arc<Doubts>,
+    pub(in super::super) followers: Arc<Followers>,
+    pub(in super::super) pace: Arc<LearnerPace>,
+    pub(in super::super) state: StateMachine,
+    /// The last entry whose purge can wait no longer; see [`compaction`](super::compaction).
+    pub(in super::super) overdue: watch::Receiver<Option<u64>>,
+}
+
+impl RpcNetwork {
+    pub(in super::super) fn client(&self, target: RaftId, node: &RaftNode) -> RpcClient {
+        RpcClient {
+            network: self.clone(),
+            target,
+            node: node.clone(),
+            late: 0,
+            delivered: None,
+        }
+    }
+}
+
+impl RaftNetworkFactory<Types> for RpcNetwork {
+    type Network = RpcClient;
+
+    async fn new_client(&mut self, target: RaftId, node: &RaftNode) -> RpcClient {
+        self.formats.forget(target);
+        self.client(target, node)
+    }
+}
+
+/// Calls one replica.
+pub(in super::super) struct RpcClient {
+    network: RpcNetwork,
+    target: RaftId,
+    node: RaftNode,
+    /// The number of messages with log entries that were late, since the last one that was not.
+    late: u32,
+    /// The last entries or heartbeat, unless the replica has not accepted them.
+    delivered: Option<Delivery>,
+}
+
+impl RpcClient {
+    /// Calls the replica with a request that is the same in all format versions.
+    async fn call<Q: Serialize, A: DeserializeOwned>(
+        &self,
+        kind: RpcKind,
+        request: &Q,
+        timeout: Duration,
+    ) -> Result<A, RPCError<Types>> {
+        let version = self.network.formats.written();
+        self.call_in(version, kind, request, timeout).await
+    }
+
+    /// Calls the replica. The call gets the time that the bytes of the request need on a slow link,
+    /// besides `timeout`.
+    async fn call_in<Q: Serialize, A: DeserializeOwned>(
+        &self,
+        version: FormatVersion,
+        kind: RpcKind,
+        request: &Q,
+        timeout: Duration,
+    ) -> Result<A, RPCError<Types>> {
+        let RpcNetwork {
+            group,
+            id,
+            transport,
+            formats,
+            doubts,
+            ..
+        } = &self.network;
+        let request = RpcRequest {
+            group: *group,
+            from: *id,
+            to: self.target,
+            body: request,
+        };
+        let body = format::encode(version, &request).map_err(|error| NetworkError::new(&error))?;
+        let timeout = timeout + transfer_time(body.len());
+        let answer = transport.rpc(self.target, &self.node, kind, body, timeout);
+        let answer = match tokio::time::timeout(timeout, answer)
+            .await
+            .unwrap_or(Err(TransportError::TimedOut))
+        {
+            Ok(answer) => answer,
+            Err(TransportError::TimedOut) => return Err(self.timed_out(kind, timeout).into()),
+            Err(error @ TransportError::Unreachable) => return Err(Unreachable::new(&error).into()),
+            Err(error @ TransportError::Broken) => return Err(NetworkError::new(&error).into()),
+        };
+        let (_, answer) = format::decode(&answer).map_err(|error| Unreachable::new(&error))?;
+        let RpcAnswer {
+            newest,
+            doubted,
+            result,
+        } = answer;
+        formats.note(self.target, FormatVersion::common(newest));
+        if let Some(start) = doubted.filter(|_| kind != RpcKind::PreVote) {
+            doubts.hear(start);
+        }
+        // The same call would be refused again, so openraft should back off: report the replica as
+        // unreachable.
+        result.map_err(|refusal: RpcRefusal| Unreachable::new(&refusal).into())
+    }
+
+    /// Passes a request on to the leader.
+    pub(in super::super) async fn relay<A: DeserializeOwned>(
+        &self,
+        version: FormatVersion,
+        request: &Relayed,
+        timeout: Duration,
+    ) -> Option<A> {
+        let kind = RpcKind::Lease;
+        let answer = match request {
+            Relayed::Lease(bare) if version < FormatVersion::RECORDS => {
+                self.call_in(version, kind, bare, timeout).await
+            }
+            _ => self.call_in(version, kind, request, timeout).await,
+        };
+        answer.ok().flatten()
+    }
+
+    async fn append_in_time(
+        &mut self,
+        request: &AppendEntriesRequest<Types>,
+        option: &RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        if request.entries.is_empty() {
+            // The next heartbeat does not wait for this one.
+            let timeout = option.soft_ttl();
+            return self.append(request, timeout).await;
+        }
+        // Doubled for each message that was late, so that the limit comes to fit the replica.
+        let timeout = ENTRIES_TIMEOUT_MIN * 2u32.saturating_pow(self.late);
+        let timeout = option.soft_ttl().max(timeout).min(ENTRIES_TIMEOUT_MAX);
+        let first = request.entries.first().map(|entry| entry.log_id.index);
+        let mut overdue = self.network.overdue.clone();
+        let is_overdue = async { overdue.wait_for(|last| *last >= first).await.is_ok() };
+        let answer = tokio::select! {
+            biased;
+            true = is_overdue => Err(self.timed_out(RpcKind::Append, timeout).into()),
+            answer = self.append(request, timeout) => answer,
+        };
+        self.late = match &answer {
+            Err(RPCError::Timeout(_)) => self.late.saturating_add(1),
+            _ => 0,
+        };
+        answer
+    }
+
+    async fn append(
+        &self,
+        request: &AppendEntriesRequest<Types>,
+        timeout: Duration,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        let (version, kind) = (self.network.formats.written(), RpcKind::Append);
+        if version < FormatVersion::RECORDS {
+            return self.call_in(version, kind, request, timeout).await;
+        }
+        let (answer, load) = self.call_in(version, kind, request, timeout).await?;
+        let followers = &self.network.followers;
+        followers.note_load(self.target, load);
+        if let (AppendEntriesResponse::Success, Some(last)) = (&answer, request.entries.last()) {
+            followers.note_progress(self.target, last.log_id.index);
+        }
+        Ok(answer)
+    }
+
+    fn timed_out(&self, kind: RpcKind, timeout: Duration) -> Timeout<Types> {
+        let action = match kind {
+            RpcKind::Append | RpcKind::Lease => RPCTypes::AppendEntries,
+            RpcKind::Vote | RpcKind::PreVote => RPCTypes::Vote,
+            RpcKind::Snapshot => RPCTypes::InstallSnapshot,
+            RpcKind::TransferLeader => RPCTypes::TransferLeader,
+        };
+        Timeout {
+            action,
+            id: self.network.id,
+            target: self.target,
+            timeout,
+        }
+    }
+
+    async fn send_snapshot(
+        &self,
+        vote: Vote,
+        snapshot: SnapshotOf<Types, SnapshotState>,
+        option: &RPCOption,
+    ) -> Result<SnapshotResponse<Types>, RPCError<Types>> {
+        let SnapshotState { acceptor, rows } = snapshot.snapshot;
+        let mut part = SnapshotPart::from(SnapshotChunk {
+            vote,
+            meta: snapshot.meta,
+            offset: 0,
+            bytes: Vec::new(),
+            last: false,
+        });
+        while let Some(SnapshotRows::Own(rows)) = &rows {
+            part.rows_before += part.rows.len() as u64;
+            let (rows, after) = (rows.clone(), part.rows.pop().map(|(key, _)| key));
+            let page = move || rows.page(after.as_deref(), SNAPSHOT_PAGE_BYTES);
+            let page = self.network.state.read_rows(page).await;
+            part.rows = page.map_err(|error| Unreachable::new(&error))?;
+            if part.rows.is_empty() {
+                break;
+            }
+            if let Some(answer) = self.send_page(&part, option.soft_ttl()).await? {
+                return Ok(answer);
+            }
+        }
+        for bytes in acceptor.chunks(SNAPSHOT_CHUNK_BYTES) {
+            let end = part.chunk.offset + bytes.len() as u64;
+            (part.chunk.bytes, part.chunk.last) = (bytes.to_vec(), end == acceptor.len() as u64);
+            if let Some(answer) = self.send_part(&part, option.soft_ttl()).await? {
+                return Ok(answer);
+            }
+            part.chunk.offset = end;
+        }
+        Err(NetworkError::new(&RpcRefusal::Malformed).into())
+    }
+
+    /// Sends a part with rows. One lost message does not undo a transfer of minutes.
+    async fn send_page(&self, part: &SnapshotPart, timeout: Duration) -> PartResult {
+        let mut sent = self.send_part(part, timeout).await;
+        for _ in 0..PAGE_RETRIES_MAX {
+            if sent.is_ok() || part.rows_before == 0 {
+                break;
+            }
+            tokio::time::sleep(PAGE_RETRY_PAUSE).await;
+            sent = self.send_part(part, timeout).await;
+        }
+        sent
+    }
+
+    async fn send_part(&self, part: &SnapshotPart, timeout: Duration) -> PartResult {
+        let (version, kind) = (self.network.formats.written(), RpcKind::Snapshot);
+        if version < FormatVersion::RECORDS {
+            return self.call_in(version, kind, &part.chunk, timeout).await;
+        }
+        let answer = self.call_in(version, kind, part, timeout).await?;
+        let last = part.chunk.meta.last_log_id.map_or(0, |last| last.index);
+        self.network.followers.note_progress(self.target, last);
+        Ok(answer)
+    }
+}
+
+/// The answer to a part of a snapshot; `None` asks for the next part.
+type PartResult = Result<Option<SnapshotResponse<Types>>, RPCError<Types>>;
+
+impl RaftNetworkV2<Types> for RpcClient {
+    type SnapshotData = SnapshotState;
+
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        option: RPCOption,
+    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+        if let Some(last) = self.delivered {
+            self.network.pace.wait(self.target, last, &request).await;
+        }
+        self.delivered = None;
+        let delivery = Delivery::of(&request);
+        let answer = self.append_in_time(&request, &option).await;
+        self.delivered = matches!(answer, Ok(AppendEntriesResponse::Success)).then_some(delivery);
+        answer
+    }
+
+    async fn vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.call(RpcKind::Vote, &request, option.soft_ttl()).await
+    }
+
+    async fn pre_vote(
+        &mut self,
+        request: VoteRequest<Types>,
+        option: RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        self.call(RpcKind::PreVote, &request, option.soft_ttl())
+            .await
+    }
+
+    async fn full_snapshot(
+        &mut self,
+        vote: Vote,
+        snapshot: SnapshotOf<Types, SnapshotState>,
+        cancel: impl Future<Output = ReplicationClosed> + Send + 'static,
+        option: RPCOption,
+    ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
+        tokio::select! {
+            closed = cancel => Err(closed.into()),
+            sent = self.send_snapshot(vote, snapshot, &option) => Ok(sent?),
+        }
+    }
+
+    async fn transfer_leader(
+        &mut self,
+        request: TransferLeaderRequest<Types>,
+        option: RPCOption,
+    ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
+        self.call(RpcKind::TransferLeader, &request, option.soft_ttl())
+            .await
+    }
+}

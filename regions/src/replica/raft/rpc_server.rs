@@ -1,0 +1,408 @@
+//! The answering end between replicas. Its input comes from another node, so it checks everything
+//! before the engine sees it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::time::{Duration, Instant};
+
+use openraft::async_runtime::WatchReceiver as _;
+use openraft::errors::RaftError;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::task::spawn_blocking;
+
+use crate::format::{self, DecodeError, FormatVersion};
+use crate::id::{GroupId, RaftId, StartId};
+use crate::lease::Request;
+use crate::records::RecordRequest;
+use crate::replica::disk::RecordsFile;
+
+use super::super::doubts::Doubts;
+use super::super::formats::Formats;
+use super::super::transport::{RPC_BYTES_MAX, RpcKind};
+use super::followers::{DiskLoad, Followers};
+use super::incoming::{IncomingSnapshot, SnapshotChunk, SnapshotPart};
+use super::log::Log;
+use super::rpc_client::RpcNetwork;
+use super::state::StateMachine;
+use super::{LogId, Raft, Types, Vote};
+
+/// The size of committed entries that wait to be applied, at which a replica says it is behind.
+const UNAPPLIED_BYTES_BEHIND: u64 = 8 << 20;
+/// The size at which it takes no more entries. As the next leader, it must first apply them all.
+const UNAPPLIED_BYTES_MAX: u64 = 32 << 20;
+/// The limit for terms and indexes. No correct replica reaches it, and the engine can still count
+/// on from below it.
+const NUMBER_MAX: u64 = 1 << 60;
+/// The most foreign groups that are remembered, so that each is reported only once.
+const OTHER_GROUPS_MAX: usize = 16;
+
+/// A call with its group, its sender and its target.
+#[derive(Serialize, Deserialize)]
+pub(super) struct RpcRequest<T> {
+    pub(super) group: GroupId,
+    pub(super) from: RaftId,
+    pub(super) to: RaftId,
+    pub(super) body: T,
+}
+
+/// An answer, with the newest format version that the answering replica knows.
+#[derive(Serialize, Deserialize)]
+pub(super) struct RpcAnswer<T> {
+    pub(super) newest: u16,
+    /// The start of the answering replica, if it may have lost entries.
+    pub(super) doubted: Option<StartId>,
+    pub(super) result: Result<T, RpcRefusal>,
+}
+
+/// A request that a follower passes on to the leader. Format 1 has only the bare lease request.
+#[derive(Serialize, Deserialize)]
+pub(in super::super) enum Relayed {
+    Lease(Request),
+    Records(RecordRequest),
+}
+
+/// Reasons why a call was refused.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in super::super) enum RpcRefusal {
+    /// The call is for another group. This is the group of the replica.
+    WrongGroup(GroupId),
+    /// The call is for another replica. This is the id of the replica.
+    OtherReplica(RaftId),
+    /// The call cannot be decoded, or its contents are not valid.
+    Malformed,
+    /// A part of a snapshot is missing. The sender must start again.
+    OutOfOrder,
+    /// This replica has stopped, or its disk cannot take the call now.
+    Stopped,
+    /// The call has a format version with this number, which this replica does not know.
+    OtherVersion(u16),
+}
+
+impl fmt::Display for RpcRefusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::WrongGroup(group) => write!(f, "the replica belongs to the group {group}"),
+            Self::OtherReplica(id) => write!(f, "the replica at this address has the id {id}"),
+            Self::Malformed => f.write_str("the call is not valid"),
+            Self::OutOfOrder => f.write_str("a part of the snapshot is missing"),
+            Self::Stopped => f.write_str("the replica has stopped"),
+            Self::OtherVersion(number) => {
+                write!(
+                    f,
+                    "the replica does not know format version {number}; update it"
+                )
+            }
+        }
+    }
+}
+
+impl std::error::Error for RpcRefusal {}
+
+impl<E> From<RaftError<Types, E>> for RpcRefusal {
+    fn from(_: RaftError<Types, E>) -> Self {
+        Self::Stopped
+    }
+}
+
+/// Answers calls from the other replicas.
+pub(in super::super) struct RpcServer {
+    group: GroupId,
+    id: RaftId,
+    raft: Raft,
+    incoming: Arc<tokio::sync::Mutex<IncomingSnapshot>>,
+    records: Arc<RecordsFile>,
+    followers: Arc<Followers>,
+    other_groups: Mutex<BTreeSet<GroupId>>,
+    formats: Arc<Formats>,
+    reported_version: Once,
+    /// When the leader was last heard.
+    heard_at: watch::Sender<Option<Instant>>,
+    log: Log,
+    state: StateMachine,
+    doubts: Arc<Doubts>,
+}
+
+impl RpcServer {
+    pub(in super::super) fn new(
+        network: &RpcNetwork,
+        raft: Raft,
+        log: Log,
+        records: Arc<RecordsFile>,
+    ) -> Self {
+        Self {
+            group: network.group,
+            id: network.id,
+            raft,
+            incoming: Arc::new(IncomingSnapshot::new(Arc::clone(&records)).into()),
+            records,
+            followers: Arc::clone(&network.followers),
+            other_groups: Mutex::default(),
+            formats: Arc::clone(&network.formats),
+            reported_version: Once::new(),
+            heard_at: watch::Sender::default(),
+            log,
+            state: network.state.clone(),
+            doubts: Arc::clone(&network.doubts),
+        }
+    }
+
+    /// Returns the load of the region's disks, as its leader knows it.
+    pub(in super::super) fn region_load(&self) -> DiskLoad {
+        let members = Arc::clone(
+            &self
+                .raft
+                .server_metrics()
+                .borrow_watched()
+                .membership_config,
+        );
+        let others: Vec<_> = members.voter_ids().filter(|id| *id != self.id).collect();
+        self.followers.region_load(self.load(), &others)
+    }
+
+    fn load(&self) -> DiskLoad {
+        DiskLoad {
+            fullness: self.records.room().fullness(),
+            is_behind: self.state.is_behind() || self.unapplied_bytes() > UNAPPLIED_BYTES_BEHIND,
+        }
+    }
+
+    fn unapplied_bytes(&self) -> u64 {
+        self.log.unapplied_bytes(self.state.last_applied())
+    }
+
+    /// Answers a call. Invalid bytes cause no panic; the answer is then a refusal.
+    pub(in super::super) async fn handle(&self, kind: RpcKind, bytes: &[u8]) -> Vec<u8> {
+        // The caller can read the version of its call. A caller that wrote a newer version than
+        // this replica knows can read all older ones.
+        let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
+        match kind {
+            RpcKind::Append if version >= FormatVersion::RECORDS => {
+                let answer = self.append(bytes).await;
+                self.encode(version, answer.map(|answer| (answer, self.load())))
+            }
+            RpcKind::Append => self.encode(version, self.append(bytes).await),
+            RpcKind::Vote => self.encode(
+                version,
+                match self.vote_request(bytes) {
+                    Ok(request) => self.raft.vote(request).await.map_err(RpcRefusal::from),
+                    Err(refusal) => Err(refusal),
+                },
+            ),
+            RpcKind::PreVote => self.encode(
+                version,
+                match self.vote_request(bytes) {
+                    Ok(request) => self.raft.pre_vote(request).await.map_err(RpcRefusal::from),
+                    Err(refusal) => Err(refusal),
+                },
+            ),
+            RpcKind::Snapshot => self.encode(version, self.snapshot_part(version, bytes).await),
+            RpcKind::TransferLeader => self.encode(
+                version,
+                match self.open(bytes) {
+                    Ok(request) => self
+                        .raft
+                        .handle_transfer_leader(request)
+                        .await
+                        .map_err(|_| RpcRefusal::Stopped),
+                    Err(refusal) => Err(refusal),
+                },
+            ),
+            RpcKind::Lease => self.encode::<()>(version, Err(RpcRefusal::Malformed)),
+        }
+    }
+
+    /// Decodes a request that another replica has passed on. Returns the version for its answer.
+    pub(in super::super) fn open_relayed(
+        &self,
+        bytes: &[u8],
+    ) -> (FormatVersion, Result<Relayed, RpcRefusal>) {
+        let version = format::version(bytes).unwrap_or_else(|_| FormatVersion::newest());
+        if version < FormatVersion::RECORDS {
+            return (version, self.open(bytes).map(Relayed::Lease));
+        }
+        (version, self.open(bytes))
+    }
+
+    /// Encodes the answer to a call.
+    pub(in super::super) fn encode<T: Serialize>(
+        &self,
+        version: FormatVersion,
+        result: Result<T, RpcRefusal>,
+    ) -> Vec<u8> {
+        let answer = RpcAnswer {
+            newest: FormatVersion::newest().number(),
+            doubted: self.doubts.own(),
+            result,
+        };
+        // The caller cannot decode an empty answer, and so repeats the call.
+        format::encode(version, &answer).unwrap_or_default()
+    }
+
+    fn open<T: DeserializeOwned>(&self, bytes: &[u8]) -> Result<T, RpcRefusal> {
+        if bytes.len() > RPC_BYTES_MAX {
+            return Err(RpcRefusal::Malformed);
+        }
+        let (version, request) =
+            format::decode::<RpcRequest<T>>(bytes).map_err(|error| self.refusal(error))?;
+        let RpcRequest {
+            group,
+            from,
+            to,
+            body,
+        } = request;
+        if group != self.group {
+            self.report(group, from);
+            return Err(RpcRefusal::WrongGroup(self.group));
+        }
+        if to != self.id {
+            return Err(RpcRefusal::OtherReplica(self.id));
+        }
+        // The engine would log an error for each call, many times a second.
+        if self.raft.metrics().borrow_watched().running_state.is_err() {
+            return Err(RpcRefusal::Stopped);
+        }
+        self.formats.follow(version);
+        Ok(body)
+    }
+
+    fn refusal(&self, error: DecodeError) -> RpcRefusal {
+        match error {
+            DecodeError::Malformed => RpcRefusal::Malformed,
+            DecodeError::OtherVersion(number) => {
+                self.reported_version.call_once(|| {
+                    tracing::error!("this node cannot follow its region, because {error}; install the release that the other nodes have");
+                });
+                RpcRefusal::OtherVersion(number)
+            }
+        }
+    }
+
+    /// Logs an error, once for each foreign group. A region with two groups is a mistake in the
+    /// deployment.
+    fn report(&self, group: GroupId, from: RaftId) {
+        let mut other_groups = self
+            .other_groups
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if other_groups.len() < OTHER_GROUPS_MAX && other_groups.insert(group) {
+            tracing::error!(ours = %self.group, theirs = %group, %from, "a replica of another Raft group calls this one; the region has formed twice, or an address is wrong");
+        }
+    }
+
+    fn vote_request(&self, bytes: &[u8]) -> Result<VoteRequest<Types>, RpcRefusal> {
+        let request: VoteRequest<Types> = self.open(bytes)?;
+        if is_plausible(&request.vote) {
+            Ok(request)
+        } else {
+            Err(RpcRefusal::Malformed)
+        }
+    }
+
+    async fn append(&self, bytes: &[u8]) -> Result<AppendEntriesResponse<Types>, RpcRefusal> {
+        let request: AppendEntriesRequest<Types> = self.open(bytes)?;
+        let first = request.entries.first().map(|entry| entry.log_id.index);
+        let follows = match (&request.prev_log_id, first) {
+            (_, None) => true,
+            (None, Some(first)) => first == 0,
+            (Some(previous), Some(first)) => previous.index.checked_add(1) == Some(first),
+        };
+        let far = request
+            .entries
+            .iter()
+            .any(|entry| entry.log_id.index >= NUMBER_MAX);
+        let indexes = request.entries.iter().map(|entry| entry.log_id.index);
+        if !follows
+            || far
+            || !is_plausible(&request.vote)
+            || !indexes.eq(first
+                .into_iter()
+                .flat_map(|first| first..)
+                .take(request.entries.len()))
+        {
+            return Err(RpcRefusal::Malformed);
+        }
+        if self.contradicts(&request) {
+            self.doubts.contradict();
+            return Err(RpcRefusal::Stopped);
+        }
+        if first.is_some() && self.unapplied_bytes() > UNAPPLIED_BYTES_MAX {
+            return Err(RpcRefusal::Stopped);
+        }
+        if let Ok(mut incoming) = self.incoming.try_lock()
+            && let Some(file) = incoming.take_abandoned(&request.vote)
+        {
+            spawn_blocking(move || drop(file));
+        }
+        let answer = self.raft.append_entries(request).await?;
+        self.heard_at.send_replace(Some(Instant::now()));
+        Ok(answer)
+    }
+
+    /// Returns whether a leader was heard within this time.
+    pub(in super::super) fn has_heard_within(&self, time: Duration) -> bool {
+        self.heard_at
+            .borrow()
+            .is_some_and(|at| at.elapsed() <= time)
+    }
+
+    /// Returns a receiver that is notified when a leader is heard.
+    pub(in super::super) fn watch_heard(&self) -> watch::Receiver<Option<Instant>> {
+        self.heard_at.subscribe()
+    }
+
+    /// Returns whether the log of the present leader lacks an entry that this replica has applied.
+    /// So the group has lost committed entries.
+    fn contradicts(&self, request: &AppendEntriesRequest<Types>) -> bool {
+        let theirs = request.entries.iter().map(|entry| &entry.log_id);
+        let Some(applied) = self.state.last_applied() else {
+            return false;
+        };
+        let is_other = |theirs: &LogId| {
+            // An entry that was purged here is another one if its leader is newer than the last.
+            let ours = self.log.id_at(theirs.index);
+            theirs.index <= applied.index && ours.map_or(*theirs > applied, |ours| ours != *theirs)
+        };
+        self.log.vote() <= Some(request.vote)
+            && request.prev_log_id.iter().chain(theirs).any(is_other)
+    }
+
+    async fn snapshot_part(
+        &self,
+        version: FormatVersion,
+        bytes: &[u8],
+    ) -> Result<Option<SnapshotResponse<Types>>, RpcRefusal> {
+        let part: SnapshotPart = if version < FormatVersion::RECORDS {
+            self.open::<SnapshotChunk>(bytes)?.into()
+        } else {
+            self.open(bytes)?
+        };
+        let (vote, last) = (part.chunk.vote, part.chunk.meta.last_log_id);
+        // A former leader must not end the transfer of the present one.
+        if let Some(newer) = self.log.vote().filter(|own| *own > vote) {
+            return Ok(Some(SnapshotResponse::new(newer)));
+        }
+        if !is_plausible(&vote) || last.is_some_and(|last| last.leader_id > vote.leader_id) {
+            return Err(RpcRefusal::Malformed);
+        }
+        let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
+        let added = spawn_blocking(move || incoming.add(part)).await;
+        let Some(snapshot) = added.map_err(|_| RpcRefusal::Stopped)?? else {
+            return Ok(None);
+        };
+        Ok(Some(
+            self.raft
+                .install_full_snapshot(vote, snapshot)
+                .await
+                .map_err(|_| RpcRefusal::Stopped)?,
+        ))
+    }
+}
+
+/// Returns whether the term of this vote is low enough for the engine to count on from it.
+fn is_plausible(vote: &Vote) -> bool {
+    vote.leader_id.term < NUMBER_MAX
+}

@@ -1,0 +1,248 @@
+//! Writes the applied state to disk, while further entries are applied.
+//!
+//! A checkpoint is also the engine's snapshot. It is taken when the engine asks, and when the
+//! changed rows take too much memory. A region without records keeps it in `quorate.redb`, where a
+//! release with format 1 finds it.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use openraft::RaftSnapshotBuilder;
+use openraft::storage::Snapshot;
+use openraft::type_config::alias::SnapshotOf;
+use tokio::sync::OwnedMutexGuard;
+use tokio::task::spawn_blocking;
+
+use crate::replica::disk::{
+    Checkpoint, DiskKey, NewRecordsFile, ReplacedFile, RowView, StoredRows, Write,
+};
+use crate::replica::region_state::RegionState;
+
+use super::super::{SnapshotMeta, Types};
+use super::StateMachine;
+
+/// The weight of changed rows at which a checkpoint begins.
+const CHECKPOINT_WEIGHT: usize = 20 << 20;
+/// The same on a disk that is nearly full. A checkpoint needs room for each page that it changes.
+const CHECKPOINT_WEIGHT_TIGHT: usize = 2 << 20;
+/// The weight at which no entry is applied until a checkpoint has ended. That would delay leases,
+/// so the leader holds record requests back long before.
+const CHANGES_WEIGHT_MAX: usize = 4 * CHECKPOINT_WEIGHT;
+/// The pause after each page of a copy, which leaves the disk to the log.
+const COPY_PAUSE: Duration = Duration::from_millis(20);
+
+/// A snapshot as the engine passes it on.
+pub(in crate::replica) struct SnapshotState {
+    /// The encoded acceptor.
+    pub(in super::super) acceptor: Bytes,
+    pub(in super::super) rows: Option<SnapshotRows>,
+}
+
+/// The rows of a snapshot.
+pub(in super::super) enum SnapshotRows {
+    /// Rows of this replica, to be sent.
+    Own(StoredRows),
+    /// Rows of the leader, to be installed.
+    Received(NewRecordsFile),
+}
+
+impl StateMachine {
+    /// Returns whether rows change faster than checkpoints write them.
+    pub(in crate::replica) fn is_behind(&self) -> bool {
+        let limit = 2 * self.checkpoint_weight();
+        self.applied().rows.weight() >= limit && self.saving.try_lock().is_err()
+    }
+
+    /// Begins a checkpoint if one is due. Waits for it only if the changes are at their bound.
+    pub(super) async fn bound_changes(&self) {
+        let weight = || self.applied().rows.weight();
+        while weight() >= self.checkpoint_weight() && self.failure.get().is_none() {
+            self.begin_checkpoint();
+            if weight() < CHANGES_WEIGHT_MAX {
+                return;
+            }
+            drop(self.saving.lock().await);
+        }
+    }
+
+    /// Begins a checkpoint if room is low. Deletes make room only when they are in the file.
+    pub(super) fn reclaim_room(&self) {
+        let has_changes = self.applied().rows.weight() > 0;
+        if has_changes && self.writer.records().room().is_low() {
+            self.begin_checkpoint();
+        }
+    }
+
+    /// Begins a checkpoint, unless one is under way.
+    fn begin_checkpoint(&self) {
+        if let Ok(saving) = Arc::clone(&self.saving).try_lock_owned() {
+            let state = self.clone();
+            tokio::spawn(async move { state.checkpoint(saving).await });
+        }
+    }
+
+    fn checkpoint_weight(&self) -> usize {
+        if self.writer.records().room().is_tight() {
+            CHECKPOINT_WEIGHT_TIGHT
+        } else {
+            CHECKPOINT_WEIGHT
+        }
+    }
+
+    async fn checkpoint(&self, _saving: OwnedMutexGuard<()>) {
+        if let Err(error) = self.write_checkpoint().await {
+            self.fail(format!("a checkpoint cannot be written: {error}"));
+        }
+    }
+
+    async fn write_checkpoint(&self) -> io::Result<()> {
+        self.check()?;
+        let (meta, acceptor, view) = {
+            let mut applied = self.applied();
+            let meta = SnapshotMeta {
+                last_log_id: applied.last,
+                last_membership: applied.membership.clone(),
+            };
+            let acceptor = applied.region_state.acceptor.clone();
+            (meta, acceptor, applied.rows.freeze())
+        };
+        let (version, file) = (
+            self.writer.formats().written(),
+            Arc::clone(self.writer.records()),
+        );
+        let written = self.checkpoint_thread.run(move || {
+            let acceptor = RegionState::snapshot(version, &acceptor)?;
+            let rows = (!view.is_unused()).then(|| file.write(&view, &meta, &acceptor));
+            let (acceptor, rows) = (acceptor.into(), rows.transpose()?);
+            io::Result::Ok((
+                Checkpoint {
+                    meta,
+                    acceptor,
+                    rows,
+                },
+                view,
+            ))
+        });
+        let (checkpoint, view) = written.await??;
+        self.update_log_file(&checkpoint).await?;
+        {
+            let mut applied = self.applied();
+            applied.rows.rebase(checkpoint.rows.clone());
+            applied.checkpoint = Some(checkpoint);
+        }
+        // Frees the written changes outside of the lock, and off the thread that renews leases.
+        Ok(self.checkpoint_thread.run(move || drop(view)).await?)
+    }
+
+    /// Replaces the whole state with the leader's.
+    pub(super) async fn install(&self, meta: SnapshotMeta, state: SnapshotState) -> io::Result<()> {
+        let SnapshotState { acceptor, rows } = state;
+        let region_state = RegionState::restore(&acceptor, (self.clock)())?;
+        let _saving = self.saving.lock().await;
+        self.check()?;
+        let (file, has_file) = (Arc::clone(self.writer.records()), self.has_stored_rows());
+        let written = spawn_blocking(move || {
+            let new = match rows {
+                Some(SnapshotRows::Received(new)) => Some(new),
+                Some(SnapshotRows::Own(_)) => return Err(io::ErrorKind::InvalidInput.into()),
+                None => has_file.then(|| file.create()).transpose()?,
+            };
+            let rows = new
+                .map(|new| file.replace(new, &meta, &acceptor))
+                .transpose()?;
+            io::Result::Ok(Checkpoint {
+                meta,
+                acceptor,
+                rows,
+            })
+        });
+        let checkpoint = written.await??;
+        self.update_log_file(&checkpoint).await?;
+        let mut applied = self.applied();
+        applied.region_state = region_state;
+        applied.rows = RowView::new(checkpoint.rows.clone());
+        applied.last = checkpoint.meta.last_log_id;
+        applied.membership = checkpoint.meta.last_membership.clone();
+        applied.checkpoint = Some(checkpoint);
+        Ok(())
+    }
+
+    /// Replaces `records.redb` by a copy that has only the rows of its last checkpoint.
+    pub(in super::super) async fn rewrite_rows(&self) -> io::Result<()> {
+        while self.has_stored_rows() {
+            let file = Arc::clone(self.writer.records());
+            let is_complete = self.checkpoint_thread.run(move || file.copy_page());
+            if is_complete.await??
+                && let Some(replaced) = self.finish_copy().await?
+            {
+                replaced.unused().await;
+                return Ok(spawn_blocking(move || drop(replaced)).await?);
+            }
+            tokio::time::sleep(COPY_PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Changes to the copy. Returns `None` if a snapshot or a failure has removed it meanwhile.
+    async fn finish_copy(&self) -> io::Result<Option<ReplacedFile>> {
+        let _saving = self.saving.lock().await;
+        self.check()?;
+        let Some(mut last) = self.applied().checkpoint.clone() else {
+            return Ok(None);
+        };
+        let (file, same) = (Arc::clone(self.writer.records()), last.clone());
+        let finished = self.checkpoint_thread.run(move || file.finish_copy(&same));
+        let finished = finished.await.unwrap_or_else(|error| Err(error.into()));
+        let failed = |error: &_| self.fail(format!("records.redb cannot be replaced: {error}"));
+        let Some((rows, replaced)) = finished.inspect_err(failed)? else {
+            return Ok(None);
+        };
+        last.rows = Some(rows);
+        let mut applied = self.applied();
+        applied.rows.rebase(last.rows.clone());
+        applied.checkpoint = Some(last);
+        Ok(Some(replaced))
+    }
+
+    /// Writes a checkpoint without rows to `quorate.redb`. The first one with rows removes it.
+    async fn update_log_file(&self, new: &Checkpoint) -> io::Result<()> {
+        let write = match &new.rows {
+            None => self
+                .writer
+                .put(DiskKey::Snapshot, &(&new.meta, &new.acceptor))?,
+            Some(_) if self.has_stored_rows() => return Ok(()),
+            Some(_) => Write::Remove(DiskKey::Snapshot),
+        };
+        self.writer.write(vec![write]).await
+    }
+
+    fn has_stored_rows(&self) -> bool {
+        self.applied().checkpoint.iter().any(|it| it.rows.is_some())
+    }
+
+    /// Returns the last checkpoint.
+    pub(super) fn snapshot(&self) -> Option<SnapshotOf<Types, SnapshotState>> {
+        let Checkpoint {
+            meta,
+            acceptor,
+            rows,
+        } = self.applied().checkpoint.clone()?;
+        let rows = rows.map(SnapshotRows::Own);
+        let snapshot = SnapshotState { acceptor, rows };
+        Some(Snapshot { meta, snapshot })
+    }
+}
+
+impl RaftSnapshotBuilder<Types> for StateMachine {
+    type SnapshotData = SnapshotState;
+
+    async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<Types, SnapshotState>> {
+        self.checkpoint(Arc::clone(&self.saving).lock_owned().await)
+            .await;
+        self.check()?;
+        self.snapshot()
+            .ok_or_else(|| io::ErrorKind::NotFound.into())
+    }
+}

@@ -1,0 +1,78 @@
+//! Applies and answers record requests. Both may wait for the disk, so they run on other threads.
+
+use std::io;
+use std::sync::Arc;
+
+use tokio::task::JoinHandle;
+
+use crate::records::{RecordAnswer, RecordRegion, RecordRequest};
+use crate::replica::disk::RowChanges;
+
+use super::StateMachine;
+
+impl StateMachine {
+    /// Returns the answers to the entry at `index`, and its changes. Changes nothing yet.
+    pub(super) async fn prepare_records(
+        &self,
+        index: u64,
+        requests: Arc<[RecordRequest]>,
+    ) -> io::Result<(Vec<RecordAnswer>, RowChanges)> {
+        self.bound_changes().await;
+        let state = self.clone();
+        let prepared = self.apply_thread.run(move || {
+            let applied = state.applied();
+            let region = |it| RecordRegion::new(&applied.region_state.acceptor, index, it);
+            let regions: Vec<_> = requests.iter().map(region).collect();
+            let rows = applied.rows.clone();
+            drop(applied);
+            rows.edit(|table| regions.iter().map(|it| it.apply(table)).collect())
+        });
+        self.checked(prepared).await
+    }
+
+    /// Answers a request from the state that is applied now. Keeps `permit` until the read ends.
+    pub(in crate::replica) async fn read_records(
+        &self,
+        request: RecordRequest,
+        permit: impl Send + 'static,
+    ) -> io::Result<RecordAnswer> {
+        let state = self.clone();
+        self.read_rows(move || {
+            let _permit = permit;
+            let applied = state.applied();
+            let index = applied.last.map_or(0, |last| last.index);
+            let region = RecordRegion::new(&applied.region_state.acceptor, index, &request);
+            let rows = applied.rows.clone();
+            drop(applied);
+            region.read(&rows)
+        })
+        .await
+    }
+
+    /// Runs `read` on another thread.
+    pub(in super::super) async fn read_rows<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> io::Result<T> + Send + 'static,
+    ) -> io::Result<T> {
+        self.checked(self.read_threads.run(read)).await
+    }
+
+    /// Awaits a read. A failure of the file stops the replica at its next entry.
+    async fn checked<T>(&self, read: JoinHandle<io::Result<T>>) -> io::Result<T> {
+        let result = match read.await {
+            // redb panics at some kinds of damage.
+            Err(error) if error.is_panic() => Err(error.into()),
+            result => result?,
+        };
+        // A file that was closed or replaced meanwhile has not failed.
+        if let Err(error) = &result
+            && error.kind() != io::ErrorKind::BrokenPipe
+        {
+            self.fail(format!(
+                "records.redb cannot be read: {error}; if it is damaged, move the data directory \
+                 away, and the node joins as a new one"
+            ));
+        }
+        self.check().and(result)
+    }
+}

@@ -1,0 +1,214 @@
+//! The way of a lease request through the region's leader, and requests that a follower passes on.
+
+use std::slice;
+use std::time::Duration;
+
+use crate::format::FormatVersion;
+use crate::lease::{Acceptor, Answer, Decision, Reply, Request, RequestKind, Seq};
+use crate::records::{MARKER_SHAPE, RecordAnswer, RecordRequest};
+use crate::replica::error::ProposeError;
+use crate::replica::handle::Replica;
+use crate::replica::raft::rpc_client::RpcClient;
+use crate::replica::raft::rpc_server::Relayed;
+use crate::replica::status::Role;
+
+/// Time limit for a lease request that another replica has passed on.
+const RELAY_TIMEOUT: Duration = Duration::from_secs(1);
+/// The same for a record request, which may wait for a checkpoint.
+const RELAY_RECORDS_TIMEOUT: Duration = Duration::from_secs(5);
+
+impl Replica {
+    /// Answers `request` as the region's leader. Decides by this replica's clock, and proposes a
+    /// log entry if the answer needs one.
+    ///
+    /// # Errors
+    ///
+    /// [`ProposeError`] says whether the request may still have an effect.
+    ///
+    /// # Cancel safety
+    ///
+    /// If this future is dropped, the operation may have reached the log or not.
+    pub async fn handle_request(
+        &self,
+        request: &Request,
+        timeout: Duration,
+    ) -> Result<Answer, ProposeError> {
+        let mut answers = self
+            .handle_requests(FormatVersion::newest(), slice::from_ref(request), timeout)
+            .await?;
+        answers.pop().unwrap_or(Err(ProposeError::Unknown))
+    }
+
+    /// As [`handle_request`](Self::handle_request), for the requests of one message in `version`.
+    /// They share a log entry. The outer error says that this replica does not lead.
+    pub(crate) async fn handle_requests(
+        &self,
+        version: FormatVersion,
+        requests: &[Request],
+        timeout: Duration,
+    ) -> Result<Vec<Result<Answer, ProposeError>>, ProposeError> {
+        self.check_leads()?;
+        // A node without records could not run such a shard, and would keep it from others (K14).
+        let is_old = version < FormatVersion::RECORDS && version < self.format_version();
+        // A replica of an earlier release would refuse a vote that this one counts.
+        let has_old_replicas = self.format_version() < FormatVersion::CHANGES;
+        let is_barred = |acceptor: &Acceptor, request: &Request| {
+            (is_old && wants_marked_shard(acceptor, request))
+                || (has_old_replicas && proposes_other_regions(acceptor, request))
+        };
+        // Without this check a leader could promise what a lost entry had promised to another.
+        let was_doubted = !self.doubted_starts().is_empty();
+        let mut ops = Vec::new();
+        // `None` stands for the outcome of the next operation.
+        let replies: Vec<_> = self.inner.state.with(|region_state, now| {
+            let decide = |request: &Request| {
+                if was_doubted && request.kind.is_vote() {
+                    return Some(Err(ProposeError::Doubtful));
+                }
+                if is_barred(&region_state.acceptor, request) {
+                    return Some(Err(ProposeError::OldFormat));
+                }
+                match region_state.decide(request, now) {
+                    Decision::Answer(reply) => Some(Ok(reply)),
+                    Decision::Propose(op) => {
+                        ops.push(op);
+                        None
+                    }
+                }
+            };
+            requests.iter().map(decide).collect()
+        });
+        let mut outcomes = match self.propose(ops, timeout).await {
+            Err(error @ ProposeError::NotLeader(_)) => return Err(error),
+            outcomes => outcomes.map(Vec::into_iter),
+        };
+        let is_doubted = !self.doubted_starts().is_empty();
+        let answer = |(request, reply): (&Request, Option<Result<_, _>>)| {
+            let mut reply = reply.unwrap_or_else(|| {
+                let outcome = outcomes.as_mut().map_err(|error| error.clone())?.next();
+                let outcome = outcome.filter(|_| !(is_doubted && request.kind.is_vote()));
+                outcome.map(Reply::Outcome).ok_or(ProposeError::Unknown)
+            })?;
+            if let Reply::Members { voters, .. } | Reply::SameMembers { voters, .. } = &mut reply {
+                *voters = self.voters();
+            }
+            self.read(|acceptor, _, _| {
+                // The marker may have been in the log, before this request.
+                if is_barred(acceptor, request) {
+                    return Err(ProposeError::OldFormat);
+                }
+                Ok(Answer::new(acceptor, request, reply))
+            })
+        };
+        Ok(requests.iter().zip(replies).map(answer).collect())
+    }
+
+    /// Passes a request on to the leader of the region, for a node that cannot reach it. Returns
+    /// `None` if there is no answer within `timeout`. The region may have handled the request then.
+    pub async fn relay(&self, request: &Request, timeout: Duration) -> Option<Answer> {
+        self.relay_in(FormatVersion::newest(), request, timeout)
+            .await
+    }
+
+    /// As [`relay`](Self::relay), for a request that has arrived in this version.
+    pub(crate) async fn relay_in(
+        &self,
+        version: FormatVersion,
+        request: &Request,
+        timeout: Duration,
+    ) -> Option<Answer> {
+        let version = version.min(self.format_version());
+        let request = Relayed::Lease(request.clone());
+        self.leader()?.relay(version, &request, timeout).await
+    }
+
+    /// As [`relay`](Self::relay), for a record request.
+    ///
+    /// # Errors
+    ///
+    /// [`ProposeError::OldFormat`], or [`ProposeError::Unknown`] without an answer.
+    pub async fn relay_records(
+        &self,
+        request: RecordRequest,
+        timeout: Duration,
+    ) -> Result<RecordAnswer, ProposeError> {
+        let (leader, version) = (
+            self.leader().ok_or(ProposeError::Unknown)?,
+            self.format_version(),
+        );
+        if version < FormatVersion::RECORDS {
+            return Err(ProposeError::OldFormat);
+        }
+        let answer = leader
+            .relay(version, &Relayed::Records(request), timeout)
+            .await;
+        answer.ok_or(ProposeError::Unknown)
+    }
+
+    /// Answers a request that another replica has passed on.
+    pub(in crate::replica) async fn handle_relayed(&self, bytes: &[u8]) -> Vec<u8> {
+        let server = &self.inner.rpc_server;
+        match server.open_relayed(bytes) {
+            (version, Ok(Relayed::Lease(mut request))) => {
+                let seq = request.seq;
+                // The other replica decodes the answer, and may not know `Reply::SameMembers`.
+                if request.kind == RequestKind::Members {
+                    request.seq = Seq::default();
+                }
+                let answers = self
+                    .handle_requests(version, &[request], RELAY_TIMEOUT)
+                    .await;
+                let answer = answers.ok().and_then(|mut it| it.pop()?.ok());
+                server.encode(version, Ok(answer.map(|it| Answer { seq, ..it })))
+            }
+            (version, Ok(Relayed::Records(request))) => {
+                let answer = self.handle_records(request, RELAY_RECORDS_TIMEOUT).await;
+                server.encode(version, Ok(answer.ok()))
+            }
+            (version, Err(refusal)) => server.encode::<()>(version, Err(refusal)),
+        }
+    }
+
+    /// Fails unless this replica believes that it leads.
+    pub(crate) fn check_leads(&self) -> Result<(), ProposeError> {
+        match self.role() {
+            Role::Leader => Ok(()),
+            Role::Follower { leader } | Role::Learner { leader } => {
+                Err(ProposeError::NotLeader(leader))
+            }
+            Role::Stopped(cause) => Err(ProposeError::Stopped(cause)),
+        }
+    }
+
+    /// Returns a client of the leader that this replica follows.
+    fn leader(&self) -> Option<RpcClient> {
+        let status = self.status();
+        let (Role::Follower { leader } | Role::Learner { leader }) = status.role else {
+            return None;
+        };
+        let leader = leader?;
+        let (id, _) = status.voters.iter().find(|(_, node)| **node == leader)?;
+        Some(self.inner.network.client(*id, &leader))
+    }
+}
+
+/// Returns whether the request asks for the lease of a shard whose keys have records.
+fn wants_marked_shard(acceptor: &Acceptor, request: &Request) -> bool {
+    let (RequestKind::Prepare { resource, .. }
+    | RequestKind::Accept { resource, .. }
+    | RequestKind::Claim { resource, .. }) = &request.kind
+    else {
+        return false;
+    };
+    let state = acceptor.saved(resource).and_then(|it| it.state.as_ref());
+    state.is_some_and(|state| state.shape == MARKER_SHAPE)
+}
+
+/// Returns whether the request asks for a vote about the addition or the removal of a region.
+fn proposes_other_regions(acceptor: &Acceptor, request: &Request) -> bool {
+    let RequestKind::ProposeConfig { config, .. } = &request.kind else {
+        return false;
+    };
+    let sets = config.as_ref().zip(acceptor.config());
+    sets.is_some_and(|(next, current)| next.resizes(current))
+}

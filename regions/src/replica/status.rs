@@ -1,0 +1,128 @@
+//! The status of a replica, and a task that keeps it up to date.
+
+use std::collections::BTreeMap;
+
+use openraft::async_runtime::WatchReceiver;
+use openraft::metrics::RaftServerMetrics;
+use openraft::type_config::alias::WatchReceiverOf;
+use openraft::{RaftMetrics, ServerState};
+use tokio::sync::watch;
+
+use super::error::StopCause;
+use super::handle::stop_cause;
+use super::raft::Types;
+use crate::id::{RaftId, RaftNode};
+
+/// The role of a replica in its group.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Role {
+    /// The replica believes that it is the leader. Only committing an entry proves it.
+    Leader,
+    /// The replica is a voter that follows a leader or takes part in an election.
+    Follower {
+        /// The leader, if it is known.
+        leader: Option<RaftNode>,
+    },
+    /// The replica follows without a vote.
+    Learner {
+        /// The leader, if it is known.
+        leader: Option<RaftNode>,
+    },
+    /// The replica has stopped, for this reason.
+    Stopped(StopCause),
+}
+
+/// A replica's view of itself and its group. It may be out of date.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplicaStatus {
+    /// The role of the replica.
+    pub role: Role,
+    /// The current Raft term.
+    pub term: u64,
+    /// The voters of the group.
+    pub voters: BTreeMap<RaftId, RaftNode>,
+    /// The learners of the group, which have no vote.
+    pub learners: BTreeMap<RaftId, RaftNode>,
+}
+
+impl ReplicaStatus {
+    /// Returns whether the replica is the leader, as far as it knows.
+    pub fn is_leader(&self) -> bool {
+        self.role == Role::Leader
+    }
+}
+
+/// Returns a status that is kept up to date until the replica stops. `metrics` are read only to
+/// find out why it stopped: they change with each entry and each heartbeat.
+pub(super) fn follow(
+    mut server_metrics: WatchReceiverOf<Types, RaftServerMetrics<Types>>,
+    metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,
+) -> watch::Receiver<ReplicaStatus> {
+    let (sender, receiver) = watch::channel(status(&server_metrics.borrow_watched()));
+    let id = server_metrics.borrow_watched().id;
+    tokio::spawn(async move {
+        loop {
+            let is_alive = server_metrics.changed().await.is_ok();
+            let mut now = status(&server_metrics.borrow_watched());
+            let over = !is_alive || matches!(now.role, Role::Stopped(_));
+            if over {
+                let running = &metrics.borrow_watched().running_state;
+                let cause = running.as_ref().err().map(stop_cause);
+                now.role = Role::Stopped(cause.unwrap_or(StopCause::ShutDown));
+            }
+            log_change(&sender.borrow(), &now, id);
+            sender.send_if_modified(|old| {
+                let modified = *old != now;
+                *old = now;
+                modified
+            });
+            if over {
+                return;
+            }
+        }
+    });
+    receiver
+}
+
+/// Logs the changes of the replica `id` that matter to an operator. The engine itself is quiet.
+fn log_change(old: &ReplicaStatus, new: &ReplicaStatus, id: RaftId) {
+    let leader = |status: &ReplicaStatus| match &status.role {
+        Role::Leader => status.voters.get(&id).cloned(),
+        Role::Follower { leader } | Role::Learner { leader } => leader.clone(),
+        Role::Stopped(_) => None,
+    };
+    if let Some(next) = leader(new).filter(|next| leader(old).as_ref() != Some(next)) {
+        tracing::info!(leader = %next.name, term = new.term, "the region has a new leader");
+    }
+    if new.is_leader() && old.voters != new.voters {
+        let voters: Vec<_> = new.voters.values().map(|it| it.name.as_str()).collect();
+        tracing::info!(?voters, "the voters of the region have changed");
+    }
+    if let Role::Stopped(cause) = &new.role
+        && *cause != StopCause::ShutDown
+    {
+        tracing::error!("this node's replica of its region has stopped: {cause}");
+    }
+}
+
+fn status(metrics: &RaftServerMetrics<Types>) -> ReplicaStatus {
+    let membership = metrics.membership_config.membership();
+    let node = |id: RaftId| membership.get_node(&id).cloned();
+    let leader = metrics.current_leader.and_then(node);
+    let role = match metrics.state {
+        ServerState::Leader => Role::Leader,
+        ServerState::Follower => Role::Follower { leader },
+        ServerState::Candidate => Role::Follower { leader: None },
+        ServerState::Learner => Role::Learner { leader },
+        ServerState::Shutdown => Role::Stopped(StopCause::ShutDown),
+    };
+    let named = |ids: &mut dyn Iterator<Item = RaftId>| {
+        ids.filter_map(|id| Some((id, node(id)?))).collect()
+    };
+    ReplicaStatus {
+        role,
+        term: metrics.vote.leader_id.term,
+        voters: named(&mut membership.voter_ids()),
+        learners: named(&mut membership.learner_ids()),
+    }
+}
