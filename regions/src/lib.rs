@@ -169,8 +169,10 @@ pub use config::Config;
 pub use format::FormatVersion;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
 pub use hosting::{ForgetError, KeyCursor, ReadError};
+#[doc(hidden)]
+pub use id::GroupId;
 #[doc(inline)]
-pub use id::{ConfigVersion, Epoch, GroupId, MemberName, RaftNode, ResourceId, Scope};
+pub use id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId, Scope};
 #[doc(inline)]
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{

@@ -14,7 +14,7 @@ use crate::hosting::NamedRecords;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
 use crate::replica::Replica;
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
-use crate::rpc::{OwnReplica, RegionClients, Sessions};
+use crate::rpc::{OwnReplica, RemoteRegions, Sessions};
 use crate::singleton::{Event, Readiness};
 
 use super::inspector::{INSPECTOR, Inspector};
@@ -71,7 +71,7 @@ pub(crate) struct NodeParts {
     pub(crate) names: Vec<NamedRecords>,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
     pub(crate) replica: Weak<OwnReplica>,
-    pub(crate) regions: Weak<RegionClients>,
+    pub(crate) regions: Weak<RemoteRegions>,
     /// The proposer of changes. The group's task has another id, so that no ballot is used twice.
     pub(crate) process: ProcessId,
 }

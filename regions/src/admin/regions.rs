@@ -15,7 +15,7 @@ use crate::formation::{
 use crate::id::{ProcessId, RegionName, Scope, short};
 use crate::lease::{ChangeRequest, RegionReport, RegionSet, Request, Seq};
 use crate::report::Status;
-use crate::rpc::{RegionClients, RegionError};
+use crate::rpc::{RegionError, RemoteRegions};
 
 use super::json::JsonSettling;
 use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, CONFLICT, json, not_ready};
@@ -68,12 +68,12 @@ pub(super) struct Survey {
 
 impl Survey {
     /// Asks the known regions for new reports, except those that were silent before.
-    pub(super) async fn ask(&mut self, clients: &RegionClients) {
+    pub(super) async fn ask(&mut self, remotes: &RemoteRegions) {
         let mut asked = Vec::new();
-        for (name, _) in clients.regions().borrow().all() {
+        for (name, _) in remotes.regions().borrow().all() {
             if !self.silent.contains(name) {
                 let name = name.clone();
-                asked.push(async move { (report(clients, &name).await, name) });
+                asked.push(async move { (report(remotes, &name).await, name) });
             }
         }
         self.reports.clear();
@@ -96,19 +96,19 @@ impl AdminNode {
                 format!("the node cannot read the request: {error}"),
             )
         })?;
-        let (clients, known) = self.regions()?;
+        let (remotes, known) = self.regions()?;
         let process = self.parts()?.process;
         let mut proposer = self.proposer.lock().await;
         let proposer = proposer.get_or_insert_with(|| RegionChange::new(process));
         let (mut survey, mut cleared, mut first) = (Survey::default(), None, None);
         let (mut set, mut stage) = (known.clone(), ChangeStage::Voting);
         for _ in 0..STEPS_MAX {
-            survey.ask(&clients).await;
+            survey.ask(&remotes).await;
             set = newest(&set, &survey.reports).clone();
             let is_known = |region: &&RegionName| {
                 let mut reports = survey.reports.values();
                 set.regions.contains_key(*region)
-                    || clients.get(region).is_some()
+                    || remotes.get(region).is_some()
                     || reports.any(|it| it.introduced.contains_key(*region))
             };
             let unknown = order.unlisted.iter().find(|it| !is_known(it));
@@ -128,7 +128,7 @@ impl AdminNode {
             let is_next = *first.get_or_insert(set.version) != set.version;
             stage = match proposer.advance(&order.goal, (&set, &survey.reports), cleared.as_ref()) {
                 ChangeStep::Send(sends) => {
-                    join_all(sends.into_iter().map(|it| send(&clients, process, it))).await;
+                    join_all(sends.into_iter().map(|it| send(&remotes, process, it))).await;
                     continue;
                 }
                 // The operator is told of each version.
@@ -161,8 +161,8 @@ impl AdminNode {
         let mut unreached = Vec::new();
         for region in regions {
             let reached = async {
-                let (clients, _) = self.regions().ok()?;
-                report(&clients, &region.parse().ok()?).await.ok()
+                let (remotes, _) = self.regions().ok()?;
+                report(&remotes, &region.parse().ok()?).await.ok()
             };
             if reached.await.is_none() {
                 unreached.push(region);
@@ -173,15 +173,15 @@ impl AdminNode {
 
     /// Returns the progress of a region that answers and has not settled.
     pub(super) async fn settling_of(&self, region: &RegionName) -> Option<JsonSettling> {
-        let (clients, _) = self.regions().ok()?;
-        JsonSettling::of(region, &report(&clients, region).await.ok()?)
+        let (remotes, _) = self.regions().ok()?;
+        JsonSettling::of(region, &report(&remotes, region).await.ok()?)
     }
 
-    /// Returns this node's clients, and the set that its replica uses.
-    pub(super) fn regions(&self) -> Result<(Arc<RegionClients>, RegionSet), (u16, String)> {
-        let clients = self.parts()?.regions.upgrade().ok_or_else(not_ready)?;
-        let set = clients.regions().borrow().set.clone();
-        Ok((clients, set.ok_or_else(not_ready)?))
+    /// Returns this node's handles, and the set that its replica uses.
+    pub(super) fn regions(&self) -> Result<(Arc<RemoteRegions>, RegionSet), (u16, String)> {
+        let remotes = self.parts()?.regions.upgrade().ok_or_else(not_ready)?;
+        let set = remotes.regions().borrow().set.clone();
+        Ok((remotes, set.ok_or_else(not_ready)?))
     }
 
     /// Returns an obstacle that only the nodes know of. Checks all regions of the goal, so that the
@@ -199,11 +199,11 @@ impl AdminNode {
             let new = others.iter().map(ToString::to_string).collect();
             return Ok(self.check_reach(&status, new).await);
         }
-        let (clients, _) = self.regions()?;
+        let (remotes, _) = self.regions()?;
         for region in &voting {
             if order.goal.is_lost(region)
-                && let Some(client) = clients.get(region)
-                && client.has_live_node(REGION_TIMEOUT).await
+                && let Some(remote) = remotes.get(region)
+                && remote.has_live_node(REGION_TIMEOUT).await
             {
                 return Ok(Some(stage_of(&ChangeObstacle::NotLost(region.clone()))));
             }
@@ -268,8 +268,8 @@ impl AdminNode {
 
     /// Names the singletons that do not use an added region.
     async fn advice(&self, goal: &RegionGoal) -> Result<Vec<String>, (u16, String)> {
-        let (status, (clients, _)) = (self.shared_status().await?, self.regions()?);
-        let hosts = clients.regions().borrow().hosts();
+        let (status, (remotes, _)) = (self.shared_status().await?, self.regions()?);
+        let hosts = remotes.regions().borrow().hosts();
         let added: Vec<_> = goal.regions().filter(|it| hosts.contains(it)).collect();
         let (mut lines, sets) = (BTreeSet::new(), status.shard_sets());
         for singleton in &status.singletons {
@@ -293,15 +293,15 @@ impl AdminNode {
     }
 }
 
-async fn report(clients: &RegionClients, region: &RegionName) -> Result<RegionReport, RegionError> {
-    let client = clients.get(region).ok_or(RegionError::NoAnswer)?;
-    client.report(REGION_TIMEOUT).await
+async fn report(remotes: &RemoteRegions, region: &RegionName) -> Result<RegionReport, RegionError> {
+    let remote = remotes.get(region).ok_or(RegionError::NoAnswer)?;
+    remote.report(REGION_TIMEOUT).await
 }
 
 /// Sends a request. The next reports show its effect.
-async fn send(clients: &RegionClients, process: ProcessId, send: ChangeSend) {
+async fn send(remotes: &RemoteRegions, process: ProcessId, send: ChangeSend) {
     let (ChangeSend::Lease(region, ..) | ChangeSend::Write(region, ..)) = &send;
-    let Some(client) = clients.get(region) else {
+    let Some(remote) = remotes.get(region) else {
         return;
     };
     match send {
@@ -312,11 +312,11 @@ async fn send(clients: &RegionClients, process: ProcessId, send: ChangeSend) {
                 seq: Seq::default(),
                 kind,
             };
-            client.call(request, REGION_TIMEOUT).await;
+            remote.call(request, REGION_TIMEOUT).await;
         }
         ChangeSend::Write(_, binding, op) => {
             let request = ChangeRequest::Write(binding, op);
-            drop(client.change(&request, REGION_TIMEOUT).await);
+            drop(remote.change(&request, REGION_TIMEOUT).await);
         }
     }
 }
@@ -365,16 +365,16 @@ pub(super) fn list<'a>(regions: impl Iterator<Item = &'a RegionName>) -> String 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::GroupId;
+    use crate::id::RaftGroupId;
     use crate::lease::{ConfigVote, Drift, Introductions};
 
     /// Returns the stage of the removal of `removed`, while `new` settles in a set of two.
     fn stage_of_removal(removed: &str, are_lost: bool) -> ChangeStage {
         let name = |text| RegionName::new(text).unwrap();
-        let first = RegionSet::local(name("old"), GroupId(1), Drift::DEFAULT, REGION_TIMEOUT);
-        let set = first.replacing(&name("new"), GroupId(2));
+        let first = RegionSet::local(name("old"), RaftGroupId(1), Drift::DEFAULT, REGION_TIMEOUT);
+        let set = first.replacing(&name("new"), RaftGroupId(2));
         let report = RegionReport {
-            group: GroupId(2),
+            group: RaftGroupId(2),
             current: set.clone(),
             has_joined: true,
             vote: ConfigVote::default(),

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use crate::formation::newest;
 use crate::id::{RegionName, ResourceName, SingletonScope};
 use crate::lease::{Binding, ChangeOp, ChangeReply, ChangeRequest};
-use crate::rpc::RegionClients;
+use crate::rpc::RemoteRegions;
 
 use super::node::{AdminNode, AdminReply, CONFLICT, NO_ANSWER, NOT_FOUND};
 use super::regions::{REGION_TIMEOUT, Survey, list, old_release};
@@ -21,8 +21,8 @@ impl AdminNode {
     /// Gives a name that has no holder another scope. The request may be repeated.
     pub(super) async fn set_scope(&self, name: &str, scope: SingletonScope) -> AdminReply {
         let name = ResourceName::new(name).map_err(|_| unknown(name))?;
-        let (clients, regions) = self.settled_regions().await?;
-        let replies = ask_all(&clients, &regions, |_| ChangeRequest::Name(name.clone())).await?;
+        let (remotes, regions) = self.settled_regions().await?;
+        let replies = ask_all(&remotes, &regions, |_| ChangeRequest::Name(name.clone())).await?;
         let rest = regions_to_change(&name, scope, regions.into_iter().zip(replies))?;
         if rest.is_empty() {
             return Ok(format!("{name} is {scope} already"));
@@ -33,7 +33,7 @@ impl AdminNode {
             expired: [].into(),
         };
         for op in [close, ChangeOp::OpenName(name.clone(), scope)] {
-            let written = ask_all(&clients, &rest, |it| ChangeRequest::Write(it, op.clone())).await;
+            let written = ask_all(&remotes, &rest, |it| ChangeRequest::Write(it, op.clone())).await;
             written.map_err(|(code, why)| (code, format!("{why}. {AGAIN}")))?;
         }
         Ok(format!(
@@ -42,10 +42,10 @@ impl AdminNode {
     }
 
     /// Returns all regions, if each has settled. One that settles could copy an old scope.
-    async fn settled_regions(&self) -> Result<(Arc<RegionClients>, Vec<Addressee>), (u16, String)> {
-        let (clients, known) = self.regions()?;
+    async fn settled_regions(&self) -> Result<(Arc<RemoteRegions>, Vec<Addressee>), (u16, String)> {
+        let (remotes, known) = self.regions()?;
         let mut survey = Survey::default();
-        survey.ask(&clients).await;
+        survey.ask(&remotes).await;
         let set = newest(&known, &survey.reports);
         if let Some(region) = set.regions.keys().find(|it| survey.old.contains(*it)) {
             return Err((CONFLICT, old_release(region)));
@@ -61,7 +61,7 @@ impl AdminNode {
             let why = format!("all regions must answer and have settled; wait for {others}");
             (NO_ANSWER, why)
         })?;
-        Ok((clients, regions))
+        Ok((remotes, regions))
     }
 }
 
@@ -106,13 +106,13 @@ fn unknown(name: &str) -> (u16, String) {
 
 /// Returns the replies of all these regions, in their order.
 async fn ask_all(
-    clients: &RegionClients,
+    remotes: &RemoteRegions,
     regions: &[Addressee],
     request: impl Fn(Binding) -> ChangeRequest,
 ) -> Result<Vec<ChangeReply>, (u16, String)> {
     let asked = regions.iter().map(async |(region, binding)| {
-        let reply = match clients.get(region) {
-            Some(client) => client.change(&request(*binding), REGION_TIMEOUT).await.ok(),
+        let reply = match remotes.get(region) {
+            Some(remote) => remote.change(&request(*binding), REGION_TIMEOUT).await.ok(),
             None => None,
         };
         match reply {

@@ -28,7 +28,7 @@ use super::values::{
     voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{ClusterName, Epoch, GroupId, NodeName, RegionName, SingletonScope};
+use crate::id::{ClusterName, Epoch, NodeName, RaftGroupId, RegionName, SingletonScope};
 
 /// Keys at the top of the file.
 pub(super) const ROOT: &[&str] = &[
@@ -236,7 +236,7 @@ section! {
         /// replica of it discard it when they start. The region forms a new group, which takes the
         /// place of the lost one ([`L28`](crate::docs::lease_protocol)). An id that is not in use
         /// any more has no effect.
-        lost_group: Option<GroupId> = {
+        lost_group: Option<RaftGroupId> = {
             group, optional, example "0f3c5a7e9b1d2f4a6c8e0b2d4f6a8c1e"
         },
         /// The DNS names that the certificates of the region's nodes may have. `*` at the start

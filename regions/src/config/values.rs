@@ -13,7 +13,7 @@ use super::raw::Value;
 use super::read::Field;
 use super::stores::PlaceRegions;
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
-use crate::id::{Epoch, GroupId, NameError, NodeName, RegionName, SingletonScope};
+use crate::id::{Epoch, NameError, NodeName, RaftGroupId, RegionName, SingletonScope};
 
 pub(super) fn boolean(field: &Field) -> Option<bool> {
     let found = match &field.raw.value {
@@ -71,7 +71,7 @@ pub(super) fn name<N: FromStr<Err = NameError>>(field: &Field) -> Option<N> {
     }
 }
 
-pub(super) fn group(field: &Field) -> Option<GroupId> {
+pub(super) fn group(field: &Field) -> Option<RaftGroupId> {
     name(field)
 }
 

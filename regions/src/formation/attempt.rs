@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::{GroupId, RaftId, RaftNode};
+use crate::id::{RaftGroupId, RaftId, RaftNode};
 use crate::lease::Time;
 
 use super::message::FormationRequest;
@@ -81,7 +81,7 @@ impl Formation {
             return;
         }
         self.attempts += 1;
-        let group = GroupId(self.seed.wrapping_add(u128::from(self.attempts)));
+        let group = RaftGroupId(self.seed.wrapping_add(u128::from(self.attempts)));
         let promise = Promise {
             group,
             candidate: self.identity.clone(),

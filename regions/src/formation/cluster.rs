@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{ConfigVersion, GroupId, ProcessId, RegionName};
+use crate::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName};
 use crate::lease::{Acceptor, Binding, ConfigVote, Drift, RegionSet, RequestKind, Time};
 
 use super::replacement::Replacement;
@@ -42,7 +42,7 @@ pub struct ClusterSettings {
     /// All regions, including this one.
     pub regions: BTreeSet<RegionName>,
     /// The group of this region that an operator has confirmed to be lost.
-    pub lost_group: Option<GroupId>,
+    pub lost_group: Option<RaftGroupId>,
     /// The version of the first common configuration. It is [`ConfigVersion::FIRST`], or later if
     /// the cluster replaces a lost one.
     pub first_version: ConfigVersion,
@@ -67,7 +67,7 @@ pub struct RegionView {
     /// Its vote about the next configuration. A region that recovers shows none (L36).
     pub vote: ConfigVote,
     /// The region's Raft group.
-    pub group: GroupId,
+    pub group: RaftGroupId,
 }
 
 impl RegionView {
@@ -128,9 +128,9 @@ pub enum ClusterProblem {
         /// The region.
         region: RegionName,
         /// The first group.
-        one: GroupId,
+        one: RaftGroupId,
         /// The second group.
-        other: GroupId,
+        other: RaftGroupId,
     },
     /// A region has another `r` or `D_max` than this one.
     BoundsDiffer {
@@ -155,7 +155,7 @@ pub enum ClusterProblem {
         /// The region.
         region: RegionName,
         /// Its set of regions.
-        theirs: BTreeMap<RegionName, GroupId>,
+        theirs: BTreeMap<RegionName, RaftGroupId>,
     },
     /// The cluster has another group for this region. This group has no vote, unless an operator
     /// confirms that the other one is lost.
@@ -163,7 +163,7 @@ pub enum ClusterProblem {
         /// The region that reported it.
         by: RegionName,
         /// The listed group, if there is one.
-        instead: Option<GroupId>,
+        instead: Option<RaftGroupId>,
     },
 }
 
@@ -241,7 +241,7 @@ pub struct ClusterFormation {
     pub(super) settings: ClusterSettings,
     own: Option<RegionView>,
     /// Recent answers of the other regions, with the time when each arrived.
-    pub(super) views: BTreeMap<(RegionName, GroupId), (Time, RegionView)>,
+    pub(super) views: BTreeMap<(RegionName, RaftGroupId), (Time, RegionView)>,
     /// The configuration that all regions would form, and since when it has been the same.
     common: Option<(RegionSet, Time)>,
     next_poll: Time,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::id::{GroupId, NodeName};
+use crate::id::{NodeName, RaftGroupId};
 use crate::lease::Time;
 
 use super::message::{FormationProblem, FormationSeq, NoAnswer, NodeStatus};
@@ -207,7 +207,7 @@ impl ContactTable {
     }
 
     /// Returns the groups reported at `oldest` or later, each with the contact that reported it.
-    pub(super) fn groups(&self, oldest: Time) -> impl Iterator<Item = (GroupId, &String)> {
+    pub(super) fn groups(&self, oldest: Time) -> impl Iterator<Item = (RaftGroupId, &String)> {
         self.fresh_responses(oldest)
             .filter_map(|(contact, status)| Some((status.formed?, contact)))
     }

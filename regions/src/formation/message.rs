@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{GroupId, NodeName};
+use crate::id::{NodeName, RaftGroupId};
 
 use super::state::{FormationState, FormedGroup, Identity, Promise};
 
@@ -87,7 +87,7 @@ pub struct NodeStatus {
     /// The attempt that the node has promised to take part in.
     pub promised: Option<Promise>,
     /// The group that the node belongs to.
-    pub formed: Option<GroupId>,
+    pub formed: Option<RaftGroupId>,
 }
 
 /// Reasons why a contact gave no answer.
@@ -131,7 +131,7 @@ pub enum Command {
     /// [`Formation::handle_joined`](super::Formation::handle_joined).
     Join {
         /// The group.
-        group: GroupId,
+        group: RaftGroupId,
         /// Contacts that reported the group.
         contacts: BTreeSet<String>,
     },
@@ -146,9 +146,9 @@ pub enum FormationProblem {
     /// The region has two groups.
     TwoGroups {
         /// This node's group, or the one with the lower id.
-        one: GroupId,
+        one: RaftGroupId,
         /// The other group.
-        other: GroupId,
+        other: RaftGroupId,
         /// A contact that reported the other group.
         contact: String,
     },

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::id::GroupId;
+use crate::id::RaftGroupId;
 use crate::id::RaftId;
 use crate::lease::Time;
 
@@ -160,7 +160,7 @@ impl Formation {
     }
 
     /// Handles the replica id that the leader of `group` assigned to this node.
-    pub fn handle_joined(&mut self, now: Time, group: GroupId, id: RaftId) {
+    pub fn handle_joined(&mut self, now: Time, group: RaftGroupId, id: RaftId) {
         if self.state.formed.is_none() && self.state.promised.is_none() {
             self.set_formed(FormedGroup {
                 group,
@@ -320,7 +320,7 @@ impl Formation {
     }
 
     fn join(&mut self, now: Time) {
-        let mut known: BTreeMap<GroupId, BTreeSet<String>> = BTreeMap::new();
+        let mut known: BTreeMap<RaftGroupId, BTreeSet<String>> = BTreeMap::new();
         for (group, contact) in self.contacts.groups(self.oldest(now)) {
             known.entry(group).or_default().insert(contact.clone());
         }

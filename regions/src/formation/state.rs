@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{GroupId, NodeName};
+use crate::id::{NodeName, RaftGroupId};
 use crate::id::{RaftId, RaftNode};
 
 /// Random id of a data directory. A node whose disk was wiped gets a new one.
@@ -31,7 +31,7 @@ pub struct Identity {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promise {
     /// The group that the attempt would form. Each attempt has its own group id.
-    pub group: GroupId,
+    pub group: RaftGroupId,
     /// The node that makes the attempt.
     pub candidate: Identity,
 }
@@ -59,7 +59,7 @@ impl InitialVoter {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FormedGroup {
     /// The group's id.
-    pub group: GroupId,
+    pub group: RaftGroupId,
     /// Id of the node's replica.
     pub id: RaftId,
     /// The initial voters. Empty on a node that joined later.

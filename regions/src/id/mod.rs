@@ -25,8 +25,8 @@ const BALLOT_BITS: u32 = 40;
 
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident($inner:ty), $format:literal) => {
-        $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+        $(#[$doc])*
         pub struct $name(pub $inner);
 
         impl fmt::Display for $name {
@@ -40,7 +40,8 @@ macro_rules! number {
 number! {
     /// Id of a region's Raft group. It is drawn at random when the group forms, so that a second
     /// group of the same region has another id.
-    GroupId(u128), "{:032x}"
+    #[serde(rename = "GroupId")]
+    RaftGroupId(u128), "{:032x}"
 }
 number! {
     /// Id of a process. Its first half follows from the name of the node, so that a region can
@@ -68,7 +69,11 @@ number! {
     Epoch(u64), "{}"
 }
 
-impl FromStr for GroupId {
+/// The earlier name. A type alias would lack the constructor.
+#[doc(hidden)]
+pub use RaftGroupId as GroupId;
+
+impl FromStr for RaftGroupId {
     type Err = NameError;
 
     fn from_str(text: &str) -> Result<Self, NameError> {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{GroupId, RegionName, ResourceId, ResourceName, SingletonScope};
+use crate::id::{RaftGroupId, RegionName, ResourceId, ResourceName, SingletonScope};
 
 use super::op::{Binding, ExpiryEvidence, NameScope, Refusal};
 use super::region_set::{ConfigVote, RegionSet};
@@ -89,7 +89,7 @@ pub enum ChangeReply {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RegionReport {
     /// The region's Raft group.
-    pub group: GroupId,
+    pub group: RaftGroupId,
     /// The set that the region uses.
     pub current: RegionSet,
     /// Whether the group has accepted a common set, now or earlier.

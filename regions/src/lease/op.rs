@@ -11,7 +11,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{
-    Ballot, ConfigVersion, Epoch, GroupId, NodeName, ProcessId, RegionName, ResourceId,
+    Ballot, ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId,
     ResourceName, SingletonScope, StartId, StoreGeneration,
 };
 
@@ -56,7 +56,7 @@ pub struct Binding {
     /// Configuration version that the sender uses.
     pub config: ConfigVersion,
     /// Raft group of the region that the sender means.
-    pub group: GroupId,
+    pub group: RaftGroupId,
 }
 
 /// Log positions that the proposer saw when it found a grant expired. Applying a Promise clears the
@@ -299,7 +299,7 @@ pub enum Refusal {
     /// The region has formed before. It never forms again (L21).
     AlreadyFormed,
     /// The message is for another group of this region, or for another cluster. Do not retry.
-    WrongGroup(GroupId),
+    WrongGroup(RaftGroupId),
     /// The sender uses an older configuration. The current one is enclosed.
     OutdatedConfig(Box<RegionSet>),
     /// The sender uses a newer configuration than this region.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::id::{Ballot, ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, hash};
+use crate::id::{Ballot, ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, hash};
 
 use super::time::Drift;
 
@@ -21,7 +21,7 @@ pub struct RegionSet {
     /// The configuration's version.
     pub version: ConfigVersion,
     /// The regions that vote, each with the id of its one Raft group.
-    pub regions: BTreeMap<RegionName, GroupId>,
+    pub regions: BTreeMap<RegionName, RaftGroupId>,
     /// The number at which the ballots of each version begin, of at most 31 bits. All versions of a
     /// cluster have the same (L19).
     pub first_ballot: u32,
@@ -34,7 +34,7 @@ pub struct RegionSet {
 
 impl RegionSet {
     /// Returns the local configuration of a region that has just formed.
-    pub fn local(region: RegionName, group: GroupId, drift: Drift, term_max: Duration) -> Self {
+    pub fn local(region: RegionName, group: RaftGroupId, drift: Drift, term_max: Duration) -> Self {
         let regions = BTreeMap::from([(region, group)]);
         Self {
             version: ConfigVersion::LOCAL,
@@ -51,7 +51,7 @@ impl RegionSet {
     /// have other epochs, and a fence admits only one of them.
     pub fn common(
         version: ConfigVersion,
-        regions: BTreeMap<RegionName, GroupId>,
+        regions: BTreeMap<RegionName, RaftGroupId>,
         drift: Drift,
         term_max: Duration,
     ) -> Self {
@@ -68,7 +68,7 @@ impl RegionSet {
 
     /// Returns the next version, in which `group` votes for the region.
     #[must_use]
-    pub fn replacing(&self, region: &RegionName, group: GroupId) -> Self {
+    pub fn replacing(&self, region: &RegionName, group: RaftGroupId) -> Self {
         let mut next = self.clone();
         next.version = ConfigVersion(self.version.0 + 1);
         next.regions.insert(region.clone(), group);
@@ -118,7 +118,7 @@ impl RegionSet {
     pub fn voters<'a>(
         &'a self,
         resource: &'a ResourceId,
-    ) -> impl Iterator<Item = (&'a RegionName, GroupId)> {
+    ) -> impl Iterator<Item = (&'a RegionName, RaftGroupId)> {
         let only = resource.scope.region();
         self.regions
             .iter()

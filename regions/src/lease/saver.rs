@@ -15,7 +15,7 @@ mod send_due;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::id::{Epoch, GroupId, ProcessId, RegionName, ResourceId};
+use crate::id::{Epoch, ProcessId, RaftGroupId, RegionName, ResourceId};
 
 use super::attempt::WonAttempt;
 use super::message::{Answer, Reply, Request, Seq};
@@ -81,7 +81,7 @@ enum Progress {
 /// The copy of one region, according to its last answer.
 #[derive(Debug)]
 struct RegionCopy {
-    group: GroupId,
+    group: RaftGroupId,
     label: Option<SaveLabel>,
     /// The version that it has confirmed under the present configuration.
     confirmed: u64,
@@ -461,7 +461,7 @@ impl NewState {
 
 impl RegionCopy {
     /// `asked` is the last request so far, whose answer counts for an older configuration.
-    fn new(group: GroupId, label: Option<SaveLabel>, asked: Seq) -> Self {
+    fn new(group: RaftGroupId, label: Option<SaveLabel>, asked: Seq) -> Self {
         Self {
             group,
             label,

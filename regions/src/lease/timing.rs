@@ -118,7 +118,7 @@ impl std::error::Error for TimingError {}
 
 #[cfg(test)]
 mod tests {
-    use crate::id::{GroupId, RegionName};
+    use crate::id::{RaftGroupId, RegionName};
 
     use super::super::time::Drift;
     use super::*;
@@ -126,7 +126,12 @@ mod tests {
     #[test]
     fn a_timing_that_cannot_work_is_refused() {
         let region = RegionName::new("east").unwrap();
-        let config = RegionSet::local(region, GroupId(1), Drift::DEFAULT, Duration::from_secs(4));
+        let config = RegionSet::local(
+            region,
+            RaftGroupId(1),
+            Drift::DEFAULT,
+            Duration::from_secs(4),
+        );
         assert_eq!(Timing::DEFAULT.check(&config), Ok(()));
         let long = Timing {
             term: Duration::from_secs(5),

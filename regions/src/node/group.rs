@@ -19,7 +19,7 @@ use crate::formation::{
     FormedGroup, Identity, NoAnswer, NodeStatus, RegionView, ReplyTo,
 };
 use crate::id::{
-    Ballot, ConfigVersion, GroupId, ProcessId, RaftId, RaftNode, RegionName, ResourceId,
+    Ballot, ConfigVersion, ProcessId, RaftGroupId, RaftId, RaftNode, RegionName, ResourceId,
 };
 use crate::lease::{ConfigVote, Recovery, SavedState, Time, VoteRecovery};
 use crate::os::clock::HostClock;
@@ -28,7 +28,7 @@ use crate::records::{ImportAnswer, ImportTag, RecordImport};
 use crate::replica::{
     DataDir, KnownDoubts, RaftTiming, Replica, ReplicaStatus, StartError, StopCause,
 };
-use crate::rpc::{FormationCall, RegionClients, RemoteActors, Voter, VoterTransport};
+use crate::rpc::{FormationCall, RemoteActors, RemoteRegions, Voter, VoterTransport};
 
 use super::group_leader::may_speak_for_region;
 use super::recovery::is_recovering;
@@ -48,7 +48,7 @@ pub(super) enum RaftGroupEvent {
         status: Result<NodeStatus, NoAnswer>,
     },
     /// The leader of an existing group gave this node a replica id.
-    Joined { group: GroupId, id: RaftId },
+    Joined { group: RaftGroupId, id: RaftId },
     /// The state of another region, or the reason why none of its nodes has said it.
     View(RegionName, Result<RegionView, String>),
     /// Whether the region's leader has committed an entry without this replica, before it starts.
@@ -98,7 +98,7 @@ pub(super) struct RaftGroup {
     pub(super) replica: watch::Sender<Option<Replica>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: Arc<RegionClients>,
+    pub(super) regions: Arc<RemoteRegions>,
     pub(super) changes: GroupChanges,
     calls: mpsc::Receiver<FormationCall>,
     events: mpsc::Receiver<RaftGroupEvent>,
@@ -135,7 +135,7 @@ pub(super) struct GroupParts {
     pub(super) replica: watch::Sender<Option<Replica>>,
     pub(super) contacts: watch::Receiver<Contacts>,
     pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: Arc<RegionClients>,
+    pub(super) regions: Arc<RemoteRegions>,
     pub(super) changes: GroupChanges,
     /// Formation requests from other nodes.
     pub(super) calls: mpsc::Receiver<FormationCall>,

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::config::HostPort;
 use crate::format::{self, FormatVersion};
 use crate::formation::{FormationRequest, FormationSeq, NoAnswer};
-use crate::id::{GroupId, RaftId, RaftNode, RegionName};
+use crate::id::{RaftGroupId, RaftId, RaftNode, RegionName};
 use crate::replica::{Replica, Role};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 
@@ -62,7 +62,7 @@ impl RaftGroup {
     }
 
     /// Asks the contacts in turn for a replica id in the existing group.
-    pub(super) fn request_id(&self, group: GroupId, contacts: &BTreeSet<String>) {
+    pub(super) fn request_id(&self, group: RaftGroupId, contacts: &BTreeSet<String>) {
         let (actors, sender, node) = (
             Arc::clone(&self.actors),
             self.sender.clone(),
@@ -105,12 +105,12 @@ impl RaftGroup {
     }
 
     pub(super) fn query_region(&self, region: &RegionName) {
-        let Some(client) = self.regions.get(region) else {
+        let Some(remote) = self.regions.get(region) else {
             return;
         };
         let (sender, region) = (self.sender.clone(), region.clone());
         tokio::spawn(async move {
-            let view = client.view(REQUEST_TIMEOUT).await;
+            let view = remote.view(REQUEST_TIMEOUT).await;
             drop(sender.send(RaftGroupEvent::View(region, view)).await);
         });
     }
@@ -121,7 +121,7 @@ impl RaftGroup {
 pub(super) async fn new_id(
     actors: &RemoteActors<Voter>,
     region: &RegionName,
-    group: GroupId,
+    group: RaftGroupId,
     node: &RaftNode,
     nodes: Vec<HostPort>,
 ) -> Option<RaftId> {
@@ -144,7 +144,7 @@ async fn ask_for_seat(
     actors: &RemoteActors<Voter>,
     region: &RegionName,
     node: &RaftNode,
-    (group, id): (GroupId, RaftId),
+    (group, id): (RaftGroupId, RaftId),
     nodes: Vec<HostPort>,
 ) -> bool {
     for contact in nodes {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::formation::{ClusterCommand, ClusterProblem, ClusterSettings, RegionView};
-use crate::id::{GroupId, StoreGeneration};
+use crate::id::{RaftGroupId, StoreGeneration};
 use crate::lease::{Binding, Op, OpKind, RegionSet, Time};
 use crate::os::random;
 use crate::replica::Replica;
@@ -68,7 +68,7 @@ impl RaftGroup {
         }
     }
 
-    fn form_op(&self, group: GroupId) -> Op {
+    fn form_op(&self, group: RaftGroupId) -> Op {
         let ClusterSettings {
             region,
             drift,

@@ -26,7 +26,7 @@ use crate::lease::RegionSet;
 use crate::os::{child, platform, random};
 use crate::replica::private_file;
 use crate::rpc::{
-    AddressBook, KnownRegions, OwnNode, RegionBook, RegionClients, RegionList, RemoteActors,
+    AddressBook, KnownRegions, OwnNode, RegionBook, RegionList, RemoteActors, RemoteRegions,
     Sessions, VOTER, Voter, VoterConfig,
 };
 
@@ -158,7 +158,7 @@ async fn execute_at_death(path: &Path, death: oneshot::Receiver<Will>) {
                 drop(outdated.system.shutdown().await);
             }
             if let Some(executor) = prepared.as_ref().filter(|_| is_due) {
-                find_leaders(Arc::clone(&executor.clients)).await;
+                find_leaders(Arc::clone(&executor.remotes)).await;
             }
         }
     };
@@ -172,7 +172,7 @@ async fn execute_at_death(path: &Path, death: oneshot::Receiver<Will>) {
             Some(prepared) => prepared,
             None => will.prepare().await?,
         };
-        release_dead(it.clients, it.will.groups, it.process, it.will.process).await;
+        release_dead(it.remotes, it.will.groups, it.process, it.will.process).await;
         Ok::<_, Box<dyn std::error::Error>>(())
     };
     if let Ok(Err(error)) = tokio::time::timeout(RELEASE_MAX, releasing).await {
@@ -182,12 +182,12 @@ async fn execute_at_death(path: &Path, death: oneshot::Receiver<Will>) {
     }
 }
 
-/// A will, with the parent's clients of its regions.
+/// A will, with the parent's handles of its regions.
 struct Executor {
     will: Will,
     process: ProcessId,
     system: System,
-    clients: Arc<RegionClients>,
+    remotes: Arc<RemoteRegions>,
     /// These follow the addresses and the certificates until they are dropped.
     _watches: (RegionBook, Credentials),
 }
@@ -361,12 +361,12 @@ impl Will {
         });
         let voter = system.spawn(voter).await?;
         let actors = Arc::new(RemoteActors::new(sessions.into(), VOTER, own, voter));
-        let clients = RegionClients::new(regions.watch(), actors);
+        let remotes = RemoteRegions::new(regions.watch(), actors);
         Ok(Executor {
             will: self,
             process,
             system,
-            clients,
+            remotes,
             _watches: (regions, credentials),
         })
     }

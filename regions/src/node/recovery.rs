@@ -58,7 +58,7 @@ impl RaftGroup {
 
     /// Sends a request of this region to another one.
     pub(super) fn ask_region(&self, region: RegionName, binding: Binding, kind: RequestKind) {
-        let Some(client) = self.regions.get(&region) else {
+        let Some(remote) = self.regions.get(&region) else {
             return;
         };
         let request = Request {
@@ -73,7 +73,7 @@ impl RaftGroup {
                 RequestKind::ListStates(after) => after.clone(),
                 _ => None,
             };
-            let answer = client.call(request, REQUEST_TIMEOUT).await;
+            let answer = remote.call(request, REQUEST_TIMEOUT).await;
             let event = match answer.map(|answer| answer.reply) {
                 Some(Reply::Outcome(Outcome::HighestBallot(highest))) => {
                     RaftGroupEvent::Noted(region, highest)
@@ -96,15 +96,15 @@ impl RaftGroup {
         event: fn(ImportTag, ImportAnswer) -> RaftGroupEvent,
     ) {
         let is_own = import.region == self.settings.cluster.region;
-        let client = self.regions.get(&import.region);
+        let remote = self.regions.get(&import.region);
         let (replica, sender) = (replica.clone(), self.sender.clone());
         tokio::spawn(async move {
-            let answer = match client {
+            let answer = match remote {
                 _ if is_own => match replica.handle_records(import.request, IMPORT_TIMEOUT).await {
                     Err(ProposeError::OldFormat) => Err(RegionError::OldFormat),
                     answer => answer.map_err(|_| RegionError::NoAnswer),
                 },
-                Some(client) => client.records(&import.request, IMPORT_TIMEOUT).await,
+                Some(remote) => remote.records(&import.request, IMPORT_TIMEOUT).await,
                 None => Err(RegionError::NoAnswer),
             };
             let answer = match answer {

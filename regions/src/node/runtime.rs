@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::config::Config;
 use crate::hosting::{NamedRecords, StartNotes};
-use crate::id::{ConfigVersion, GroupId, MemberName, ProcessId, RegionName};
+use crate::id::{ConfigVersion, MemberName, ProcessId, RaftGroupId, RegionName};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
 use crate::os::clock::HostClock;
 use crate::os::random;
@@ -20,7 +20,7 @@ use crate::os::thread::Thread;
 use crate::replica::{Freed, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
-    AddressBook, FORMATION_CALLS_MAX, OwnNode, OwnReplica, RegionBook, RegionClients, RemoteActors,
+    AddressBook, FORMATION_CALLS_MAX, OwnNode, OwnReplica, RegionBook, RemoteActors, RemoteRegions,
     Sessions, VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
@@ -65,8 +65,8 @@ pub(crate) struct NodeRuntime {
     /// Sessions to the systems of other nodes in which the users' actors run.
     pub(super) app_sessions: Arc<Sessions>,
     voter: ActorRef<Voter>,
-    /// The clients of the group's task, and of operators.
-    pub(super) regions: Arc<RegionClients>,
+    /// The handles of the group's task, and of operators.
+    pub(super) regions: Arc<RemoteRegions>,
     /// The version that has removed this node's region, once the node should end.
     pub(super) removed: watch::Receiver<Option<ConfigVersion>>,
     pub(crate) stores: Arc<Stores>,
@@ -187,7 +187,7 @@ impl NodeRuntime {
         let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
         replica_thread.handle().spawn(asking);
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
-        let regions = RegionClients::new(known.clone(), Arc::clone(&actors));
+        let regions = RemoteRegions::new(known.clone(), Arc::clone(&actors));
         let group = RaftGroup::new(GroupParts {
             settings: group_settings(config, own, &own_node, process, drift, join),
             clock: HostClock::start(ClockRole::Region, drift),
@@ -209,7 +209,7 @@ impl NodeRuntime {
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
             [(); 2].map(|()| {
-                RegionClients::new(
+                RemoteRegions::new(
                     known.clone(),
                     voters(connections.sessions(store.clone(), STORE)),
                 )
@@ -289,15 +289,15 @@ impl NodeRuntime {
             endpoint,
         ));
         let regions = self.regions.regions();
-        let all_clients = [(); 3].map(|()| {
+        let all_remotes = [(); 3].map(|()| {
             let sessions = self.connections.sessions(self.lease.clone(), STORE);
             let (own, voter) = (self.own_node.clone(), self.voter.clone());
             let voters = RemoteActors::new(sessions, VOTER, own, voter);
-            RegionClients::new(regions.clone(), Arc::new(voters))
+            RemoteRegions::new(regions.clone(), Arc::new(voters))
         });
-        let [clients, state_clients, _] = all_clients.clone();
+        let [remotes, state_remotes, _] = all_remotes.clone();
         if let Some(dead) = self.dead_process {
-            let release = release_dead(clients, known.clone(), self.process, dead);
+            let release = release_dead(remotes, known.clone(), self.process, dead);
             // After a lease term they have expired.
             let release = tokio::time::timeout(timing.term, release);
             self.lease_thread.handle().spawn(release);
@@ -316,8 +316,8 @@ impl NodeRuntime {
                 user: tokio::runtime::Handle::current(),
                 actors: Arc::clone(&self.app_sessions),
                 managers: Arc::clone(&endpoints),
-                states: state_clients,
-                records: has_shards.then(|| (self.stores.regions.clients(), self.clock.clone())),
+                states: state_remotes,
+                records: has_shards.then(|| (self.stores.regions.remotes(), self.clock.clone())),
             };
             self.lease_thread
                 .handle()
@@ -359,7 +359,7 @@ impl NodeRuntime {
         let driver = ManagerDriver::new(
             SingletonManager::new(now, own, known, random::u64()),
             actors,
-            NodeCalls::new(all_clients, timeout, endpoints, sender.clone()),
+            NodeCalls::new(all_remotes, timeout, endpoints, sender.clone()),
             Inspection::new(now, watches, timing, config.cluster.survive, was_member),
         );
         self.lease_thread.handle().spawn(driver.run(clock, events));
@@ -453,13 +453,13 @@ async fn report_freed(mut replica: OwnReplica, manager: mpsc::Sender<Event>) {
 /// Releases in all regions what the dead process of this node held (L27). Returns when all regions
 /// have answered.
 pub(super) async fn release_dead(
-    clients: Arc<RegionClients>,
+    remotes: Arc<RemoteRegions>,
     config: RegionSet,
     process: ProcessId,
     dead: ProcessId,
 ) {
-    let release = |(region, group): (&RegionName, &GroupId)| {
-        let client = clients.get(region)?;
+    let release = |(region, group): (&RegionName, &RaftGroupId)| {
+        let remote = remotes.get(region)?;
         let binding = Binding {
             config: config.version,
             group: *group,
@@ -470,7 +470,7 @@ pub(super) async fn release_dead(
             seq: Seq::default(),
             kind: RequestKind::ReleaseDead(dead),
         };
-        Some(async move { client.call(request, RELEASE_TIMEOUT).await })
+        Some(async move { remote.call(request, RELEASE_TIMEOUT).await })
     };
     join_all(config.regions.iter().filter_map(release)).await;
 }

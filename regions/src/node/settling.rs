@@ -193,12 +193,12 @@ impl RaftGroup {
     }
 
     fn copy_page(&self, replica: Replica, copy: PageCopy) {
-        let (client, sender) = (self.regions.get(&copy.source), self.sender.clone());
+        let (remote, sender) = (self.regions.get(&copy.source), self.sender.clone());
         tokio::spawn(async move {
             let copied = async {
                 let request = ChangeRequest::Copy(copy.source_binding, copy.from);
                 let ChangeReply::Page(page, next) =
-                    client?.change(&request, COPY_TIMEOUT).await.ok()?
+                    remote?.change(&request, COPY_TIMEOUT).await.ok()?
                 else {
                     return None;
                 };
@@ -227,9 +227,9 @@ impl RaftGroup {
     }
 
     fn ask_for_report(&self, region: RegionName) {
-        let (client, sender) = (self.regions.get(&region), self.sender.clone());
+        let (remote, sender) = (self.regions.get(&region), self.sender.clone());
         tokio::spawn(async move {
-            let report = client?.report(REQUEST_TIMEOUT).await.ok()?;
+            let report = remote?.report(REQUEST_TIMEOUT).await.ok()?;
             let event = ChangeEvent::Reported(region, Box::new(report));
             sender.send(RaftGroupEvent::Change(event)).await.ok()
         });

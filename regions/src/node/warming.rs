@@ -13,7 +13,7 @@ use tokio::task::JoinSet;
 
 use crate::config::HostPort;
 use crate::report::{ClusterView, MemberStatus};
-use crate::rpc::{RegionClients, RemoteActors, Sessions};
+use crate::rpc::{RemoteActors, RemoteRegions, Sessions};
 use crate::singleton::{Event, ManagerEndpoint};
 use crate::storage::RegionsClock;
 
@@ -31,9 +31,9 @@ pub(super) struct Warming {
     pub(super) user: Handle,
     pub(super) actors: Arc<Sessions>,
     pub(super) managers: Arc<RemoteActors<ManagerEndpoint>>,
-    pub(super) states: Arc<RegionClients>,
+    pub(super) states: Arc<RemoteRegions>,
     /// The parts that the save of a key needs; `None` for a node without shards.
-    pub(super) records: Option<(Arc<RegionClients>, RegionsClock)>,
+    pub(super) records: Option<(Arc<RemoteRegions>, RegionsClock)>,
 }
 
 impl Warming {
@@ -67,8 +67,8 @@ impl Warming {
 
     fn connect(&self, members: &[MemberStatus], tasks: &mut JoinSet<()>) {
         tasks.spawn(find_leaders(Arc::clone(&self.states)));
-        if let Some((clients, clock)) = self.records.clone() {
-            tasks.spawn_on(find_leaders(clients), &self.user);
+        if let Some((remotes, clock)) = self.records.clone() {
+            tasks.spawn_on(find_leaders(remotes), &self.user);
             tasks.spawn(async move {
                 clock.now().await;
             });
@@ -95,11 +95,11 @@ impl Warming {
 }
 
 /// Asks each region a question that only its leader answers.
-pub(super) async fn find_leaders(clients: Arc<RegionClients>) {
-    let regions = clients.regions().borrow().clone();
-    let clients: Vec<_> = regions
+pub(super) async fn find_leaders(remotes: Arc<RemoteRegions>) {
+    let regions = remotes.regions().borrow().clone();
+    let remotes: Vec<_> = regions
         .voting()
-        .filter_map(|(region, _)| clients.get(region))
+        .filter_map(|(region, _)| remotes.get(region))
         .collect();
-    join_all(clients.iter().map(|client| client.report(TIMEOUT))).await;
+    join_all(remotes.iter().map(|remote| remote.report(TIMEOUT))).await;
 }

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::format::FormatVersion;
-use crate::id::{GroupId, ProcessId, RaftId, RaftNode, StartId};
+use crate::id::{ProcessId, RaftGroupId, RaftId, RaftNode, StartId};
 use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
 use super::disk::{DataDir, DataDirOwner, Writer};
@@ -23,7 +23,7 @@ use super::raft::compaction::Compaction;
 use super::raft::erasure::Erasure;
 use super::raft::learners::LearnerPace;
 use super::raft::log::Log;
-use super::raft::rpc_client::RpcNetwork;
+use super::raft::remote_replica::RpcNetwork;
 use super::raft::rpc_server::RpcServer;
 use super::raft::state::StateMachine;
 use super::raft::{Freed, Raft, Types, Vote, quietly};
@@ -48,7 +48,7 @@ pub struct Replica {
 }
 
 pub(super) struct ReplicaInner {
-    group: GroupId,
+    group: RaftGroupId,
     pub(super) id: RaftId,
     pub(super) raft: Raft,
     pub(super) network: RpcNetwork,
@@ -276,7 +276,7 @@ impl Replica {
     }
 
     /// Returns the id of the group.
-    pub fn group(&self) -> GroupId {
+    pub fn group(&self) -> RaftGroupId {
         self.inner.group
     }
 

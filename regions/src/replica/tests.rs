@@ -16,7 +16,7 @@ use redb::{Database, StorageBackend};
 use crate::format::FormatVersion;
 use crate::formation::{FormationState, FormedGroup};
 use crate::id::{
-    Ballot, ConfigVersion, Epoch, GroupId, NodeName, ProcessId, RegionName, ResourceId,
+    Ballot, ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId,
     StoreGeneration,
 };
 use crate::lease::{
@@ -102,7 +102,7 @@ fn dir_on(disk: FaultyDisk) -> DataDir {
 fn op() -> Op {
     let binding = Binding {
         config: ConfigVersion::LOCAL,
-        group: GroupId(1),
+        group: RaftGroupId(1),
     };
     let kind = OpKind::List;
     Op {
@@ -120,7 +120,7 @@ async fn start_single_replica(faults: &Faults) -> Replica {
     });
     let (id, name) = (RaftId::initial(0), owner().node);
     let formed = FormedGroup {
-        group: GroupId(1),
+        group: RaftGroupId(1),
         id,
         voters: BTreeMap::new(),
     };
@@ -271,7 +271,7 @@ async fn a_message_in_format_1_gets_no_promise_of_a_marked_shard() {
     let propose = |kind| store.propose(vec![Op { kind, ..op() }], TIMEOUT);
     let (region, term) = (owner().region, Duration::from_secs(4));
     let resource = ResourceId::membership(region.clone(), &owner().node);
-    let config = RegionSet::local(region.clone(), GroupId(1), Drift::DEFAULT, term);
+    let config = RegionSet::local(region.clone(), RaftGroupId(1), Drift::DEFAULT, term);
     let generation = StoreGeneration(1);
     let (ballot, lock_delay) = (Ballot(1), Duration::ZERO);
     let claim = OpKind::Claim {

@@ -1,26 +1,26 @@
 //! Calls between nodes and regions, carried by the actors of the framework.
 //!
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
-//! - `client`: sends requests to the leader of a region. `exchange` has their three kinds.
-//! - `region_book`: the regions that this node knows, with their discoveries and clients.
+//! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
+//! - `region_book`: the regions that this node knows, with their discoveries and handles.
 //! - `transport`: carries the Raft messages of a region's replicas.
 //! - `remote_actors`: refs to the actor that has the same name on each node, looked up on first
 //!   use.
 //! - `sessions`: sessions to other nodes, opened on first use and shared.
 
-mod client;
 mod exchange;
 mod region_book;
 mod remote_actors;
+mod remote_region;
 mod sessions;
 mod transport;
 mod voter;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use client::RegionError;
-pub(crate) use region_book::{KnownRegions, RegionBook, RegionClients, RegionList};
+pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
+pub(crate) use remote_region::RegionError;
 pub(crate) use sessions::{AddressBook, Sessions};
 pub(crate) use transport::VoterTransport;
 pub(crate) use voter::{

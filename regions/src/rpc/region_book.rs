@@ -12,9 +12,9 @@ use crate::discovery::{Contacts, Discovery};
 use crate::id::RegionName;
 use crate::lease::{Introductions, RegionSet};
 
-use super::client::RegionClient;
 use super::lock;
 use super::remote_actors::RemoteActors;
+use super::remote_region::RemoteRegion;
 use super::voter::Voter;
 
 /// The regions as they are known now. The receiver is notified of each change.
@@ -122,19 +122,19 @@ impl RegionList {
     }
 }
 
-/// A client of each known region, over one set of sessions.
-pub(crate) struct RegionClients {
+/// A handle of each known region, over one set of sessions.
+pub(crate) struct RemoteRegions {
     regions: KnownRegions,
     actors: Arc<RemoteActors<Voter>>,
-    clients: Mutex<BTreeMap<RegionName, Arc<RegionClient>>>,
+    remotes: Mutex<BTreeMap<RegionName, Arc<RemoteRegion>>>,
 }
 
-impl RegionClients {
+impl RemoteRegions {
     pub(crate) fn new(regions: KnownRegions, actors: Arc<RemoteActors<Voter>>) -> Arc<Self> {
         Arc::new(Self {
             regions,
             actors,
-            clients: Mutex::default(),
+            remotes: Mutex::default(),
         })
     }
 
@@ -142,17 +142,17 @@ impl RegionClients {
         &self.regions
     }
 
-    /// Returns the client of a region; `None` if this node does not know how to find the region.
-    pub(crate) fn get(&self, region: &RegionName) -> Option<Arc<RegionClient>> {
-        let (list, mut clients) = (self.regions.borrow(), lock(&self.clients));
+    /// Returns the handle of a region; `None` if this node does not know how to find the region.
+    pub(crate) fn get(&self, region: &RegionName) -> Option<Arc<RemoteRegion>> {
+        let (list, mut remotes) = (self.regions.borrow(), lock(&self.remotes));
         let contacts = &list.get(region)?.contacts;
-        if let Some(client) = clients.get(region).filter(|it| it.follows(contacts)) {
-            return Some(Arc::clone(client));
+        if let Some(remote) = remotes.get(region).filter(|it| it.follows(contacts)) {
+            return Some(Arc::clone(remote));
         }
-        clients.retain(|name, _| list.get(name).is_some());
-        let client = RegionClient::new(region.clone(), contacts.clone(), Arc::clone(&self.actors));
-        let client = Arc::new(client);
-        clients.insert(region.clone(), Arc::clone(&client));
-        Some(client)
+        remotes.retain(|name, _| list.get(name).is_some());
+        let remote = RemoteRegion::new(region.clone(), contacts.clone(), Arc::clone(&self.actors));
+        let remote = Arc::new(remote);
+        remotes.insert(region.clone(), Arc::clone(&remote));
+        Some(remote)
     }
 }

@@ -19,8 +19,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{
-    Ballot, ConfigVersion, Epoch, GroupId, ProcessId, RegionName, ResourceId, ResourceName, Scope,
-    StoreGeneration,
+    Ballot, ConfigVersion, Epoch, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName,
+    Scope, StoreGeneration,
 };
 
 use super::mutations::Mutations;
@@ -66,7 +66,7 @@ pub struct Acceptor {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 struct FormedRegion {
     region: RegionName,
-    group: GroupId,
+    group: RaftGroupId,
     generation: StoreGeneration,
     config: RegionSet,
 }

@@ -34,7 +34,7 @@ mod send_due;
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::id::{Ballot, Epoch, GroupId, ProcessId, RegionName, ResourceId};
+use crate::id::{Ballot, Epoch, ProcessId, RaftGroupId, RegionName, ResourceId};
 
 use super::message::{Answer, Reply, Request, RequestKind, Seq};
 use super::mutations::{Mutation, Mutations};
@@ -428,7 +428,7 @@ impl Holder {
         }
     }
 
-    fn group_of(&self, region: &RegionName) -> Option<GroupId> {
+    fn group_of(&self, region: &RegionName) -> Option<RaftGroupId> {
         self.regions.get(region).map(|progress| progress.group)
     }
 

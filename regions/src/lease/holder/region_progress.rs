@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::id::{Epoch, GroupId, ResourceId, StoreGeneration};
+use crate::id::{Epoch, RaftGroupId, ResourceId, StoreGeneration};
 
 use super::super::message::Seq;
 use super::super::time::Time;
@@ -17,7 +17,7 @@ const OUTSTANDING_MAX: usize = 65_536;
 /// One region, as the holder knows it.
 #[derive(Debug)]
 pub(super) struct RegionProgress {
-    pub(super) group: GroupId,
+    pub(super) group: RaftGroupId,
     /// The region's store generation, and the request whose answer reported it.
     generation: Option<(StoreGeneration, Seq)>,
     /// The grants that this process has in the region, as the region's answers have said so far.
@@ -62,7 +62,7 @@ pub(super) enum GenerationCheck {
 }
 
 impl RegionProgress {
-    pub(super) fn new(now: Time, group: GroupId) -> Self {
+    pub(super) fn new(now: Time, group: RaftGroupId) -> Self {
         Self {
             group,
             generation: None,
@@ -124,7 +124,7 @@ impl RegionProgress {
 
     /// Ignores answers to earlier requests, because another configuration decides now. Releases
     /// stay: they apply under any configuration (L8).
-    pub(super) fn change_group(&mut self, now: Time, group: GroupId) {
+    pub(super) fn change_group(&mut self, now: Time, group: RaftGroupId) {
         if self.group != group {
             // The new group has none of the grants, which is no reason to end a lease early (L28).
             (self.group, self.generation) = (group, None);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::id::{Ballot, Epoch, GroupId, RegionName, ResourceId};
+use crate::id::{Ballot, Epoch, RaftGroupId, RegionName, ResourceId};
 
 use super::super::message::Seq;
 use super::super::time::Time;
@@ -19,7 +19,7 @@ pub(super) struct Releases {
 /// A Release to one region.
 #[derive(Debug, Clone)]
 pub(super) struct PendingRelease {
-    pub(super) group: GroupId,
+    pub(super) group: RaftGroupId,
     pub(super) epoch: Epoch,
     pub(super) highest_ballot: Ballot,
     /// Sequence number, the same for each repetition; `None` until the first sending.
@@ -53,7 +53,7 @@ impl Releases {
     pub(super) fn add(
         &mut self,
         (now, interval): (Time, Duration),
-        (region, group): (&RegionName, GroupId),
+        (region, group): (&RegionName, RaftGroupId),
         resource: &ResourceId,
         (epoch, highest_ballot): (Epoch, Ballot),
     ) {

@@ -3,7 +3,7 @@
 use super::super::pace::ATTEMPTS_MIN;
 use super::super::watched_resource::EXPIRY_MARGIN;
 use super::*;
-use crate::id::{Ballot, ConfigVersion, GroupId, ResourceName};
+use crate::id::{Ballot, ConfigVersion, RaftGroupId, ResourceName};
 use crate::lease::{Drift, LiveGrant};
 
 struct Rank(Option<u32>);
@@ -29,13 +29,13 @@ fn billing() -> ResourceId {
 fn config() -> RegionSet {
     let mut config = RegionSet::local(
         region("a"),
-        GroupId(1),
+        RaftGroupId(1),
         Drift::DEFAULT,
         Duration::from_secs(4),
     );
     config.version = ConfigVersion::FIRST;
-    config.regions.insert(region("b"), GroupId(2));
-    config.regions.insert(region("c"), GroupId(3));
+    config.regions.insert(region("b"), RaftGroupId(2));
+    config.regions.insert(region("c"), RaftGroupId(3));
     config
 }
 

@@ -38,7 +38,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::format::{self, FormatVersion};
 use crate::formation::{DiskId, FormationState, FormedGroup};
-use crate::id::{GroupId, NodeName, ProcessId, RegionName, StartId};
+use crate::id::{NodeName, ProcessId, RaftGroupId, RegionName, StartId};
 
 use super::error::OpenError;
 use commit_mark::CommitMark;
@@ -180,7 +180,7 @@ impl DataDir {
     /// # Errors
     ///
     /// [`OpenError`], also if the disk fails.
-    pub async fn without_group(self, lost: Option<GroupId>) -> Result<Self, OpenError> {
+    pub async fn without_group(self, lost: Option<RaftGroupId>) -> Result<Self, OpenError> {
         let Some(formed) = self.formation.formed.as_ref() else {
             return Ok(self);
         };

@@ -16,7 +16,7 @@ use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
 use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 use crate::config::{RegionSection, StoredMethod};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
-use crate::id::{ConfigVersion, GroupId, RaftId, RaftNode, Scope, SingletonScope};
+use crate::id::{ConfigVersion, RaftGroupId, RaftId, RaftNode, Scope, SingletonScope};
 use crate::lease::{
     Acceptor, Answer, Binding, ChangeOp, ChangeReply, ChangeRequest, ChangeState, CopyCursor,
     CopyPage, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
@@ -88,7 +88,7 @@ fn encoded_types_are_those_of_the_golden_file() {
     // Only a value leads the tracer to the later parts of a batch.
     let binding = Binding {
         config: ConfigVersion::LOCAL,
-        group: GroupId(7),
+        group: RaftGroupId(7),
     };
     let batch = Batch::Change(binding, ChangeOp::Settle);
     tracer

@@ -3,7 +3,7 @@
 //! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
 //! - `erasure`: removes the bytes of deleted keys from the files.
 //! - `state`: applies the entries, and writes checkpoints.
-//! - `rpc_client`, `rpc_server`: the two ends of a call between replicas.
+//! - `remote_replica`, `rpc_server`: the two ends of a call between replicas.
 //! - `incoming`, `followers`: a snapshot on its way, and the leader's news of the other replicas.
 //! - `learners`: fewer messages for the replicas without a vote.
 //! - `quiet`, `runtime`: keep the engine and its tasks out of the program's log.
@@ -18,7 +18,7 @@ mod incoming;
 pub(super) mod learners;
 pub(super) mod log;
 mod quiet;
-pub(super) mod rpc_client;
+pub(super) mod remote_replica;
 pub(super) mod rpc_server;
 mod runtime;
 pub(super) mod state;

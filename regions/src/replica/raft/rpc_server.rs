@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 
 use crate::format::{self, DecodeError, FormatVersion};
-use crate::id::{GroupId, RaftId, StartId};
+use crate::id::{RaftGroupId, RaftId, StartId};
 use crate::lease::Request;
 use crate::records::RecordRequest;
 use crate::replica::disk::RecordsFile;
@@ -26,7 +26,7 @@ use super::super::transport::{RPC_BYTES_MAX, RpcKind};
 use super::followers::{DiskLoad, Followers};
 use super::incoming::{IncomingSnapshot, SnapshotChunk, SnapshotPart};
 use super::log::Log;
-use super::rpc_client::RpcNetwork;
+use super::remote_replica::RpcNetwork;
 use super::state::StateMachine;
 use super::{LogId, Raft, Types, Vote};
 
@@ -43,7 +43,7 @@ const OTHER_GROUPS_MAX: usize = 16;
 /// A call with its group, its sender and its target.
 #[derive(Serialize, Deserialize)]
 pub(super) struct RpcRequest<T> {
-    pub(super) group: GroupId,
+    pub(super) group: RaftGroupId,
     pub(super) from: RaftId,
     pub(super) to: RaftId,
     pub(super) body: T,
@@ -69,7 +69,7 @@ pub(in super::super) enum Relayed {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in super::super) enum RpcRefusal {
     /// The call is for another group. This is the group of the replica.
-    WrongGroup(GroupId),
+    WrongGroup(RaftGroupId),
     /// The call is for another replica. This is the id of the replica.
     OtherReplica(RaftId),
     /// The call cannot be decoded, or its contents are not valid.
@@ -110,13 +110,13 @@ impl<E> From<RaftError<Types, E>> for RpcRefusal {
 
 /// Answers calls from the other replicas.
 pub(in super::super) struct RpcServer {
-    group: GroupId,
+    group: RaftGroupId,
     id: RaftId,
     raft: Raft,
     incoming: Arc<tokio::sync::Mutex<IncomingSnapshot>>,
     records: Arc<RecordsFile>,
     followers: Arc<Followers>,
-    other_groups: Mutex<BTreeSet<GroupId>>,
+    other_groups: Mutex<BTreeSet<RaftGroupId>>,
     formats: Arc<Formats>,
     reported_version: Once,
     /// When the leader was last heard.
@@ -283,7 +283,7 @@ impl RpcServer {
 
     /// Logs an error, once for each foreign group. A region with two groups is a mistake in the
     /// deployment.
-    fn report(&self, group: GroupId, from: RaftId) {
+    fn report(&self, group: RaftGroupId, from: RaftId) {
         let mut other_groups = self
             .other_groups
             .lock()

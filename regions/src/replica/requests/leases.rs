@@ -8,7 +8,7 @@ use crate::lease::{Acceptor, Answer, Decision, Reply, Request, RequestKind, Seq}
 use crate::records::{MARKER_SHAPE, RecordAnswer, RecordRequest};
 use crate::replica::error::ProposeError;
 use crate::replica::handle::Replica;
-use crate::replica::raft::rpc_client::RpcClient;
+use crate::replica::raft::remote_replica::RemoteReplica;
 use crate::replica::raft::rpc_server::Relayed;
 use crate::replica::status::Role;
 
@@ -181,7 +181,7 @@ impl Replica {
     }
 
     /// Returns a client of the leader that this replica follows.
-    fn leader(&self) -> Option<RpcClient> {
+    fn leader(&self) -> Option<RemoteReplica> {
         let status = self.status();
         let (Role::Follower { leader } | Role::Learner { leader }) = status.role else {
             return None;

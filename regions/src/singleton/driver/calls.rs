@@ -13,7 +13,7 @@ use crate::config::HostPort;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, RegionName, ResourceId};
 use crate::report::{HandOffError, HandOffTarget, MoveCause, metrics};
-use crate::rpc::{RegionClients, RemoteActors};
+use crate::rpc::{RemoteActors, RemoteRegions};
 use crate::singleton::message::{
     HandOffResult, LeaseEvent, ManagerInput, Notice, Responder, SearchId,
 };
@@ -31,15 +31,15 @@ pub(crate) const MOVE_TIMEOUT: Duration = Duration::from_hours(24);
 /// Time limit for the connection to a member that is notified.
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
-type Clients = Arc<RegionClients>;
+type Clients = Arc<RemoteRegions>;
 type Endpoints = Arc<RemoteActors<ManagerEndpoint>>;
 
 pub(crate) struct NodeCalls {
-    clients: Clients,
+    remotes: Clients,
     /// Saved states have connections of their own, so that they delay no renewal.
-    state_clients: Clients,
+    state_remotes: Clients,
     /// Large states have others again, so that they delay no small one.
-    large_clients: Clients,
+    large_remotes: Clients,
     /// Time limit for one call of a region.
     timeout: Duration,
     endpoints: Endpoints,
@@ -54,15 +54,15 @@ pub(super) struct Searcher {
 
 impl NodeCalls {
     pub(crate) fn new(
-        [clients, state_clients, large_clients]: [Clients; 3],
+        [remotes, state_remotes, large_remotes]: [Clients; 3],
         timeout: Duration,
         endpoints: Endpoints,
         manager: mpsc::Sender<Event>,
     ) -> Self {
         Self {
-            clients,
-            state_clients,
-            large_clients,
+            remotes,
+            state_remotes,
+            large_remotes,
             timeout,
             endpoints,
             manager,
@@ -71,26 +71,26 @@ impl NodeCalls {
 
     /// Returns each region, with the reason if it and this node have lately rejected each other.
     pub(super) fn rejections(&self, age_max: Duration) -> Vec<(RegionName, Option<String>)> {
-        let list = self.clients.regions().borrow().clone();
-        let rejection = |region| self.clients.get(region)?.rejection(age_max);
+        let list = self.remotes.regions().borrow().clone();
+        let rejection = |region| self.remotes.get(region)?.rejection(age_max);
         let regions = list.voting().map(|(region, _)| region);
         regions.map(|it| (it.clone(), rejection(it))).collect()
     }
 
     /// Calls a region. If a request has no answer in time, its state machine makes it again.
     pub(super) fn call_region(&self, call: RegionCall) {
-        let clients = if call.is_large {
-            &self.large_clients
+        let remotes = if call.is_large {
+            &self.large_remotes
         } else if call.is_state {
-            &self.state_clients
+            &self.state_remotes
         } else {
-            &self.clients
+            &self.remotes
         };
-        let (client, timeout) = (clients.get(call.receipt.region()), self.timeout);
+        let (remote, timeout) = (remotes.get(call.receipt.region()), self.timeout);
         self.spawn(async move {
             let asked = Instant::now();
-            let answers = match client {
-                Some(client) => client.call_all(&call.requests, timeout).await,
+            let answers = match remote {
+                Some(remote) => remote.call_all(&call.requests, timeout).await,
                 None => Vec::new(),
             };
             // Without room for more messages, nothing was sent.

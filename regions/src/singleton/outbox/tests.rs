@@ -1,12 +1,12 @@
 //! Tests of the outbox.
 
 use super::*;
-use crate::id::{ConfigVersion, Epoch, GroupId, ProcessId, ResourceName};
+use crate::id::{ConfigVersion, Epoch, ProcessId, RaftGroupId, ResourceName};
 use crate::lease::{Binding, Reply, SaveLabel, Seq};
 
 const BINDING: Binding = Binding {
     config: ConfigVersion::FIRST,
-    group: GroupId(1),
+    group: RaftGroupId(1),
 };
 
 fn resource(name: &str) -> ResourceId {

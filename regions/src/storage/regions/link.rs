@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::id::RegionName;
 use crate::lease::{Binding, Distance, OPS_MAX, Refusal, RegionSet, STATE_BYTES_MAX};
 use crate::records::{OpAnswer, RecordAnswer, RecordOp, RecordReply, RecordRequest};
-use crate::rpc::RegionClients;
+use crate::rpc::RemoteRegions;
 
 /// The most requests of one kind that are under way, beside those on the wire. Fewer make larger
 /// batches, and longer waits.
@@ -25,7 +25,7 @@ pub(super) type OnAnswer = Box<dyn FnOnce(Option<OpAnswer>) + Send>;
 /// The way to one region.
 pub(super) struct RegionLink {
     region: RegionName,
-    clients: Arc<RegionClients>,
+    remotes: Arc<RemoteRegions>,
     /// The time for which an operation may wait, and for which a request may be under way.
     timeout: Duration,
     /// The newest configuration that any region has named.
@@ -56,13 +56,13 @@ impl RegionLink {
     pub(super) fn new(
         runtime: Handle,
         region: RegionName,
-        clients: Arc<RegionClients>,
+        remotes: Arc<RemoteRegions>,
         timeout: Duration,
         config: watch::Sender<Option<RegionSet>>,
     ) -> Self {
         Self {
             region,
-            clients,
+            remotes,
             timeout,
             config,
             runtime,
@@ -124,8 +124,8 @@ impl RegionLink {
             if let Some(binding) = batch.first().map(|it| it.binding) {
                 let ops = batch.iter().map(|it| it.op.clone()).collect();
                 let request = RecordRequest { binding, ops };
-                let answer = match self.clients.get(&self.region) {
-                    Some(client) => client.records(&request, self.timeout).await.ok(),
+                let answer = match self.remotes.get(&self.region) {
+                    Some(remote) => remote.records(&request, self.timeout).await.ok(),
                     None => None,
                 };
                 if answer.is_some() {

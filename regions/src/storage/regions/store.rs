@@ -16,7 +16,7 @@ use crate::os::clock::HostClock;
 use crate::records::{
     OpAnswer, Record, RecordOp, RecordReply, ShardHolder, ShardRead, ShardUsage, WallTime,
 };
-use crate::rpc::RegionClients;
+use crate::rpc::RemoteRegions;
 use crate::storage::{RecordStore, ShardStore};
 
 use super::link::{RegionLink, adopt};
@@ -38,8 +38,8 @@ struct Shared {
     clock: HostClock,
     runtime: Handle,
     config: watch::Sender<Option<RegionSet>>,
-    /// The clients for small operations, then those for large ones.
-    clients: [Arc<RegionClients>; 2],
+    /// The handles for small operations, then those for large ones.
+    remotes: [Arc<RemoteRegions>; 2],
     /// The links to each region that has ever voted, by whether they carry large operations.
     links: Mutex<BTreeMap<(RegionName, bool), Arc<RegionLink>>>,
     /// Set when the regions keep records: for regional names, then for global ones.
@@ -52,7 +52,7 @@ impl RegionsStore {
         own: RegionName,
         timing: Timing,
         clock: HostClock,
-        clients: [Arc<RegionClients>; 2],
+        remotes: [Arc<RemoteRegions>; 2],
     ) -> Self {
         Self(Arc::new(Shared {
             own,
@@ -60,15 +60,15 @@ impl RegionsStore {
             clock,
             runtime: Handle::current(),
             config: watch::Sender::default(),
-            clients,
+            remotes,
             links: Mutex::default(),
             ready: Default::default(),
         }))
     }
 
-    /// Returns the clients that the first operations of a shard use.
-    pub(crate) fn clients(&self) -> Arc<RegionClients> {
-        Arc::clone(&self.0.clients[0])
+    /// Returns the handles that the first operations of a shard use.
+    pub(crate) fn remotes(&self) -> Arc<RemoteRegions> {
+        Arc::clone(&self.0.remotes[0])
     }
 
     /// Notes a common configuration. The regions name later ones in their answers.
@@ -168,15 +168,15 @@ impl RegionsStore {
         let shared = &*self.0;
         let mut links = shared.links.lock().unwrap_or_else(PoisonError::into_inner);
         let link = links.entry((region.clone(), is_large)).or_insert_with(|| {
-            let (runtime, clients) = (
+            let (runtime, remotes) = (
                 shared.runtime.clone(),
-                Arc::clone(&shared.clients[usize::from(is_large)]),
+                Arc::clone(&shared.remotes[usize::from(is_large)]),
             );
             let (term, config) = (shared.timing.term, shared.config.clone());
             Arc::new(RegionLink::new(
                 runtime,
                 region.clone(),
-                clients,
+                remotes,
                 term,
                 config,
             ))

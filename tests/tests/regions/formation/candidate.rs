@@ -4,7 +4,7 @@ use quorate_regions::formation::{
     Command, DiskId, FormationProblem, FormationRequest, FormationSettings, FormationState,
     FormedGroup, Identity, NoAnswer, NodeStatus, Promise,
 };
-use quorate_regions::id::GroupId;
+use quorate_regions::id::RaftGroupId;
 use quorate_regions::replica::RaftId;
 
 use super::node::{Node, free, identity, name, promise, promised, remembers, voters};
@@ -100,7 +100,7 @@ fn no_node_becomes_a_candidate_before_the_stable_margin_has_passed() {
 #[test]
 fn a_region_does_not_form_while_a_node_is_promised_or_formed() {
     let group = NodeStatus {
-        formed: Some(GroupId(9)),
+        formed: Some(RaftGroupId(9)),
         ..free("c")
     };
     let other = promised("c", &promise("b", 9));

@@ -6,7 +6,7 @@ use quorate_regions::formation::{
     ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings, RegionView,
 };
 use quorate_regions::id::{
-    ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, ResourceName, StoreGeneration,
+    ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName, StoreGeneration,
 };
 use quorate_regions::lease::{
     Acceptor, ApplyTimes, Binding, Decision, Drift, Op, OpKind, Outcome, RegionSet, Request,
@@ -35,7 +35,7 @@ pub(crate) fn settings(region: &str, regions: &[&str], drift: Drift) -> ClusterS
 /// A region whose log applies each operation at once.
 pub(crate) struct Region {
     pub(crate) name: RegionName,
-    pub(crate) group: GroupId,
+    pub(crate) group: RaftGroupId,
     pub(crate) acceptor: Acceptor,
     pub(crate) cluster: ClusterFormation,
     index: u64,
@@ -49,14 +49,14 @@ impl Region {
         let settings = settings(text, regions, drift);
         let mut region = Self {
             name: name(text),
-            group: GroupId(group),
+            group: RaftGroupId(group),
             acceptor: Acceptor::default(),
             cluster: ClusterFormation::new(settings, Time(0)),
             index: 0,
             reports: Vec::new(),
             is_discarded: false,
         };
-        let config = RegionSet::local(name(text), GroupId(group), drift, TERM);
+        let config = RegionSet::local(name(text), RaftGroupId(group), drift, TERM);
         let form = OpKind::Form {
             region: name(text),
             config,
@@ -252,7 +252,7 @@ fn a_second_group_of_a_region_gets_no_vote_and_reports_it() {
     assert_eq!(second.version(), ConfigVersion::LOCAL);
     let listed = ClusterProblem::NotListed {
         by: name("east"),
-        instead: Some(GroupId(3)),
+        instead: Some(RaftGroupId(3)),
     };
     assert_eq!(second.reports, [listed]);
     assert!(
@@ -275,8 +275,8 @@ fn two_groups_of_a_region_prevent_the_first_configuration() {
     );
     let twice = ClusterProblem::TwoGroups {
         region: name("west"),
-        one: GroupId(3),
-        other: GroupId(9),
+        one: RaftGroupId(3),
+        other: RaftGroupId(9),
     };
     assert_eq!(
         (&regions[0].reports, &regions[1].reports),
@@ -396,12 +396,12 @@ fn problems_tell_an_operator_what_to_do() {
     let problems = [
         ClusterProblem::TwoGroups {
             region: name("west"),
-            one: GroupId(1),
-            other: GroupId(2),
+            one: RaftGroupId(1),
+            other: RaftGroupId(2),
         },
         ClusterProblem::NotListed {
             by: name("west"),
-            instead: Some(GroupId(2)),
+            instead: Some(RaftGroupId(2)),
         },
     ];
     let lacking = ClusterProblem::NotListed {

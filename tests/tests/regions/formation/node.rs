@@ -7,7 +7,7 @@ use quorate_regions::formation::{
     Command, DiskId, Formation, FormationRequest, FormationSeq, FormationSettings, FormationState,
     Identity, InitialVoter, NodeStatus, Promise, ReplyTo,
 };
-use quorate_regions::id::{GroupId, NodeName};
+use quorate_regions::id::{NodeName, RaftGroupId};
 use quorate_regions::lease::Time;
 use quorate_regions::replica::{RaftId, RaftNode};
 
@@ -42,7 +42,7 @@ pub(crate) fn free(text: &str) -> NodeStatus {
 
 pub(crate) fn promise(candidate: &str, group: u128) -> Promise {
     Promise {
-        group: GroupId(group),
+        group: RaftGroupId(group),
         candidate: identity(candidate),
     }
 }

@@ -6,7 +6,7 @@ use quorate_regions::formation::{
     Command, DiskId, FormationProblem, FormationRequest, FormationSettings, FormationState,
     FormedGroup, Identity, NodeStatus,
 };
-use quorate_regions::id::GroupId;
+use quorate_regions::id::RaftGroupId;
 use quorate_regions::replica::RaftId;
 
 use super::node::{Node, contacts, free, identity, name, promise, promised, remembers, voters};
@@ -134,7 +134,7 @@ fn a_silent_candidate_is_reported() {
 #[test]
 fn a_promised_node_commits_to_its_own_replica_id_only() {
     let formed = |id| FormedGroup {
-        group: GroupId(5),
+        group: RaftGroupId(5),
         id: RaftId::initial(id),
         voters: voters(&["a", "b", "c"]),
     };
@@ -144,7 +144,7 @@ fn a_promised_node_commits_to_its_own_replica_id_only() {
     };
     let mut node = Node::new(FormationSettings::automatic(3), "c", state);
     let strange = FormedGroup {
-        group: GroupId(6),
+        group: RaftGroupId(6),
         ..formed(2)
     };
     for wrong in [strange, formed(1)] {
@@ -159,7 +159,7 @@ fn a_promised_node_commits_to_its_own_replica_id_only() {
         commands,
         [Command::Persist(state), Command::Start(formed(2))]
     );
-    assert_eq!(status.formed, Some(GroupId(5)));
+    assert_eq!(status.formed, Some(RaftGroupId(5)));
     assert_eq!(
         formed(2).bootstrap_voters(),
         None,
@@ -170,7 +170,7 @@ fn a_promised_node_commits_to_its_own_replica_id_only() {
 #[test]
 fn a_formed_node_that_restarts_starts_its_replica_and_never_forms_again() {
     let formed = FormedGroup {
-        group: GroupId(5),
+        group: RaftGroupId(5),
         id: RaftId::initial(0),
         voters: voters(&["a", "b", "c"]),
     };
@@ -205,13 +205,13 @@ fn a_node_that_finds_a_group_joins_it() {
     );
     node.show(&["a", "b", "c", "d"]);
     let member = |text| NodeStatus {
-        formed: Some(GroupId(5)),
+        formed: Some(RaftGroupId(5)),
         ..free(text)
     };
     node.hear("a", member("a"));
     node.hear("b", member("b"));
     let join = Command::Join {
-        group: GroupId(5),
+        group: RaftGroupId(5),
         contacts: contacts(&["a", "b"]),
     };
     assert_eq!(node.wait(500), [join]);
@@ -219,9 +219,9 @@ fn a_node_that_finds_a_group_joins_it() {
     assert_eq!(node.wait(500), [], "once in a while");
 
     node.formation
-        .handle_joined(node.now, GroupId(5), RaftId(77));
+        .handle_joined(node.now, RaftGroupId(5), RaftId(77));
     let formed = FormedGroup {
-        group: GroupId(5),
+        group: RaftGroupId(5),
         id: RaftId(77),
         voters: BTreeMap::new(),
     };
@@ -246,34 +246,34 @@ fn two_groups_of_one_region_are_reported_and_none_is_joined() {
     node.hear(
         "a",
         NodeStatus {
-            formed: Some(GroupId(5)),
+            formed: Some(RaftGroupId(5)),
             ..free("a")
         },
     );
     node.hear(
         "b",
         NodeStatus {
-            formed: Some(GroupId(6)),
+            formed: Some(RaftGroupId(6)),
             ..free("b")
         },
     );
     let problem = FormationProblem::TwoGroups {
-        one: GroupId(5),
-        other: GroupId(6),
+        one: RaftGroupId(5),
+        other: RaftGroupId(6),
         contact: "b:1".into(),
     };
     assert_eq!(node.wait(500), [Command::Report(problem)]);
     node.hear(
         "a",
         NodeStatus {
-            formed: Some(GroupId(5)),
+            formed: Some(RaftGroupId(5)),
             ..free("a")
         },
     );
     node.hear(
         "b",
         NodeStatus {
-            formed: Some(GroupId(6)),
+            formed: Some(RaftGroupId(6)),
             ..free("b")
         },
     );

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use quorate_regions::formation::{
     ClusterCommand, ClusterFormation, ClusterProblem, ClusterSettings,
 };
-use quorate_regions::id::{ConfigVersion, GroupId, ProcessId, RegionName};
+use quorate_regions::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName};
 use quorate_regions::lease::{Binding, Drift, OpKind, RegionSet, RequestKind, Time};
 
 use super::cluster::{Region, name, run, settings, three};
@@ -24,7 +24,7 @@ fn new_group(text: &str, group: u128, regions: &[&str], lost: u128) -> Region {
 fn begin(region: &mut Region, regions: &[&str], lost: u128, process: u128) {
     let settings = ClusterSettings {
         process: ProcessId(process),
-        lost_group: Some(GroupId(lost)),
+        lost_group: Some(RaftGroupId(lost)),
         ..settings(region.name.as_str(), regions, Drift::DEFAULT)
     };
     region.cluster = ClusterFormation::new(settings, Time(0));
@@ -40,7 +40,7 @@ fn a_new_group_takes_the_place_of_one_that_is_confirmed_to_be_lost() {
     run(&mut regions, 10..60, None);
     let next = regions[0].view().current;
     assert_eq!(next.version, ConfigVersion(2));
-    assert_eq!(next.regions[&name("west")], GroupId(9));
+    assert_eq!(next.regions[&name("west")], RaftGroupId(9));
     assert!(regions.iter().all(|region| region.view().current == next));
     assert!(
         regions[2].acceptor.recovery().is_some(),
@@ -66,7 +66,7 @@ fn of_two_new_groups_one_takes_the_place_and_the_other_reports_it() {
     run(&mut regions, 10..100, None);
     let next = regions[0].view().current;
     let groups = [&regions[2], &regions[3]];
-    let [winner, loser] = if next.regions[&name("west")] == GroupId(8) {
+    let [winner, loser] = if next.regions[&name("west")] == RaftGroupId(8) {
         groups
     } else {
         [groups[1], groups[0]]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_regions::formation::{FormationSettings, Identity};
-use quorate_regions::id::{GroupId, NodeName};
+use quorate_regions::id::{NodeName, RaftGroupId};
 
 use super::world::World;
 
@@ -12,7 +12,7 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Checks that no data directory is an initial voter of two groups, so that two groups with a
 /// common voter never work.
-fn assert_no_common_voter(groups: &BTreeMap<GroupId, BTreeSet<Identity>>, seed: u64) {
+fn assert_no_common_voter(groups: &BTreeMap<RaftGroupId, BTreeSet<Identity>>, seed: u64) {
     for (one, voters) in groups {
         for (other, theirs) in groups.range(one..).skip(1) {
             assert!(

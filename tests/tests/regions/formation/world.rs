@@ -9,7 +9,7 @@ use quorate_regions::formation::{
     Command, DiskId, Formation, FormationRequest, FormationSeq, FormationSettings, FormationState,
     FormedGroup, Identity, NodeStatus, ReplyTo,
 };
-use quorate_regions::id::{GroupId, NodeName};
+use quorate_regions::id::{NodeName, RaftGroupId};
 use quorate_regions::lease::Time;
 use quorate_regions::replica::RaftId;
 
@@ -52,7 +52,7 @@ enum Message {
     Joined {
         to: usize,
         life: u64,
-        group: GroupId,
+        group: RaftGroupId,
         id: RaftId,
     },
 }
@@ -81,7 +81,7 @@ pub(crate) struct World {
     /// Probability in percent that a message is lost.
     pub(crate) loss: u64,
     /// Every group that ever formed, with its initial voters.
-    pub(crate) groups: BTreeMap<GroupId, BTreeSet<Identity>>,
+    pub(crate) groups: BTreeMap<RaftGroupId, BTreeSet<Identity>>,
 }
 
 fn contact(node: usize) -> String {

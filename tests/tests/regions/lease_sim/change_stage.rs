@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_regions::formation::{ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports};
 use quorate_regions::id::{
-    ConfigVersion, Epoch, GroupId, ProcessId, RegionName, ResourceId, StoreGeneration,
+    ConfigVersion, Epoch, ProcessId, RaftGroupId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand,
@@ -41,8 +41,8 @@ pub(crate) fn name(region: usize) -> RegionName {
     RegionName::new(["a", "b", "c", "d", "e"][region]).unwrap()
 }
 
-pub(crate) fn group(region: usize) -> GroupId {
-    GroupId(region as u128 + 1)
+pub(crate) fn group(region: usize) -> RaftGroupId {
+    RaftGroupId(region as u128 + 1)
 }
 
 pub(crate) fn till() -> ResourceId {

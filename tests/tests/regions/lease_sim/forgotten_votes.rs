@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_regions::formation::{ClusterCommand, ClusterFormation, ClusterSettings, RegionView};
-use quorate_regions::id::{ConfigVersion, GroupId, ProcessId, RegionName, StoreGeneration};
+use quorate_regions::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName, StoreGeneration};
 use quorate_regions::lease::{
     Acceptor, ConfigBallot, ConfigVote, Drift, Op, OpKind, Outcome, RegionSet, RequestKind, Time,
     VoteRecovery,
@@ -49,7 +49,7 @@ struct Walk {
     messages: Vec<Message>,
     log_index: u64,
     /// The groups of each configuration that a proposer has found decided.
-    decided: BTreeSet<Vec<GroupId>>,
+    decided: BTreeSet<Vec<RaftGroupId>>,
 }
 
 fn name(region: usize) -> RegionName {
@@ -63,7 +63,7 @@ fn number(region: &RegionName) -> usize {
 impl Walk {
     fn new(seed: u64, count: usize) -> Self {
         let groups = (0..count)
-            .map(|at| (name(at), GroupId(at as u128)))
+            .map(|at| (name(at), RaftGroupId(at as u128)))
             .collect();
         let config = RegionSet::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
         let region = |at| {
@@ -88,7 +88,7 @@ impl Walk {
             process: ProcessId(id),
             region: name(lost),
             regions: self.config.regions.keys().cloned().collect(),
-            lost_group: Some(GroupId(lost as u128)),
+            lost_group: Some(RaftGroupId(lost as u128)),
             first_version: ConfigVersion::FIRST,
             drift: Drift::DEFAULT,
             term_max: TERM,
@@ -96,10 +96,10 @@ impl Walk {
         };
         let own = RegionView {
             region: name(lost),
-            current: RegionSet::local(name(lost), GroupId(id), Drift::DEFAULT, TERM),
+            current: RegionSet::local(name(lost), RaftGroupId(id), Drift::DEFAULT, TERM),
             accepted: None,
             vote: ConfigVote::default(),
-            group: GroupId(id),
+            group: RaftGroupId(id),
         };
         let mut proposer = ClusterFormation::new(settings, self.now);
         proposer.handle_own(self.now, own);

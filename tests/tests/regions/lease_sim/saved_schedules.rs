@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, ResourceName,
+    Ballot, ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName,
     StoreGeneration,
 };
 use quorate_regions::lease::{
@@ -45,7 +45,7 @@ impl Regions {
     fn with(count: usize, mutation: Option<Mutation>) -> Self {
         let mutations = mutation.map(Mutations::only).unwrap_or_default();
         let name = |at| RegionName::new(&format!("region-{at}")).unwrap();
-        let group = |at| GroupId(at as u128);
+        let group = |at| RaftGroupId(at as u128);
         let config = RegionSet {
             version: ConfigVersion::FIRST,
             regions: (0..count).map(|at| (name(at), group(at))).collect(),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_regions::id::{
-    ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, ResourceName, StartId,
+    ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName, StartId,
     StoreGeneration,
 };
 use quorate_regions::lease::{
@@ -66,7 +66,7 @@ impl Scenario {
         let groups = names
             .iter()
             .cloned()
-            .zip([GroupId(1), GroupId(2), GroupId(3)]);
+            .zip([RaftGroupId(1), RaftGroupId(2), RaftGroupId(3)]);
         let config = RegionSet {
             version: ConfigVersion::FIRST,
             regions: groups.collect(),
@@ -159,7 +159,7 @@ impl Scenario {
     /// Gives the place of region c to a new group. The old one still answers processes that
     /// [see it](ScriptedProcess::sees_old_group). The new group votes after its recovery.
     pub(crate) fn replace_group(&mut self) {
-        let (name, group) = (self.name(2), GroupId(4));
+        let (name, group) = (self.name(2), RaftGroupId(4));
         let own = RegionSet::local(name.clone(), group, self.config.drift, TERM);
         let form = OpKind::Form {
             region: name.clone(),
@@ -218,7 +218,7 @@ impl Scenario {
         self.apply_in(binding.group, region, kind)
     }
 
-    fn apply_in(&mut self, group: GroupId, region: usize, kind: OpKind) -> Outcome {
+    fn apply_in(&mut self, group: RaftGroupId, region: usize, kind: OpKind) -> Outcome {
         let config = ConfigVersion::LOCAL;
         let binding = Binding { config, group };
         let process = ProcessId(0);

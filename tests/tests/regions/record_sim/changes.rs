@@ -1,6 +1,6 @@
 //! Records while regions are added and removed: a region imports them while it serves holders.
 
-use quorate_regions::id::{GroupId, RegionName};
+use quorate_regions::id::{RaftGroupId, RegionName};
 use quorate_regions::lease::Mutation;
 use quorate_regions::records::{ImportAnswer, ImportRequest};
 
@@ -17,7 +17,9 @@ impl World {
     fn add_region(&mut self) {
         let at = self.regions.len();
         let name = RegionName::new(&format!("new-{at}")).expect("a name");
-        self.config = self.config.replacing(&name, GroupId(1_000 + at as u128));
+        self.config = self
+            .config
+            .replacing(&name, RaftGroupId(1_000 + at as u128));
         let new = Region::entering(&name, &self.config, self.mutations);
         self.regions.push(new);
         self.activate_all();

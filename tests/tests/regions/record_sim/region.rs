@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_regions::id::{Ballot, GroupId, ProcessId, RegionName, StartId, StoreGeneration};
+use quorate_regions::id::{Ballot, ProcessId, RaftGroupId, RegionName, StartId, StoreGeneration};
 use quorate_regions::lease::{Acceptor, Binding, ChangeOp, Mutations, Op, OpKind, RegionSet, Time};
 use quorate_regions::records::{
     ImportRequest, MemoryTable, RecordAnswer, RecordImport, RecordRegion, RecordRequest,
@@ -19,7 +19,7 @@ pub(super) struct Replica {
 
 pub(super) struct Region {
     pub(super) name: RegionName,
-    pub(super) group: GroupId,
+    pub(super) group: RaftGroupId,
     pub(super) leader: Replica,
     /// The state in which the region had no records.
     pub(super) empty: Replica,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, Epoch, GroupId, RegionName, ResourceId, ResourceName,
+    Ballot, ConfigVersion, Epoch, RaftGroupId, RegionName, ResourceId, ResourceName,
 };
 use quorate_regions::lease::{
     Drift, Mutation, Mutations, Refusal, RegionSet, State, Time, Timing, majority,
@@ -75,7 +75,7 @@ impl World {
             .iter()
             .map(name)
             .collect();
-        let groups = names.iter().cloned().zip((1..).map(GroupId)).collect();
+        let groups = names.iter().cloned().zip((1..).map(RaftGroupId)).collect();
         let config = RegionSet::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
         let region = |name| Region::new(Time(0), name, &config, true, mutations);
         Self {
@@ -228,7 +228,7 @@ impl World {
     /// Gives the place of a region's group to an empty one. The old group goes on answering.
     pub(super) fn replace(&mut self, region: usize) {
         let (name, group) = (self.regions[region].name.clone(), self.next_number());
-        self.config = self.config.replacing(&name, GroupId(group.into()));
+        self.config = self.config.replacing(&name, RaftGroupId(group.into()));
         let new = Region::new(self.now, &name, &self.config, false, self.mutations);
         let old = std::mem::replace(&mut self.regions[region], new);
         self.retired.push(old);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use quorate_regions::formation::{FormationState, FormedGroup};
-use quorate_regions::id::{GroupId, RegionName};
+use quorate_regions::id::{RaftGroupId, RegionName};
 use quorate_regions::replica::{DataDir, DataDirOwner, OpenError, RaftId, Replica, StartError};
 
 use super::region::{Region, fast_timing, node, owner};
@@ -171,7 +171,7 @@ async fn an_emptied_directory_gets_a_new_disk_id() {
 async fn a_directory_forgets_the_group_that_is_confirmed_to_be_lost_and_no_other() {
     let home = tempfile::tempdir().unwrap();
     let mut dir = DataDir::open(home.path(), owner(&node("a"))).unwrap();
-    let (disk, group) = (dir.disk(), GroupId(7));
+    let (disk, group) = (dir.disk(), RaftGroupId(7));
     let formed = FormedGroup {
         group,
         id: RaftId(1),
@@ -182,7 +182,7 @@ async fn a_directory_forgets_the_group_that_is_confirmed_to_be_lost_and_no_other
         formed: Some(formed),
     };
     dir.save_formation(state.clone()).await.unwrap();
-    for other in [None, Some(GroupId(8))] {
+    for other in [None, Some(RaftGroupId(8))] {
         dir = dir.without_group(other).await.unwrap();
         assert_eq!((dir.formation_state(), dir.disk()), (&state, disk));
     }

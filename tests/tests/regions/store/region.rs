@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use quorate_regions::formation::{DiskId, FormationState, FormedGroup, InitialVoter};
 use quorate_regions::id::{
-    Ballot, ConfigVersion, GroupId, NodeName, ProcessId, RegionName, ResourceId, StoreGeneration,
+    Ballot, ConfigVersion, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId,
+    StoreGeneration,
 };
 use quorate_regions::lease::{
     Acceptor, Binding, Drift, Op, OpKind, Outcome, RegionSet, Request, RequestKind, Seq, Time,
@@ -23,7 +24,7 @@ use tests::PATIENCE;
 use tokio::sync::watch;
 
 pub(crate) const TIMEOUT: Duration = PATIENCE;
-pub(crate) const GROUP: GroupId = GroupId(7);
+pub(crate) const GROUP: RaftGroupId = RaftGroupId(7);
 pub(crate) const TERM: Duration = Duration::from_secs(4);
 
 pub(crate) struct Region {

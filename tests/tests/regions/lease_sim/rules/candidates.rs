@@ -196,7 +196,7 @@ fn an_answer_is_only_believed_from_the_group_that_was_asked() {
     for (at, probe) in &probes {
         let mut answer = scenario.exchange(*at, probe);
         assert!(matches!(answer.reply, Reply::ProbeResults(_)));
-        answer.binding.group = quorate_regions::id::GroupId(77);
+        answer.binding.group = quorate_regions::id::RaftGroupId(77);
         new.handle_answer(scenario.now, &scenario.name(*at), answer);
     }
     assert_eq!(drain(&mut new), (vec![], None));

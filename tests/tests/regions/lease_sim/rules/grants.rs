@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, Epoch, GroupId, NodeName, ResourceId, ResourceName,
+    Ballot, ConfigVersion, Epoch, NodeName, RaftGroupId, ResourceId, ResourceName,
 };
 use quorate_regions::lease::{
     Binding, Decision, GrantTerms, GrantsDigest, LOCK_DELAY_MAX, OpKind, Outcome, Refusal, Reply,
@@ -323,7 +323,7 @@ fn l08_a_release_applies_under_any_configuration_of_the_right_group() {
     let mut op = region.op(A, kind);
     op.binding = Binding {
         config: ConfigVersion(5),
-        group: GroupId(99),
+        group: RaftGroupId(99),
     };
     assert_eq!(
         region.apply(&[op.clone()]),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, GroupId, ProcessId, RegionName, ResourceId, ResourceName,
+    Ballot, ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName,
     StoreGeneration,
 };
 use quorate_regions::lease::{
@@ -13,7 +13,7 @@ use quorate_regions::lease::{
 
 pub(super) const TERM: Duration = Duration::from_secs(2);
 pub(super) const TERM_MAX: Duration = Duration::from_secs(4);
-pub(super) const GROUP: GroupId = GroupId(7);
+pub(super) const GROUP: RaftGroupId = RaftGroupId(7);
 pub(super) const A: ProcessId = ProcessId(1);
 pub(super) const B: ProcessId = ProcessId(2);
 
@@ -158,7 +158,7 @@ pub(super) fn common_config() -> RegionSet {
     config.version = ConfigVersion::FIRST;
     config
         .regions
-        .insert(RegionName::new("west").unwrap(), GroupId(8));
+        .insert(RegionName::new("west").unwrap(), RaftGroupId(8));
     config
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, GroupId, NodeName, ProcessId, RegionName, ResourceId, ResourceName,
+    Ballot, ConfigVersion, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName,
     SingletonScope,
 };
 use quorate_regions::lease::{
@@ -203,7 +203,7 @@ fn l19_no_global_lease_before_the_first_common_configuration() {
         refused(Refusal::NoCommonConfig)
     );
     let mut without_us = common_config();
-    without_us.regions.insert(east(), GroupId(70));
+    without_us.regions.insert(east(), RaftGroupId(70));
     assert_eq!(
         region.apply_op(A, OpKind::ActivateConfig(without_us)),
         refused(Refusal::ConfigNotAccepted)
@@ -214,7 +214,7 @@ fn l19_no_global_lease_before_the_first_common_configuration() {
 fn l19_the_first_common_configuration_is_accepted_once_for_ever() {
     let mut region = Region::formed();
     let mut without_us = common_config();
-    without_us.regions.insert(east(), GroupId(70));
+    without_us.regions.insert(east(), RaftGroupId(70));
     let mut longer = common_config();
     longer.term_max = TERM_MAX * 2;
     let mut looser = common_config();
@@ -249,7 +249,7 @@ fn l19_an_outdated_request_gets_the_current_configuration_and_a_wrong_group_is_r
     assert_eq!(region.prepare(A, 1), Reply::Outcome(outdated));
     let kind = promise_op(1);
     let mut op = region.op(A, kind);
-    op.binding.group = GroupId(99);
+    op.binding.group = RaftGroupId(99);
     assert_eq!(region.apply(&[op]), [refused(Refusal::WrongGroup(GROUP))]);
 }
 

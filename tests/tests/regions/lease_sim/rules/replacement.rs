@@ -1,6 +1,6 @@
 //! Rules of a region when a new group takes the place of a lost one (L28).
 
-use quorate_regions::id::{ConfigVersion, GroupId, RegionName};
+use quorate_regions::id::{ConfigVersion, RaftGroupId, RegionName};
 use quorate_regions::lease::{ConfigBallot, ConfigVote, OpKind, Outcome, Refusal, RegionSet};
 
 use super::region::*;
@@ -18,7 +18,7 @@ fn propose(region: &mut Region, round: u64, config: Option<&RegionSet>) -> Outco
 
 fn replacing(group: u128) -> RegionSet {
     let west = RegionName::new("west").unwrap();
-    common_config().replacing(&west, GroupId(group))
+    common_config().replacing(&west, RaftGroupId(group))
 }
 
 #[test]

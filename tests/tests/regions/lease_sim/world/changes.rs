@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use quorate_regions::formation::{
     ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports, newest,
 };
-use quorate_regions::id::{ConfigVersion, GroupId, ProcessId, RegionName};
+use quorate_regions::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName};
 use quorate_regions::lease::{
     CopyCursor, CopyPage, Decision, Mutations, PageCopy, RegionSet, Request, Seq,
 };
@@ -220,7 +220,10 @@ impl World {
         };
         let mut names = (0..).map(|at| RegionName::new(&format!("region-{at}")).unwrap());
         let name = names.find(is_free).unwrap();
-        let (group, mutations) = (GroupId(200 + self.regions.len() as u128), self.mutations());
+        let (group, mutations) = (
+            RaftGroupId(200 + self.regions.len() as u128),
+            self.mutations(),
+        );
         let bounds = (self.config.drift, None);
         let new = form(&mut self.dice, mutations, &name, group, bounds);
         self.regions.push(new);

@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_regions::id::{
-    ConfigVersion, Epoch, GroupId, NodeName, ProcessId, RegionName, ResourceId, StoreGeneration,
+    ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, Recovery,
@@ -181,7 +181,7 @@ impl World {
         let names: Vec<RegionName> = (0..plan.regions)
             .map(|at| RegionName::new(&format!("region-{at}")).unwrap())
             .collect();
-        let group = |at: usize| GroupId(100 + at as u128);
+        let group = |at: usize| RaftGroupId(100 + at as u128);
         let groups = names.iter().cloned().enumerate();
         let groups = groups.map(|(at, name)| (name, group(at))).collect();
         let config = RegionSet::common(ConfigVersion::FIRST, groups, drift, TERM);
@@ -366,7 +366,7 @@ fn form(
     dice: &mut Dice,
     mutations: Mutations,
     name: &RegionName,
-    group: GroupId,
+    group: RaftGroupId,
     (drift, accepted): (Drift, Option<&RegionSet>),
 ) -> Region {
     let config = RegionSet::local(name.clone(), group, drift, TERM);

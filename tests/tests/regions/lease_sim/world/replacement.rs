@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate_regions::id::{GroupId, ProcessId, RegionName, ResourceId};
+use quorate_regions::id::{ProcessId, RaftGroupId, RegionName, ResourceId};
 use quorate_regions::lease::{
     Acceptor, ApplyTimes, Decision, Mutations, Op, OpKind, RecoveryCommand, Reply, Request,
     RequestKind, SavedState, Seq, Time, majority,
@@ -38,7 +38,7 @@ impl World {
         let Some(lost) = self.plan.replaced else {
             return;
         };
-        let (name, group) = (self.regions[lost].name.clone(), GroupId(900));
+        let (name, group) = (self.regions[lost].name.clone(), RaftGroupId(900));
         let mutations = self.plan.mutation.map(Mutations::only).unwrap_or_default();
         let bounds = (self.config.drift, None);
         let new = form(&mut self.dice, mutations, &name, group, bounds);

@@ -24,7 +24,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
 use crate::format::{self, FormatVersion};
-use crate::id::{GroupId, RaftId, RaftNode};
+use crate::id::{RaftGroupId, RaftId, RaftNode};
 
 use super::super::doubts::Doubts;
 use super::super::formats::Formats;
@@ -53,7 +53,7 @@ const ENTRIES_TIMEOUT_MAX: Duration = Duration::from_secs(8);
 /// Creates a client for each replica of the group.
 #[derive(Clone)]
 pub(in super::super) struct RpcNetwork {
-    pub(in super::super) group: GroupId,
+    pub(in super::super) group: RaftGroupId,
     pub(in super::super) id: RaftId,
     pub(in super::super) transport: Arc<dyn RaftTransport>,
     pub(in super::super) formats: Arc<Formats>,
@@ -66,8 +66,8 @@ pub(in super::super) struct RpcNetwork {
 }
 
 impl RpcNetwork {
-    pub(in super::super) fn client(&self, target: RaftId, node: &RaftNode) -> RpcClient {
-        RpcClient {
+    pub(in super::super) fn client(&self, target: RaftId, node: &RaftNode) -> RemoteReplica {
+        RemoteReplica {
             network: self.clone(),
             target,
             node: node.clone(),
@@ -78,16 +78,16 @@ impl RpcNetwork {
 }
 
 impl RaftNetworkFactory<Types> for RpcNetwork {
-    type Network = RpcClient;
+    type Network = RemoteReplica;
 
-    async fn new_client(&mut self, target: RaftId, node: &RaftNode) -> RpcClient {
+    async fn new_client(&mut self, target: RaftId, node: &RaftNode) -> RemoteReplica {
         self.formats.forget(target);
         self.client(target, node)
     }
 }
 
 /// Calls one replica.
-pub(in super::super) struct RpcClient {
+pub(in super::super) struct RemoteReplica {
     network: RpcNetwork,
     target: RaftId,
     node: RaftNode,
@@ -97,7 +97,7 @@ pub(in super::super) struct RpcClient {
     delivered: Option<Delivery>,
 }
 
-impl RpcClient {
+impl RemoteReplica {
     /// Calls the replica with a request that is the same in all format versions.
     async fn call<Q: Serialize, A: DeserializeOwned>(
         &self,
@@ -303,7 +303,7 @@ impl RpcClient {
 /// The answer to a part of a snapshot; `None` asks for the next part.
 type PartResult = Result<Option<SnapshotResponse<Types>>, RPCError<Types>>;
 
-impl RaftNetworkV2<Types> for RpcClient {
+impl RaftNetworkV2<Types> for RemoteReplica {
     type SnapshotData = SnapshotState;
 
     async fn append_entries(

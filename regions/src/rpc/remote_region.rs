@@ -1,9 +1,9 @@
 //! Sends requests about leases, records and changes to the leader of one region.
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
-//! that discovery knows. Every request may be repeated, so the client goes on
+//! that discovery knows. Every request may be repeated, so the handle goes on
 //! until one succeeds or the time is up. A leader that is only slow gets only renewals twice: while
-//! the client asks others who leads, its request stays under way. If the leader cannot be reached
+//! the handle asks others who leads, its request stays under way. If the leader cannot be reached
 //! or stays silent, another voter passes the request on. Requests of one kind that are made at the
 //! same time travel in one message.
 
@@ -34,7 +34,7 @@ use super::remote_actors::RemoteActors;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
 
-/// How long the client waits for one voter before it asks the next, too: three round trips, within
+/// How long the handle waits for one voter before it asks the next, too: three round trips, within
 /// these bounds, and the time that the bytes of the requests may take.
 const PATIENCE_MIN: Duration = Duration::from_millis(500);
 const PATIENCE_MAX: Duration = Duration::from_millis(1_500);
@@ -50,9 +50,9 @@ const RELAY_FOR: Duration = Duration::from_secs(10);
 /// renewal.
 const IN_FLIGHT_MAX: usize = 256;
 /// The most bytes of record requests to one region that are under way. Further requests wait.
-const RECORD_BYTES_MAX: usize = 4 << 20;
+const IN_FLIGHT_BYTES_MAX: usize = 4 << 20;
 /// The least that a record request counts for, which bounds their number.
-const RECORD_BYTES_MIN: usize = RECORD_BYTES_MAX / 64;
+const COUNTED_BYTES_MIN: usize = IN_FLIGHT_BYTES_MAX / 64;
 
 /// Reasons why a request about records or about a change has no answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,8 +63,8 @@ pub(crate) enum RegionError {
     NoAnswer,
 }
 
-/// A client of one region.
-pub(crate) struct RegionClient {
+/// A handle of one region.
+pub(crate) struct RemoteRegion {
     region: RegionName,
     contacts: watch::Receiver<Contacts>,
     actors: Arc<RemoteActors<Voter>>,
@@ -75,7 +75,7 @@ pub(crate) struct RegionClient {
     finding: AsyncMutex<()>,
     /// Nodes that did not answer when they were asked last. They are asked after the others.
     silent: Mutex<BTreeSet<HostPort>>,
-    /// When the region answered last, or when this client was made.
+    /// When the region answered last, or when this handle was made.
     heard_at: Mutex<Instant>,
     /// The mean time in which the last voters have answered.
     round_trip: Mutex<Duration>,
@@ -102,7 +102,7 @@ enum CallResult<A> {
 /// A request to one voter that is under way.
 type VoterCall<'a, A> = Pin<Box<dyn Future<Output = CallResult<A>> + Send + 'a>>;
 
-impl RegionClient {
+impl RemoteRegion {
     pub(crate) fn new(
         region: RegionName,
         contacts: watch::Receiver<Contacts>,
@@ -120,7 +120,7 @@ impl RegionClient {
             relay_until: Mutex::new(None),
             rejected: Mutex::default(),
             in_flight: Semaphore::new(IN_FLIGHT_MAX),
-            record_bytes: Semaphore::new(RECORD_BYTES_MAX),
+            record_bytes: Semaphore::new(IN_FLIGHT_BYTES_MAX),
             version: AtomicU16::new(0),
         }
     }
@@ -170,7 +170,9 @@ impl RegionClient {
         timeout: Duration,
     ) -> Result<RecordAnswer, RegionError> {
         let deadline = Instant::now() + timeout;
-        let bytes = request.bytes().clamp(RECORD_BYTES_MIN, RECORD_BYTES_MAX);
+        let bytes = request
+            .bytes()
+            .clamp(COUNTED_BYTES_MIN, IN_FLIGHT_BYTES_MAX);
         let permit = tokio::time::timeout(timeout, self.record_bytes.acquire_many(bytes as u32));
         let _permit = permit.await.map_err(|_| RegionError::NoAnswer)?;
         let answer = self.exchange(request, deadline - Instant::now()).await;
