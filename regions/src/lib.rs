@@ -86,6 +86,7 @@
 //! replica      a region's replicated state: openraft on redb
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
+//! certificates this node's certificates, and the check of the others' names
 //! report       status, problems, history, and what a loss would stop                  pure
 //! storage      the stores of records, in the regions or in PostgreSQL; the time
 //! hosting      runs singletons, keyed actors and supervised children under a lease
@@ -119,6 +120,7 @@
 
 #[cfg(feature = "admin")]
 mod admin;
+mod certificates;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
@@ -164,6 +166,7 @@ pub mod store;
 #[cfg(feature = "test-util")]
 pub mod testing;
 
+pub use certificates::{CertificatesError, generate_secret};
 pub use config::Config;
 #[doc(inline)]
 pub use format::FormatVersion;
@@ -176,10 +179,9 @@ pub use id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId
 #[doc(inline)]
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
-    CertificatesError, Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents,
-    ClusterSupervisor, FindError, InCluster, InGroup, InPlace, JoinError, KeyedActors, MainError,
-    Nearby, ServeError, StartChildError, StopChildError, Stopping, WorkGuard, generate_secret,
-    guard,
+    Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents, ClusterSupervisor,
+    FindError, InCluster, InGroup, InPlace, JoinError, KeyedActors, MainError, Nearby, ServeError,
+    StartChildError, StopChildError, Stopping, WorkGuard, guard,
 };
 #[doc(inline)]
 pub use replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};

@@ -31,7 +31,7 @@ use super::supervisor::ClusterSupervisor;
 
 /// Stops the actors of all singletons when the cluster is dropped, because their leases are no
 /// longer renewed.
-pub(super) struct ExpireOnDrop(pub(super) Vec<Arc<dyn SingletonHost>>);
+pub(super) struct ExpireOnDrop(pub(crate) Vec<Arc<dyn SingletonHost>>);
 
 impl Drop for ExpireOnDrop {
     fn drop(&mut self) {
@@ -50,12 +50,12 @@ pub struct Cluster {
     pub(super) node: NodeRuntime,
     /// Answers over HTTP until the cluster is dropped.
     pub(super) admin: Admin,
-    pub(super) names: Arc<NodeNames>,
+    pub(crate) names: Arc<NodeNames>,
     pub(super) exchange: GroupExchange,
     pub(super) resources: BTreeMap<&'static str, ResourceId>,
     pub(super) joined: Joined,
     /// Sessions to the systems of other nodes in which the users' actors run.
-    pub(super) sessions: Arc<Sessions>,
+    pub(crate) sessions: Arc<Sessions>,
     /// The signals since the join, if this is process 1.
     pub(super) signals: Option<Signals>,
     pub(super) stop_notice: StopNotice,

@@ -6,11 +6,10 @@ use std::time::Duration;
 use quorate::System;
 use quorate::remote::{ConnectOptions, Heartbeat};
 
+use crate::certificates::{CertificatesError, Credentials};
 use crate::config::Config;
 use crate::id::{ClusterName, MemberName};
 use crate::rpc::{AddressBook, KnownRegions, Sessions};
-
-use super::identity::{CertificatesError, Credentials};
 
 /// The heartbeat of the sessions that a node opens. A node has several with each other node, and
 /// with the usual heartbeat their pings would be a quarter of an idle node's work.

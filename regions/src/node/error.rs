@@ -5,11 +5,10 @@ use std::io;
 
 use quorate::remote::{BindError, LookupError};
 
+use crate::certificates::CertificatesError;
 use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
 use crate::replica;
-
-use super::identity::CertificatesError;
 
 /// Reasons why a program cannot connect to a cluster.
 #[derive(Debug)]

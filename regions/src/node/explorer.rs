@@ -8,12 +8,11 @@ use quorate::remote::ConnectOptions;
 use tokio::sync::watch;
 
 use super::connections::load_credentials;
-use super::identity::{CertificatesError, Credentials};
-use super::runtime::APP;
+use crate::certificates::{CertificatesError, Credentials};
 use crate::config::Config;
 use crate::discovery::Contacts;
 use crate::id::RegionName;
-use crate::rpc::{AddressBook, RegionBook, Sessions};
+use crate::rpc::{APP, AddressBook, RegionBook, Sessions};
 
 /// Time limit for a node to answer.
 pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(2);

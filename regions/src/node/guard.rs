@@ -17,6 +17,7 @@ use quorate::{NodeId, System};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot, watch};
 
+use crate::certificates::{CertificatesError, Credentials};
 use crate::config::{Config, RegionSection, TlsConfig};
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
@@ -26,13 +27,12 @@ use crate::lease::RegionSet;
 use crate::os::{child, platform, random};
 use crate::replica::private_file;
 use crate::rpc::{
-    AddressBook, KnownRegions, OwnNode, RegionBook, RegionList, RemoteActors, RemoteRegions,
+    AddressBook, KnownRegions, OwnNode, RegionBook, RegionList, RemoteActors, RemoteRegions, STORE,
     Sessions, VOTER, Voter, VoterConfig,
 };
 
 use super::connections::IDLE_PAUSE;
-use super::identity::{CertificatesError, Credentials};
-use super::runtime::{STORE, release_dead};
+use super::runtime::release_dead;
 use super::warming::find_leaders;
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because

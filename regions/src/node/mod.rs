@@ -51,7 +51,6 @@ mod group;
 mod group_calls;
 mod group_leader;
 mod guard;
-mod identity;
 mod in_cluster;
 mod key_lookup;
 mod keyed;
@@ -84,7 +83,6 @@ pub use events::ClusterEvents;
 #[cfg(feature = "cli")]
 pub(crate) use explorer::Explorer;
 pub use guard::guard;
-pub use identity::{CertificatesError, generate_secret};
 pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use keyed::KeyedActors;
 pub use keyed_records::Nearby;

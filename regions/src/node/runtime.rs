@@ -20,8 +20,8 @@ use crate::os::thread::Thread;
 use crate::replica::{Freed, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
-    AddressBook, FORMATION_CALLS_MAX, OwnNode, OwnReplica, RegionBook, RemoteActors, RemoteRegions,
-    Sessions, VOTER, Voter, VoterConfig,
+    APP, AddressBook, FORMATION_CALLS_MAX, LEASE, OwnNode, OwnReplica, RegionBook, RemoteActors,
+    RemoteRegions, STORE, Sessions, VOTER, Voter, VoterConfig,
 };
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
@@ -42,10 +42,6 @@ use super::settings::{group_settings, timing};
 use super::settling::GroupChanges;
 use super::warming::Warming;
 
-/// Labels by which the node's one listener tells its three systems apart.
-pub(super) const STORE: &str = "store";
-const LEASE: &str = "lease";
-pub(super) const APP: &str = "app";
 /// Time limit for a region to release what a dead process held. It exceeds every default lease.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The placement weight of a node that can run singletons.

@@ -62,7 +62,7 @@ pub struct ClusterSupervisor<A: Actor, T> {
 }
 
 impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
-    pub(super) fn new(children: KeyedActors<A>) -> Self {
+    pub(crate) fn new(children: KeyedActors<A>) -> Self {
         let arguments = PhantomData;
         Self {
             children,

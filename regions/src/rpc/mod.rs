@@ -27,6 +27,11 @@ pub(crate) use voter::{
     FORMATION_CALLS_MAX, FormationCall, JoinReply, OwnReplica, VOTER, Voter, VoterConfig,
 };
 
+/// Labels by which the node's one listener tells its three systems apart.
+pub(crate) const STORE: &str = "store";
+pub(crate) const LEASE: &str = "lease";
+pub(crate) const APP: &str = "app";
+
 /// Locks a mutex even after a panic: those of this module guard only caches and hints.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

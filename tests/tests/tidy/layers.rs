@@ -15,6 +15,7 @@ const REGION_LAYERS: &[&str] = &[
     "replica",
     "placement",
     "rpc",
+    "certificates",
     "report",
     "storage",
     "hosting",

@@ -6,7 +6,7 @@ use quorate::remote::{ConnectError, Listener, Peer};
 use quorate::{NodeId, System};
 
 use super::*;
-use crate::node::runtime::APP;
+use crate::rpc::APP;
 
 /// The secrets in the file of each node.
 struct Files(tempfile::TempDir);

@@ -2,11 +2,10 @@
 
 use quorate::remote::PeerInfo;
 
-use super::super::runtime::APP;
 use super::secret;
 use crate::config::TlsConfig;
 use crate::id::{ClusterName, MemberName};
-use crate::rpc::KnownRegions;
+use crate::rpc::{APP, KnownRegions};
 
 /// The names that the certificates of nodes may have.
 pub(super) struct Peers {
