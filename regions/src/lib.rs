@@ -88,6 +88,7 @@
 //! rpc          calls between nodes and regions, carried by actors
 //! certificates this node's certificates, and the check of the others' names
 //! report       status, problems, history, and what a loss would stop                  pure
+//! cluster_time the time of day that a majority of the regions has passed
 //! storage      the stores of records, in the regions or in PostgreSQL; the time
 //! hosting      runs singletons, keyed actors and supervised children under a lease
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
@@ -124,6 +125,7 @@ mod certificates;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
+mod cluster_time;
 pub mod config;
 #[doc(hidden)]
 pub mod discovery;

@@ -43,7 +43,7 @@ const PURE: [&str; 29] = [
     "regions/src/config/schema",
     "regions/src/config/values",
     "regions/src/discovery/cache",
-    "regions/src/storage/clock_table",
+    "regions/src/cluster_time/table",
     "regions/src/formation",
     "regions/src/groups/table",
     "regions/src/hosting/keyed/schedule",
@@ -161,7 +161,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 #[test]
 fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
-        let readers = ["cli", "os/wall_clock", "rpc/voter", "storage/clock"];
+        let readers = ["cli", "os/wall_clock", "rpc/voter", "cluster_time"];
         let may_read = |place| source.is_in(&format!("regions/src/{place}"));
         let is_bound = source.is_in("regions/src") && !readers.into_iter().any(may_read);
         let reads = ["SystemTime::now", "ClockId::Realtime", "wall_clock::"];

@@ -8,12 +8,13 @@ use std::time::Duration;
 use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
+use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::lease::Mutations;
 use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
-use crate::storage::{RegionsClock, ShardStore, StoreIdentity, Stores};
+use crate::storage::{ShardStore, StoreIdentity, Stores};
 
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;
@@ -30,7 +31,7 @@ const FIRST_MARKER_PAUSE: Duration = Duration::from_millis(100);
 pub(crate) struct NodeStores {
     pub(crate) stores: Arc<Stores>,
     pub(crate) replica: OwnReplica,
-    pub(crate) clock: RegionsClock,
+    pub(crate) clock: ClusterTime,
     pub(crate) limits: Arc<BackgroundLimits>,
 }
 
@@ -217,7 +218,7 @@ impl HostedName {
 struct NodeBackend {
     name: Arc<HostedName>,
     shard: ResourceId,
-    clock: RegionsClock,
+    clock: ClusterTime,
     problems: Arc<LeaseProblems>,
     lease: ShardLease,
     actors: Arc<dyn ShardFactory>,

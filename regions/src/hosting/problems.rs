@@ -8,21 +8,21 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate::{ExitReason, StartError, StoredState, System};
 
+use crate::cluster_time::ClusterTime;
 use crate::id::{ResourceId, name_of};
 use crate::report::{ActorProblem, Finding, ProblemReport, ProblemTable, Subject};
-use crate::storage::RegionsClock;
 
 /// The problems of the actors under one lease.
 pub(crate) struct LeaseProblems {
     subject: Subject,
     table: Mutex<ProblemTable>,
-    clock: RegionsClock,
+    clock: ClusterTime,
 }
 
 /// The problems of all actors on this node.
 pub(crate) struct NodeProblems {
     system: System,
-    clock: RegionsClock,
+    clock: ClusterTime,
     leases: BTreeMap<ResourceId, Arc<LeaseProblems>>,
     /// The methods that this node has refused, by the type of their actor.
     refused: BTreeMap<&'static str, LeaseProblems>,
@@ -30,7 +30,7 @@ pub(crate) struct NodeProblems {
 }
 
 impl LeaseProblems {
-    pub(super) fn new(subject: Subject, clock: RegionsClock) -> Self {
+    pub(super) fn new(subject: Subject, clock: ClusterTime) -> Self {
         Self {
             subject,
             table: Mutex::default(),
@@ -103,7 +103,7 @@ impl LeaseProblems {
 
 impl NodeProblems {
     /// Creates the list for the actors of the application's system.
-    pub(crate) fn new(system: System, clock: RegionsClock) -> Self {
+    pub(crate) fn new(system: System, clock: ClusterTime) -> Self {
         Self {
             system,
             clock,

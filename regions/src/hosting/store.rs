@@ -7,9 +7,9 @@ use std::time::SystemTime;
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
+use crate::cluster_time::ClusterTime;
 use crate::lease::STATE_BYTES_MAX;
 use crate::os::clock::ValidityCell;
-use crate::storage::RegionsClock;
 
 use super::problems::LeaseProblems;
 use super::shapes::Shapes;
@@ -31,7 +31,7 @@ pub(crate) enum StoreRequest {
 /// The store of one actor under one lease.
 pub(crate) struct LeaseStore {
     pub(super) cell: Arc<ValidityCell>,
-    pub(super) clock: RegionsClock,
+    pub(super) clock: ClusterTime,
     pub(super) starts: Arc<StartNotes>,
     /// The time at which the lease began.
     began: SystemTime,
@@ -42,7 +42,7 @@ pub(crate) struct LeaseStore {
 impl LeaseStore {
     pub(crate) fn new(
         cell: Arc<ValidityCell>,
-        clock: RegionsClock,
+        clock: ClusterTime,
         starts: Arc<StartNotes>,
         problems: Arc<LeaseProblems>,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
@@ -121,7 +121,7 @@ impl StateStore for LeaseStore {
 }
 
 /// The clock of the regions for the actors of one lease, with the time at which that lease began.
-struct LeaseClock(RegionsClock, SystemTime);
+struct LeaseClock(ClusterTime, SystemTime);
 
 impl WallClock for LeaseClock {
     fn now(&self) -> ClockFuture<SystemTime> {

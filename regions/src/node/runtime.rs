@@ -10,6 +10,7 @@ use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
 
+use crate::cluster_time::ClusterTime;
 use crate::config::Config;
 use crate::hosting::{NamedRecords, StartNotes};
 use crate::id::{ConfigVersion, MemberName, ProcessId, RaftGroupId, RegionName};
@@ -28,7 +29,7 @@ use crate::singleton::{
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
     RegisteredResource, SingletonManager,
 };
-use crate::storage::{RegionsClock, RegionsStore, Stores};
+use crate::storage::{RegionsStore, Stores};
 
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::data_dir;
@@ -54,7 +55,7 @@ pub(crate) struct NodeRuntime {
     dead_process: Option<ProcessId>,
     starts: Arc<StartNotes>,
     pub(crate) app: System,
-    pub(crate) clock: RegionsClock,
+    pub(crate) clock: ClusterTime,
     lease: System,
     pub(super) own_node: OwnNode,
     connections: Connections,
@@ -179,7 +180,7 @@ impl NodeRuntime {
             Arc::new(RemoteActors::new(sessions, VOTER, own, voter))
         };
         let actors = voters(connections.sessions(store.clone(), STORE));
-        let clock = RegionsClock::new(config.regions.keys().cloned(), join.skipped.clone());
+        let clock = ClusterTime::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
         replica_thread.handle().spawn(asking);
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());

@@ -11,11 +11,11 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
+use crate::cluster_time::ClusterTime;
 use crate::config::HostPort;
 use crate::report::{ClusterView, MemberStatus};
 use crate::rpc::{RemoteActors, RemoteRegions, Sessions};
 use crate::singleton::{Event, ManagerEndpoint};
-use crate::storage::RegionsClock;
 
 /// In a cluster with more members, most pairs of nodes may never need a session.
 const MEMBERS_MAX: usize = 64;
@@ -33,7 +33,7 @@ pub(super) struct Warming {
     pub(super) managers: Arc<RemoteActors<ManagerEndpoint>>,
     pub(super) states: Arc<RemoteRegions>,
     /// The parts that the save of a key needs; `None` for a node without shards.
-    pub(super) records: Option<(Arc<RemoteRegions>, RegionsClock)>,
+    pub(super) records: Option<(Arc<RemoteRegions>, ClusterTime)>,
 }
 
 impl Warming {

@@ -6,15 +6,12 @@
 //! - `regions`: records in the regions.
 //! - `stores`: the stores of a node, by name.
 
-mod clock;
-mod clock_table;
 mod interface;
 #[cfg(feature = "postgres")]
 mod postgres;
 mod regions;
 mod stores;
 
-pub(crate) use clock::RegionsClock;
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use regions::RegionsStore;
 pub(crate) use stores::{StoreIdentity, Stores};

@@ -17,6 +17,7 @@ const REGION_LAYERS: &[&str] = &[
     "rpc",
     "certificates",
     "report",
+    "cluster_time",
     "storage",
     "hosting",
     "singleton",

@@ -10,6 +10,7 @@ use quorate::{SaveError, StateStore, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
+use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
 use crate::config::StoreKind::{Postgres, Regions};
 use crate::hosting::LeaseProblems;
@@ -17,7 +18,7 @@ use crate::hosting::store::Task;
 use crate::lease::{Mutation, Mutations};
 use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, SavedShapes, WallTime};
 use crate::report::Subject;
-use crate::storage::{KeyPage, LoadedRecord, RegionsClock, ShardStore, StoreIdentity};
+use crate::storage::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
 
 use super::map::SavedStates;
 use super::{Marker, MoveStage, ShardBackend, ShardRecords, ShardStorage, record_of};
@@ -61,7 +62,7 @@ struct Holder {
 }
 
 fn no_problems() -> Arc<LeaseProblems> {
-    let clock = RegionsClock::new([], watch::Sender::default());
+    let clock = ClusterTime::new([], watch::Sender::default());
     Arc::new(LeaseProblems::new(Subject::Keys("carts".into()), clock))
 }
 

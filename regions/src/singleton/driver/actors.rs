@@ -10,6 +10,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
+use crate::cluster_time::ClusterTime;
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
 use crate::hosting::{
     LeaseProblems, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
@@ -22,7 +23,6 @@ use crate::rpc::Sessions;
 use crate::singleton::message::{HostCommand, LeaseEvent};
 use crate::singleton::search::TargetSearch;
 use crate::singleton::surroundings::SingletonFacts;
-use crate::storage::RegionsClock;
 
 use super::event::Event;
 
@@ -36,7 +36,7 @@ pub(crate) struct HostedActors {
     user: Handle,
     /// The sessions from the user's system to other nodes.
     sessions: Arc<Sessions>,
-    clock: RegionsClock,
+    clock: ClusterTime,
     starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
     pub(super) problems: NodeProblems,
@@ -74,7 +74,7 @@ impl HostedActors {
     pub(crate) fn new(
         system: System,
         sessions: Arc<Sessions>,
-        clock: RegionsClock,
+        clock: ClusterTime,
         starts: Arc<StartNotes>,
         manager: mpsc::Sender<Event>,
     ) -> Self {
@@ -256,7 +256,7 @@ async fn run_actor(
     host: Arc<dyn SingletonHost>,
     lease: Lease,
     cell: Arc<ValidityCell>,
-    clock: RegionsClock,
+    clock: ClusterTime,
     starts: Arc<StartNotes>,
     problems: Arc<LeaseProblems>,
     reporter: Reporter,

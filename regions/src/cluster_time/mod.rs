@@ -1,7 +1,9 @@
-//! [`RegionsClock`]: the time for reminders and lifetimes. Drives a [`ClockTable`].
+//! [`ClusterTime`]: the time for reminders and lifetimes. Drives a [`ClockTable`].
 //!
 //! From its first use on, it asks all voters twice a minute. In between, and while they are silent,
 //! this node's monotonic clock counts on from their last answers.
+
+mod table;
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -19,7 +21,7 @@ use crate::os::wall_clock;
 use crate::records::WallTime;
 use crate::rpc::{KnownRegions, RemoteActors, Voter};
 
-use super::clock_table::{ClockSample, ClockTable};
+use self::table::{ClockSample, ClockTable};
 
 /// The time between two rounds of requests to a region.
 const ROUND_INTERVAL: Duration = Duration::from_secs(30);
@@ -29,14 +31,14 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most nodes of a region that are asked at once.
 const ASKED_MAX: usize = 5;
-/// How long after the first use [`RegionsClock::now`] still waits for answers.
+/// How long after the first use [`ClusterTime::now`] still waits for answers.
 const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(1);
-/// How long [`RegionsClock::has_passed`] waits for the first answers of a majority.
+/// How long [`ClusterTime::has_passed`] waits for the first answers of a majority.
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The time that a majority of the regions has passed. Clones share their knowledge.
 #[derive(Clone)]
-pub(crate) struct RegionsClock {
+pub(crate) struct ClusterTime {
     shared: Arc<Shared>,
     /// The only region whose clocks count.
     scope: Option<RegionName>,
@@ -53,7 +55,7 @@ struct Shared {
     skipped: watch::Sender<Duration>,
 }
 
-impl RegionsClock {
+impl ClusterTime {
     /// Creates a clock that knows no time until it [runs](Self::run).
     pub(crate) fn new(
         regions: impl IntoIterator<Item = RegionName>,
@@ -239,7 +241,7 @@ impl RegionsClock {
     }
 }
 
-impl WallClock for RegionsClock {
+impl WallClock for ClusterTime {
     fn now(&self) -> ClockFuture<SystemTime> {
         let clock = self.clone();
         Box::pin(async move { clock.now().await.into() })
