@@ -90,7 +90,8 @@
 //! report       status, problems, history, and what a loss would stop                  pure
 //! cluster_time the time of day that a majority of the regions has passed
 //! storage      the stores of records, in the regions or in PostgreSQL; the time
-//! hosting      runs singletons, keyed actors and supervised children under a lease
+//! hosting      runs one actor under one lease
+//! sharding     keyed actors and supervised children, and the refs to them
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
 //! admin        answers operators over HTTP
@@ -156,6 +157,7 @@ pub mod records;
 pub mod replica;
 mod report;
 mod rpc;
+mod sharding;
 #[cfg(not(feature = "mutations"))]
 #[allow(unreachable_pub, reason = "public only for the simulation")]
 mod singleton;
@@ -173,7 +175,6 @@ pub use config::Config;
 #[doc(inline)]
 pub use format::FormatVersion;
 pub use groups::{Group, GroupEvent, GroupEvents, GroupName};
-pub use hosting::{ForgetError, KeyCursor, ReadError};
 #[doc(hidden)]
 pub use id::GroupId;
 #[doc(inline)]
@@ -181,14 +182,17 @@ pub use id::{ConfigVersion, Epoch, MemberName, RaftGroupId, RaftNode, ResourceId
 #[doc(inline)]
 pub use lease::{Fence, Fenced, TimingError, VoterRow};
 pub use node::{
-    Client, ClientError, Cluster, ClusterBuilder, ClusterChild, ClusterEvents, ClusterSupervisor,
-    FindError, InCluster, InGroup, InPlace, JoinError, KeyedActors, MainError, Nearby, ServeError,
-    StartChildError, StopChildError, Stopping, WorkGuard, guard,
+    Client, ClientError, Cluster, ClusterBuilder, ClusterEvents, FindError, InCluster, InGroup,
+    InPlace, JoinError, MainError, ServeError, Stopping, WorkGuard, guard,
 };
 #[doc(inline)]
 pub use replica::{OpenError, RaftTimingError, Role, StartError as ReplicaStartError, StopCause};
 pub use report::{
     ClusterEvent, HandOffError, HandOffTarget, HandedOff, HolderStatus, MOVES_MAX, MemberStatus,
     Move, MoveCause, RegionStatus, SingletonStatus, Status,
+};
+pub use sharding::{
+    ClusterChild, ClusterSupervisor, ForgetError, KeyCursor, KeyedActors, Nearby, ReadError,
+    StartChildError, StopChildError,
 };
 pub use singleton::Readiness;

@@ -6,7 +6,6 @@ pub use quorate::prelude::*;
 
 pub use crate::config::Config;
 pub use crate::groups::{Group, GroupName};
-pub use crate::node::{
-    Cluster, ClusterBuilder, ClusterSupervisor, InCluster, InGroup, InPlace, KeyedActors, MainError,
-};
+pub use crate::node::{Cluster, ClusterBuilder, InCluster, InGroup, InPlace, MainError};
+pub use crate::sharding::{ClusterSupervisor, KeyedActors};
 pub use crate::singleton::Readiness;

@@ -46,7 +46,7 @@ const PURE: [&str; 29] = [
     "regions/src/cluster_time/table",
     "regions/src/formation",
     "regions/src/groups/table",
-    "regions/src/hosting/keyed/schedule",
+    "regions/src/sharding/keyed/schedule",
     "regions/src/hosting/saved/marker",
     "regions/src/lease",
     "regions/src/placement",

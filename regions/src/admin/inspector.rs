@@ -2,8 +2,8 @@
 
 use quorate::prelude::*;
 
-use crate::hosting::KeyAction;
 use crate::id::SingletonScope;
+use crate::sharding::KeyAction;
 
 use super::node::{AdminNode, AdminReply, json, metrics};
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
-use crate::hosting::ReadError;
+use crate::sharding::ReadError;
 
 use super::node::{AdminNode, AdminReply, CONFLICT, NOT_FOUND, json};
 use super::records::full_name;

@@ -10,11 +10,11 @@ use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::formation::RegionChange;
-use crate::hosting::NamedRecords;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
 use crate::replica::Replica;
 use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_stop};
 use crate::rpc::{OwnReplica, RemoteRegions, Sessions};
+use crate::sharding::NamedRecords;
 use crate::singleton::{Event, Readiness};
 
 use super::inspector::{INSPECTOR, Inspector};

@@ -5,11 +5,12 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::hosting::{KeyAction, KeyCursor, NameUsage, NamedRecords, ReadError, stored};
+use crate::hosting::stored;
 use crate::id::name_of;
 use crate::records::WallTime;
 use crate::replica::DiskRoom;
 use crate::report::printable;
+use crate::sharding::{KeyAction, KeyCursor, NameUsage, NamedRecords, ReadError};
 
 use super::names;
 use super::node::{AdminNode, AdminReply, CONFLICT, NO_ANSWER, NOT_FOUND, json};

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use quorate::supervision::{ChildKind, ChildStatus};
 use quorate::{Actor as _, Tree, TreeNode};
 
-use crate::hosting::Shard;
+use crate::sharding::Shard;
 
 use super::json::{JsonActor, JsonMailbox, JsonTree};
 

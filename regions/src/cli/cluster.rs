@@ -6,18 +6,16 @@ use std::time::{Duration, Instant};
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
-use super::Exit;
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
-use super::move_records;
 use super::print::Printer;
-use super::{keys, records, regions};
+use super::{Exit, keys, move_records, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful,
     no_answer,
 };
-use crate::hosting::KeyAction;
+use crate::sharding::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
 

@@ -3,7 +3,7 @@
 use std::io::{self, BufRead as _};
 
 use super::print::Printer;
-use crate::hosting::KeyAction;
+use crate::sharding::KeyAction;
 
 /// Lets the operator confirm that a key is deleted.
 pub(super) fn confirm_deletion(

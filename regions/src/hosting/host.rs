@@ -143,7 +143,7 @@ impl<A: Actor> HostedSingleton<A> {
     }
 
     /// Starts the actor. That of a shard gets no store, as the shard's keys use the saved state.
-    pub(super) async fn spawn(
+    pub(crate) async fn spawn(
         self: Arc<Self>,
         lease: Lease,
         store: Option<Arc<LeaseStore>>,

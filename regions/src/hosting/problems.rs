@@ -30,7 +30,7 @@ pub(crate) struct NodeProblems {
 }
 
 impl LeaseProblems {
-    pub(super) fn new(subject: Subject, clock: ClusterTime) -> Self {
+    pub(crate) fn new(subject: Subject, clock: ClusterTime) -> Self {
         Self {
             subject,
             table: Mutex::default(),
@@ -38,18 +38,18 @@ impl LeaseProblems {
         }
     }
 
-    pub(super) fn table(&self) -> MutexGuard<'_, ProblemTable> {
+    pub(crate) fn table(&self) -> MutexGuard<'_, ProblemTable> {
         self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// See [`ProblemTable::note_failure`].
-    pub(super) fn note_failure(&self, kind: ActorProblem, key: &str, why: String) {
+    pub(crate) fn note_failure(&self, kind: ActorProblem, key: &str, why: String) {
         let now = self.clock.guess();
         self.table().note_failure(now, kind, key, why);
     }
 
     /// Notes the reminders in a state that the actor of a key has loaded or saves.
-    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+    pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
         let reminders = state.map(StoredState::reminder_facts).unwrap_or_default();
         // Most saves have no reminder, and need not take the lock of the node's clock.
         let now = (!reminders.is_empty()).then(|| self.clock.guess());
@@ -58,13 +58,13 @@ impl LeaseProblems {
     }
 
     /// Notes the reminders of a key whose actor does not run, and so cannot be late.
-    pub(super) fn note_asleep(&self, key: &str, state: Option<&StoredState>) {
+    pub(crate) fn note_asleep(&self, key: &str, state: Option<&StoredState>) {
         self.note_reminders(key, state);
         self.table().note_end(key);
     }
 
     /// Notes the result of a start. An `#[init]` that does not want the actor has not failed.
-    pub(super) fn note_start(&self, key: &str, result: &Result<(), StartError>) {
+    pub(crate) fn note_start(&self, key: &str, result: &Result<(), StartError>) {
         let why = match result {
             Ok(()) | Err(StartError::Ignored) => return self.table().note_start(key),
             Err(StartError::Failed(reason)) if is_own_failure(reason) => format!("it {reason}"),
@@ -77,7 +77,7 @@ impl LeaseProblems {
     }
 
     /// Notes the end of an actor that its supervisor has given up, if a failure was the reason.
-    pub(super) fn note_crash(&self, key: &str, reason: &ExitReason) {
+    pub(crate) fn note_crash(&self, key: &str, reason: &ExitReason) {
         if is_own_failure(reason) {
             self.note_failure(ActorProblem::Crashes, key, reason.to_string());
         }

@@ -10,8 +10,6 @@ use quorate::{Actor, StoredState, message};
 use crate::config::StoreKind;
 use crate::records::{Record, SavedShapes};
 
-use super::saved::Marker;
-
 /// The capabilities for stores differ from this number in the last byte only.
 const STORE_SHAPES: u64 = 0x5354_4f52_4500_0000;
 
@@ -22,7 +20,7 @@ pub struct Shapes {
     /// The shapes of saved states. A program saves its first one.
     pub(super) states: Vec<u64>,
     /// The shapes of the arguments of children. A program saves its first one.
-    pub(super) arguments: Vec<u64>,
+    pub(crate) arguments: Vec<u64>,
 }
 
 impl Shapes {
@@ -40,23 +38,26 @@ impl Shapes {
     }
 
     /// Returns the shapes of the state and the arguments of one key.
-    pub(super) fn of_record(record: &Record) -> Self {
+    pub(crate) fn of_record(record: &Record) -> Self {
         Self {
             states: record.shape.into_iter().collect(),
             arguments: record.arguments.iter().map(|it| it.shape).collect(),
         }
     }
 
-    /// Adds the capabilities that a shard with this marker needs.
-    pub(super) fn with_marker(mut self, marker: Option<Marker>) -> Self {
-        self.states.extend(marker.map(|it| saves_in(it.store)));
-        self.states
-            .extend(marker.and_then(|it| it.source()).map(reads_from));
+    /// Adds the capabilities that a shard needs which saves in `store` and copies from `source`.
+    pub(crate) fn with_needed(
+        mut self,
+        store: Option<StoreKind>,
+        source: Option<StoreKind>,
+    ) -> Self {
+        self.states.extend(store.map(saves_in));
+        self.states.extend(source.map(reads_from));
         self
     }
 
     /// Adds the capabilities of a node that reaches these stores. Its file may name one of them.
-    pub(super) fn with_stores(
+    pub(crate) fn with_stores(
         mut self,
         reached: impl Iterator<Item = StoreKind>,
         named: Option<StoreKind>,

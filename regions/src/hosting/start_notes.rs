@@ -63,7 +63,7 @@ struct Note {
 }
 
 /// The starts of one singleton or child under one lease.
-pub(super) struct NotedStart {
+pub(crate) struct NotedStart {
     notes: Arc<StartNotes>,
     id: u64,
     /// The deaths that earlier processes have counted. Taken from the table at the first step.
@@ -107,7 +107,7 @@ impl StartNotes {
     }
 
     /// Returns the watch for the starts of a singleton, or of the child `key`.
-    pub(super) fn watch(self: &Arc<Self>, name: &str, key: Option<&str>) -> Arc<NotedStart> {
+    pub(crate) fn watch(self: &Arc<Self>, name: &str, key: Option<&str>) -> Arc<NotedStart> {
         Arc::new(NotedStart {
             notes: Arc::clone(self),
             id: id_of(name, key),
@@ -116,7 +116,7 @@ impl StartNotes {
     }
 
     /// Returns the pause of a start that is a suspect. It is a problem until the future is dropped.
-    pub(super) fn pause(
+    pub(crate) fn pause(
         &self,
         name: &str,
         key: Option<&str>,

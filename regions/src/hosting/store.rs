@@ -30,12 +30,12 @@ pub(crate) enum StoreRequest {
 
 /// The store of one actor under one lease.
 pub(crate) struct LeaseStore {
-    pub(super) cell: Arc<ValidityCell>,
-    pub(super) clock: ClusterTime,
-    pub(super) starts: Arc<StartNotes>,
+    pub(crate) cell: Arc<ValidityCell>,
+    pub(crate) clock: ClusterTime,
+    pub(crate) starts: Arc<StartNotes>,
     /// The time at which the lease began.
     began: SystemTime,
-    pub(super) problems: Arc<LeaseProblems>,
+    pub(crate) problems: Arc<LeaseProblems>,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -58,11 +58,11 @@ impl LeaseStore {
     }
 
     /// Returns whether the shard moves to a node that reads these shapes.
-    pub(super) fn move_to_reader(&self, shapes: Shapes) -> Task<bool> {
+    pub(crate) fn move_to_reader(&self, shapes: Shapes) -> Task<bool> {
         self.ask(|done| StoreRequest::MoveToReader(shapes, done), false)
     }
 
-    pub(super) fn report_failing_starts(&self) -> Task<()> {
+    pub(crate) fn report_failing_starts(&self) -> Task<()> {
         (self.send)(StoreRequest::StartsFail)
     }
 

@@ -11,23 +11,22 @@ use quorate::{Actor, ChildSpec, Message, Name, Spec, StartError, System};
 
 use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
-use crate::hosting::{ChildrenFactory, KeyedFactory, MakeSpec, ShardFactory};
+use crate::sharding::{
+    ChildrenFactory, ClusterSupervisor, KeyedActors, KeyedFactory, MakeSpec, OlderArguments,
+    PlacedName, ShardFactory,
+};
 use crate::singleton::Event;
 
 use super::admin::Admin;
-use super::arguments::OlderArguments;
 use super::cluster::{Cluster, ExpireOnDrop};
 use super::error::JoinError;
 use super::in_cluster::NodeNames;
-use super::keyed::KeyedActors;
 use super::lookup::finder;
 use super::options::JoinOptions;
-use super::places::PlacedName;
 use super::registrar::Registrar;
 use super::run::join_until_signal;
 use super::runtime::NodeRuntime;
 use super::stopping::StopNotice;
-use super::supervisor::ClusterSupervisor;
 use super::waiting::{warn_of_other_regions, with_warnings};
 
 type Registration = (

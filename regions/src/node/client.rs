@@ -14,16 +14,14 @@ use crate::config::{Config, HostPort};
 use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{Epoch, ResourceId};
 use crate::report::MemberStatus;
+use crate::sharding::{ClusterSupervisor, KeyedActors, PlacedName, Places};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};
 
 use super::error::{ClientError, FindError, JoinError};
 use super::explorer::{Explorer, NODE_TIMEOUT};
 use super::in_cluster::instance_in;
-use super::keyed::KeyedActors;
 use super::locator::Locator;
 use super::lookup::{finder, lookup};
-use super::places::{PlacedName, Places};
-use super::supervisor::ClusterSupervisor;
 
 /// The longest time for [`Client::connect`].
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -130,7 +128,10 @@ impl Client {
             .unwrap_or_else(PoisonError::into_inner);
         let followed = singletons.entry(name.as_str()).or_insert_with(|| {
             let placed = PlacedName::unplaced(&self.connection.config, name.as_str());
-            let resource = placed.singleton().unwrap_or_else(|why| panic!("{why}"));
+            let resource = placed
+                .singleton()
+                .map_err(JoinError::from)
+                .unwrap_or_else(|why| panic!("{why}"));
             let host = HostedSingleton::new(name, None, self.connection.nodes.system.clone());
             let host = Arc::new(host);
             placed

@@ -10,10 +10,11 @@ use quorate::{Actor, ActorRef, Addressable, Message, Name, NodeId, System};
 
 use crate::config::Config;
 use crate::groups::{Group, GroupExchange, GroupName};
-use crate::hosting::{NodeStores, SingletonHost};
+use crate::hosting::SingletonHost;
 use crate::id::ResourceId;
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MemberStatus, Status};
 use crate::rpc::Sessions;
+use crate::sharding::{ClusterSupervisor, KeyedActors, NodeStores};
 use crate::singleton::{Event, Readiness};
 
 use super::admin::Admin;
@@ -22,12 +23,10 @@ use super::error::FindError;
 use super::events::ClusterEvents;
 use super::guard::remove_will;
 use super::in_cluster::NodeNames;
-use super::keyed::KeyedActors;
 use super::lookup::lookup;
 use super::run::Signals;
 use super::runtime::{Joined, NodeRuntime};
 use super::stopping::StopNotice;
-use super::supervisor::ClusterSupervisor;
 
 /// Stops the actors of all singletons when the cluster is dropped, because their leases are no
 /// longer renewed.
@@ -47,10 +46,10 @@ impl Drop for ExpireOnDrop {
 pub struct Cluster {
     /// The only strong reference: refs that outlive the cluster must not keep its files open.
     pub(super) _stores: Arc<NodeStores>,
-    pub(super) node: NodeRuntime,
+    pub(crate) node: NodeRuntime,
     /// Answers over HTTP until the cluster is dropped.
     pub(super) admin: Admin,
-    pub(crate) names: Arc<NodeNames>,
+    pub(super) names: Arc<NodeNames>,
     pub(super) exchange: GroupExchange,
     pub(super) resources: BTreeMap<&'static str, ResourceId>,
     pub(super) joined: Joined,

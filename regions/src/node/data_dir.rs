@@ -27,7 +27,7 @@ pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
     }
 }
 
-pub(super) async fn open(
+pub(crate) async fn open(
     config: &Config,
     process: ProcessId,
     options: &JoinOptions,

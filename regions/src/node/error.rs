@@ -9,6 +9,7 @@ use crate::certificates::CertificatesError;
 use crate::id::{ConfigVersion, NameError, RegionName};
 use crate::lease::TimingError;
 use crate::replica;
+use crate::sharding::InvalidName;
 
 /// Reasons why a program cannot connect to a cluster.
 #[derive(Debug)]
@@ -128,6 +129,15 @@ pub enum JoinError {
     PlaceOrRegion(&'static str),
     /// These two names would share a lease, as `carts@eu` and `carts.at-eu` would.
     NamesCollide(&'static str, &'static str),
+}
+
+impl From<InvalidName> for JoinError {
+    fn from(error: InvalidName) -> Self {
+        match error {
+            InvalidName::Name(name, error) => Self::Name(name, error),
+            InvalidName::PlaceTooLong(label) => Self::PlaceTooLong(label),
+        }
+    }
 }
 
 impl fmt::Display for JoinError {

@@ -7,11 +7,7 @@ use std::sync::Arc;
 use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Message, Name, System};
 
 use crate::groups::{Group, GroupName, NodeGroups};
-
-use super::keyed::{KeyedActors, failing};
-use super::places::Places;
-use super::ref_names::RefNames;
-use super::supervisor::ClusterSupervisor;
+use crate::sharding::{ClusterSupervisor, KeyedActors, Places, RefNames, failing};
 
 /// The ref to a singleton, and for a regional one also the ref to each region's instance.
 pub(super) type SingletonRefs<A> = Arc<Places<Arc<ActorRef<A>>>>;

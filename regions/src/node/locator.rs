@@ -18,15 +18,13 @@ use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
 use crate::config::HostPort;
-use crate::hosting::{HostedName, NamedRecords};
 use crate::id::{MemberName, RegionName, ResourceId, Scope};
 use crate::rpc::{KnownRegions, Sessions};
+use crate::sharding::{HostedName, KeyedName, NamedRecords, PlacedName, intern};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};
 
 use super::error::JoinError;
 use super::explorer::NODE_TIMEOUT;
-use super::keyed::KeyedName;
-use super::places::{PlacedName, intern};
 
 /// The pause after a search that has found no holder.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);

@@ -38,7 +38,6 @@
 //! | `app` | the user's runtime | the user's actors, including singletons |
 
 mod admin;
-mod arguments;
 mod builder;
 mod client;
 mod cluster;
@@ -52,18 +51,13 @@ mod group_calls;
 mod group_leader;
 mod guard;
 mod in_cluster;
-mod key_lookup;
-mod keyed;
-mod keyed_records;
-mod known_keys;
 mod known_regions;
 mod locator;
 mod lookup;
 mod main_error;
+mod meaning;
 mod options;
-mod places;
 mod recovery;
-mod ref_names;
 mod registrar;
 mod run;
 mod runtime;
@@ -71,7 +65,6 @@ mod serve;
 mod settings;
 mod settling;
 mod stopping;
-mod supervisor;
 mod waiting;
 mod warming;
 
@@ -84,11 +77,8 @@ pub use events::ClusterEvents;
 pub(crate) use explorer::Explorer;
 pub use guard::guard;
 pub use in_cluster::{InCluster, InGroup, InPlace};
-pub use keyed::KeyedActors;
-pub use keyed_records::Nearby;
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use options::JoinOptions;
 pub use serve::ServeError;
 pub use stopping::{Stopping, WorkGuard};
-pub use supervisor::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};

@@ -6,18 +6,17 @@ use std::sync::Arc;
 use quorate::{Actor, ChildSpec, Name, System};
 
 use crate::config::Config;
-use crate::hosting::{
-    HostedName, HostedShard, HostedSingleton, NamedRecords, NodeStores, ShardFactory, SingletonHost,
-};
+use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
+use crate::sharding::{
+    HostedName, HostedShard, KeyedActors, KeyedName, NamedRecords, NodeStores, OlderArguments,
+    PlacedName, Places, ShardFactory, intern,
+};
 use crate::singleton::RegisteredResource;
 
-use super::arguments::OlderArguments;
 use super::error::JoinError;
 use super::in_cluster::SingletonRefs;
-use super::keyed::{KeyedActors, KeyedName};
 use super::locator::Locator;
-use super::places::{PlacedName, Places, intern};
 use super::runtime::NodeRuntime;
 
 /// The parts of a starting node that a registration needs, and the results of all registrations.

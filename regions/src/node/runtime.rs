@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::cluster_time::ClusterTime;
 use crate::config::Config;
-use crate::hosting::{NamedRecords, StartNotes};
+use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, MemberName, ProcessId, RaftGroupId, RegionName};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
 use crate::os::clock::HostClock;
@@ -24,6 +24,7 @@ use crate::rpc::{
     APP, AddressBook, FORMATION_CALLS_MAX, LEASE, OwnNode, OwnReplica, RegionBook, RemoteActors,
     RemoteRegions, STORE, Sessions, VOTER, Voter, VoterConfig,
 };
+use crate::sharding::NamedRecords;
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
@@ -37,8 +38,8 @@ use super::error::JoinError;
 use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
 use super::guard::keep_will;
 use super::known_regions::follow_regions;
+use super::meaning::check_meaning;
 use super::options::JoinOptions;
-use super::places::check_meaning;
 use super::settings::{group_settings, timing};
 use super::settling::GroupChanges;
 use super::warming::Warming;

@@ -74,7 +74,7 @@ impl GroupChanges {
         self.settling.next_deadline().or(self.next_poll)
     }
 
-    pub(super) fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.removed.borrow().is_some()
     }
 

@@ -11,7 +11,8 @@ use tokio::sync::watch;
 
 use crate::config::{Config, Overrun};
 use crate::groups::{Group, GroupName};
-use crate::node::{Cluster, ClusterBuilder, ClusterSupervisor, JoinOptions, KeyedActors};
+use crate::node::{Cluster, ClusterBuilder, JoinOptions};
+use crate::sharding::{ClusterSupervisor, KeyedActors};
 
 use super::WAIT_MAX;
 use super::error::TestClusterError;

@@ -20,6 +20,7 @@ const REGION_LAYERS: &[&str] = &[
     "cluster_time",
     "storage",
     "hosting",
+    "sharding",
     "singleton",
     "groups",
     "admin",

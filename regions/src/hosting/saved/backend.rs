@@ -15,7 +15,7 @@ use crate::storage::{ShardStore, StoreIdentity};
 use super::marker::Marker;
 
 /// The stores, the clock and the lease of one shard.
-pub(in crate::hosting) trait ShardBackend: Send + Sync + 'static {
+pub(crate) trait ShardBackend: Send + Sync + 'static {
     /// Returns the store for a shard without a marker, as soon as the regions write the format that
     /// has records. All shards of a name get the same one.
     fn first_store(&self) -> Task<StoreKind>;

@@ -29,7 +29,7 @@ const MOVING_PAGE_KEYS: u16 = 8;
 pub(super) struct RunningKeys(Arc<Mutex<HashMap<String, usize>>>);
 
 /// Keeps the lifetime of a key from ending, until it is dropped.
-pub(super) struct RunningKey(RunningKeys, String);
+pub(crate) struct RunningKey(RunningKeys, String);
 
 impl RunningKeys {
     pub(super) fn add(&self, key: &str) -> RunningKey {

@@ -10,7 +10,7 @@ type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize)>;
 
 /// Lets one task at a time work on a key, in the order of arrival.
 #[derive(Default)]
-pub(in crate::hosting) struct KeyLocks(Mutex<Locks>);
+pub(crate) struct KeyLocks(Mutex<Locks>);
 
 /// Releases the key when it is dropped.
 pub(crate) struct KeyGuard<'a> {

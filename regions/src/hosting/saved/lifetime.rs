@@ -10,7 +10,7 @@ use quorate::StoredState;
 
 use crate::records::{Agenda, Record, WallTime};
 
-use super::key_store::{record_of, stored};
+use super::convert::{record_of, stored};
 
 /// Returns the record as it is saved at `now`, for a spec with the lifetime `wanted`.
 pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration>) -> Record {

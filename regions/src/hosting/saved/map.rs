@@ -13,7 +13,7 @@ use crate::lease::{STATE_BYTES_MAX, State};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, ShardTotals, WallTime};
 use crate::storage::{KeyPage, LoadedRecord, ShardStore};
 
-use super::key_store::{record_of, stored};
+use super::convert::{ShapedBytes, record_of, stored};
 
 /// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
 const ENTRY_BYTES: usize = 96;
@@ -25,33 +25,6 @@ pub(super) struct SavedStates {
     states: BTreeMap<String, ShapedBytes>,
     /// The arguments of each child of a cluster supervisor, by its id.
     children: BTreeMap<String, ShapedBytes>,
-}
-
-/// A [`StoredState`], or the arguments of a child.
-#[message]
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct ShapedBytes {
-    pub(crate) shape: u64,
-    bytes: Vec<u8>,
-}
-
-impl From<StoredState> for ShapedBytes {
-    fn from(StoredState { shape, bytes }: StoredState) -> Self {
-        Self { shape, bytes }
-    }
-}
-
-impl From<ShapedBytes> for StoredState {
-    fn from(ShapedBytes { shape, bytes }: ShapedBytes) -> Self {
-        Self { shape, bytes }
-    }
-}
-
-impl From<ShapedBytes> for State {
-    fn from(ShapedBytes { shape, bytes }: ShapedBytes) -> Self {
-        let bytes = bytes.into();
-        Self { shape, bytes }
-    }
 }
 
 impl SavedStates {

@@ -9,9 +9,9 @@
 //! - `backend`: the stores and the clock of the node; `key_locks` orders the work on one key.
 
 mod backend;
+mod convert;
 mod expiry;
 mod key_locks;
-mod key_store;
 mod layout;
 mod lifetime;
 mod map;
@@ -21,12 +21,11 @@ mod records;
 #[cfg(test)]
 mod tests;
 
-pub(super) use backend::ShardBackend;
-pub(super) use key_locks::KeyLocks;
-pub(crate) use key_store::stored;
-pub(super) use key_store::{DueTimes, KeyStore, record_of};
-pub(super) use lifetime::first_end;
-pub(crate) use map::ShapedBytes;
-pub(super) use marker::{Marker, MoveStage};
-pub(super) use records::ShardRecords;
-pub(crate) use records::{ShardStorage, ViewedRecord};
+pub(crate) use backend::ShardBackend;
+pub(crate) use convert::{ShapedBytes, record_of, stored};
+pub(crate) use key_locks::KeyLocks;
+pub(crate) use lifetime::first_end;
+
+pub(crate) use expiry::RunningKey;
+pub(crate) use marker::{Marker, MoveStage};
+pub(crate) use records::{ShardRecords, ShardStorage, ViewedRecord};

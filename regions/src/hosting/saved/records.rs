@@ -35,7 +35,7 @@ const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) type ViewedRecord = (Record, Option<String>);
 
 /// The records of one shard.
-pub(in crate::hosting) struct ShardRecords {
+pub(crate) struct ShardRecords {
     pub(super) backend: Arc<dyn ShardBackend>,
     access: watch::Sender<StoreAccess>,
     /// Shared by requests, and exclusive while the marker is saved.
@@ -130,7 +130,7 @@ impl ShardRecords {
     }
 
     /// Loads the record from which an actor starts. It does not expire while the actor runs.
-    pub(super) async fn load_for_start(
+    pub(crate) async fn load_for_start(
         &self,
         key: &str,
     ) -> Result<(LoadedRecord, RunningKey), SaveError> {
@@ -165,7 +165,7 @@ impl ShardRecords {
 
     /// As [`save`](Self::save). If the store takes several saves of a key at once, this tells
     /// `ordered` as soon as the next one may begin.
-    pub(super) async fn save_in_order(
+    pub(crate) async fn save_in_order(
         &self,
         key: &str,
         record: Record,
@@ -221,7 +221,10 @@ impl ShardRecords {
     /// Returns the shapes that a node needs to run this shard. It never waits.
     pub(crate) fn shapes(&self) -> Shapes {
         match self.access() {
-            StoreAccess::Open(it) => Shapes::from(it.shapes()).with_marker(it.marker),
+            StoreAccess::Open(it) => Shapes::from(it.shapes()).with_needed(
+                it.marker.map(|it| it.store),
+                it.marker.and_then(|it| it.source()),
+            ),
             _ => Shapes::default(),
         }
     }
@@ -280,7 +283,7 @@ impl ShardRecords {
         *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
     }
 
-    pub(super) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
+    pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
         self.backend.problems().note_reminders(key, state);
     }
 

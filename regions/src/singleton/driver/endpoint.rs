@@ -229,8 +229,8 @@ mod tests {
     use quorate::Actor;
 
     use super::ManagerEndpoint;
-    use crate::hosting::Shard;
     use crate::rpc::Voter;
+    use crate::sharding::Shard;
     use crate::singleton::driver::directory::Directory;
 
     /// Returns the name and the shape of each message that the actor receives from other nodes.

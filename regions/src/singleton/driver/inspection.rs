@@ -8,12 +8,13 @@ use quorate::remote::Tls;
 use tokio::sync::watch;
 
 use crate::config::SurvivalGoal;
-use crate::hosting::{NamedRecords, StartNotes};
+use crate::hosting::StartNotes;
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::replica::{Replica, Role};
 use crate::report::{ClusterView, Lateness, Status, Trust};
 use crate::rpc::{KnownRegions, OwnReplica};
+use crate::sharding::NamedRecords;
 use crate::singleton::answers::Answers;
 
 use super::calls::NodeCalls;

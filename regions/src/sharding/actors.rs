@@ -1,0 +1,324 @@
+//! The actors of one shard that run on this node under one lease: at most one for each key.
+//!
+//! - `stopping`: stops one actor, or all of them for a planned move.
+
+mod stopping;
+
+use std::collections::HashMap;
+use std::collections::hash_map::Entry;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use quorate::prelude::*;
+use quorate::remote::ActorAddress;
+use quorate::{ExitReason, StartError, StateStore as _, System};
+use tokio::sync::watch;
+
+use crate::hosting::START_MAX;
+use crate::records::WallTime;
+
+use self::stopping::StopState;
+pub(super) use self::stopping::interrupted;
+use super::gate::{Caller, Phase, Started};
+use super::key_store::{DueTimes, KeyStore};
+use super::lease::ShardLease;
+use super::readers::ShardData;
+use super::shard::{KeyAddress, Opened};
+
+/// The longest time for which an actor of a lost lease delays the end of the next actor.
+const DROP_WAIT_MAX: Duration = Duration::from_millis(100);
+
+/// Hears the times of a keyed actor that does not run, and must be woken or deleted then.
+type Asleep = Arc<dyn Fn(DueTimes) + Send + Sync>;
+
+/// The actors of one shard.
+pub(super) struct ShardActors<A: Actor> {
+    pub(super) system: System,
+    lease: ShardLease,
+    pub(crate) data: Arc<ShardData>,
+    /// `None` for children, which always run.
+    asleep: Option<Asleep>,
+    known: Mutex<Known<A>>,
+}
+
+struct Known<A: Actor> {
+    /// Set when the shard is closed: then no actor starts any more.
+    is_closed: bool,
+    actors: HashMap<String, Running<A>>,
+}
+
+/// An actor that starts, runs or ends.
+pub(crate) struct Running<A: Actor> {
+    pub(super) actor: ActorRef<A>,
+    /// `None` until the start has ended. Closed when another actor may start for this key.
+    started: Started,
+    stop: Arc<StopState>,
+    due: watch::Receiver<Option<DueTimes>>,
+}
+
+impl<A: Actor> Running<A> {
+    /// Waits until the actor has started.
+    pub(super) async fn started(&self) -> Result<(), StartError> {
+        let mut started = self.started.clone();
+        let started = started.wait_for(Option::is_some).await;
+        started.map_or(Err(StartError::SystemDown), |result| {
+            result.clone().unwrap_or(Ok(()))
+        })
+    }
+
+    /// Waits until the actor has ended and its supervisor does not restart it. Returns the reason,
+    /// or `None` if its `#[init]` has answered that the actor is not wanted.
+    ///
+    /// # Errors
+    ///
+    /// The reason why the actor did not start.
+    pub(super) async fn ended(&self) -> Result<Option<ExitReason>, ExitReason> {
+        match self.started().await {
+            Ok(()) => Ok(Some(ActorRef::gone(&self.actor).await)),
+            Err(StartError::Ignored) => Ok(None),
+            Err(StartError::Failed(reason)) => Err(reason),
+            Err(error) => Err(ExitReason::error(error)),
+        }
+    }
+
+    /// Waits until no reminder is due by `now`. Returns false if the actor ends before.
+    pub(super) async fn delivered(&self, now: WallTime) -> bool {
+        let is_done =
+            |due: &Option<DueTimes>| due.is_some_and(|it| it.remind_at.is_none_or(|at| at > now));
+        let mut due = self.due.clone();
+        tokio::select! {
+            _ = due.wait_for(is_done) => {}
+            () = self.clone().removed() => {}
+        }
+        is_done(&self.due.borrow())
+    }
+
+    /// Waits until the actor has ended and another one may start for its key.
+    pub(super) async fn removed(mut self) {
+        while self.started.changed().await.is_ok() {}
+    }
+}
+
+impl<A: Actor> Clone for Running<A> {
+    fn clone(&self) -> Self {
+        Self {
+            actor: self.actor.clone(),
+            started: self.started.clone(),
+            stop: Arc::clone(&self.stop),
+            due: self.due.clone(),
+        }
+    }
+}
+
+impl<A: Actor> ShardActors<A> {
+    pub(crate) fn new(
+        system: System,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+        asleep: Option<Asleep>,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            system,
+            lease,
+            data,
+            asleep,
+            known: Mutex::new(Known {
+                is_closed: false,
+                actors: HashMap::new(),
+            }),
+        })
+    }
+
+    fn known(&self) -> MutexGuard<'_, Known<A>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether no actor will ever start again. When the lease has run out, waits until the
+    /// manager has ended or renewed it.
+    pub(crate) async fn is_closed(&self) -> bool {
+        self.lease.is_over(|| self.is_closed_now()).await
+    }
+
+    fn is_closed_now(&self) -> bool {
+        self.lease.has_ended() || self.known().is_closed || self.system.is_shutting_down()
+    }
+
+    /// Returns whether a key has an actor. The end of that actor will be noted.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        self.known().actors.contains_key(key)
+    }
+
+    pub(crate) fn note_asleep(&self, due: DueTimes) {
+        if let Some(asleep) = &self.asleep {
+            asleep(due);
+        }
+    }
+
+    /// Returns the actor of a key. Waits for the end of one that is ending by itself.
+    pub(super) async fn find(&self, key: &str) -> Option<Running<A>> {
+        loop {
+            let found = self.known().actors.get(key)?.clone();
+            if !ActorRef::is_gone(&found.actor) || found.stop.refusal().is_some() {
+                return Some(found);
+            }
+            found.removed().await;
+        }
+    }
+
+    /// Starts the actor of a key, or returns the one that is there.
+    ///
+    /// # Errors
+    ///
+    /// [`StartError::LeaseExpired`] when the shard is closed, or its gate is. Other errors come
+    /// from the system.
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        key: &str,
+        mut spec: ChildSpec<A>,
+    ) -> Result<Running<A>, StartError> {
+        let (lease, validity) = self.lease.of_key(key);
+        spec = spec.lease(lease);
+        let (records, clock) = (Arc::clone(&self.data.records), self.data.store.clock());
+        let is_keyed = self.asleep.is_some();
+        let store = Arc::new(KeyStore::new(
+            key,
+            records,
+            spec.lifetime(),
+            clock,
+            validity,
+            is_keyed,
+        ));
+        if !spec.has_store() {
+            spec = spec.with_store(Arc::clone(&store) as _);
+        }
+        let mut known = self.known();
+        if known.is_closed || !self.gate().is_open_for(Caller::Stopping) {
+            return Err(StartError::LeaseExpired);
+        }
+        let entry = match known.actors.entry(key.to_owned()) {
+            Entry::Occupied(running) => return Ok(running.get().clone()),
+            Entry::Vacant(entry) => entry,
+        };
+        let is_restarted = spec.policy().restart != Restart::Temporary;
+        let stop = StopState::new(spec.policy().shutdown);
+        let (actor, starting) = self.system.begin_spawn(spec)?;
+        let (report, started) = watch::channel(None);
+        let begun = Running {
+            actor,
+            started,
+            stop,
+            due: store.due(),
+        };
+        entry.insert(begun.clone());
+        drop(known);
+        let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
+        tokio::spawn(async move {
+            let result = tokio::time::timeout(START_MAX, starting.finished()).await;
+            if result.is_err() && !actors.system.terminate(&actor).await {
+                actors.note_blocking(&key, ActorRef::id(&actor));
+            }
+            let too_slow = || format!("its start took longer than {START_MAX:?}");
+            let result =
+                result.unwrap_or_else(|_| Err(StartError::Failed(ExitReason::error(too_slow()))));
+            let has_started = result.is_ok();
+            if result != Err(StartError::Ignored) {
+                actors.data.count_start(has_started);
+            }
+            let problems = &actors.data.store.problems;
+            problems.note_start(&key, &result);
+            report.send_replace(Some(result));
+            let reason = ActorRef::gone(&actor).await;
+            if has_started && is_restarted {
+                problems.note_crash(&key, &reason);
+            }
+            {
+                // Under the lock, or this could undo the notes of the key's next actor.
+                let mut known = actors.known();
+                problems.table().note_end(&key);
+                known.actors.remove(&key);
+            }
+            store.release();
+            // A start that always fails must not cause the next one at once.
+            if let Some(due) = store.due().borrow().filter(|_| has_started) {
+                actors.note_asleep(due);
+            }
+        });
+        Ok(begun)
+    }
+
+    /// Returns the address of an actor for its callers, unless the actor was told to stop.
+    pub(crate) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
+        match begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
+            Some(refusal) => refusal,
+            None => self.start_result(begun).await,
+        }
+    }
+
+    /// Waits until an actor has started, and returns its address.
+    pub(super) async fn start_result(&self, begun: Result<Running<A>, StartError>) -> Opened {
+        let started = match &begun {
+            Ok(running) => running.started().await,
+            Err(error) => Err(error.clone()),
+        };
+        let is_moving = interrupted(&begun) || self.is_closed_now();
+        let address = begun.ok().and_then(|it| ActorAddress::with_name(&it.actor));
+        match (started, address) {
+            (Ok(()), Some(actor)) => Opened::Running(KeyAddress {
+                actor,
+                epoch: self.lease.epoch(),
+            }),
+            // A start that was interrupted by the move of the shard has not failed.
+            (Err(error), _) if self.lease.is_valid() && !is_moving => {
+                Opened::Failed(error.to_string())
+            }
+            _ => Opened::Moving,
+        }
+    }
+
+    /// Lets no actor start any more. Returns the actors that still run.
+    fn close(&self) -> Vec<ActorRef<A>> {
+        let mut known = self.known();
+        known.is_closed = true;
+        self.gate().enter(Phase::Closed);
+        let actors = known.actors.values();
+        actors.map(|running| running.actor.clone()).collect()
+    }
+
+    /// Ends all actors at once, because their lease has ended.
+    ///
+    /// The manager calls this on the thread that renews leases, so the time must not grow with the
+    /// number of actors. One task drops the actors afterwards.
+    pub(crate) fn expire_lease(self: &Arc<Self>) {
+        self.lease.end();
+        self.data.records.close();
+        let actors = Arc::clone(self);
+        tokio::spawn(async move { actors.shut_down().await });
+    }
+
+    /// Stops all actors, and waits until they have ended. Their shutdown policies apply while the
+    /// lease lasts.
+    pub(crate) async fn shut_down(&self) {
+        let actors = self.close();
+        if self.lease.is_valid() {
+            for actor in &actors {
+                // The first poll begins the stop, so the actors stop side by side.
+                self.system.terminate(actor).now_or_never();
+            }
+        }
+        for actor in &actors {
+            if self.lease.is_valid() {
+                self.system.terminate(actor).await;
+            } else {
+                // One actor at a time: none has effects any more, and all at once would fill the
+                // run queues ahead of the other actors of the process.
+                let ended = self.system.terminate_expired(actor);
+                // A stuck actor is awaited below, when all others have their signal.
+                let _ = tokio::time::timeout(DROP_WAIT_MAX, ended).await;
+            }
+        }
+        for actor in &actors {
+            ActorRef::gone(actor).await;
+        }
+    }
+}

@@ -1,0 +1,278 @@
+//! Stops the actors of a shard under a valid lease: one actor, or all of them for a planned move.
+//!
+//! A handler that is finishing may call another key of its shard, directly or through other actors.
+//! If that call waited for the next holder, the next holder would wait for the handler. So the
+//! shard stops its actors in *rounds*, and its [gate](crate::sharding::gate) lets actors start again
+//! when a round lasts. The next round stops those. Most moves end after one short round.
+//!
+//! An actor *blocks* when it has survived its kill, or has `shutdown = infinity` and has not ended
+//! within [`STOP_PATIENCE`]. Its key gets no other actor until it has ended.
+
+use std::fmt;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate::prelude::*;
+use quorate::{ActorId, Shutdown, StartError};
+use tokio::time::{sleep, timeout};
+
+use crate::hosting::Obstacle;
+use crate::report::ActorProblem;
+use crate::sharding::gate::{Caller, Gate, Phase};
+use crate::sharding::shard::{Opened, Refused};
+
+use super::{Running, ShardActors};
+
+/// The time after which a request or a move no longer waits for an actor without a time limit. It
+/// is shorter than the 30 s for which callers of `forget` wait.
+const STOP_PATIENCE: Duration = Duration::from_secs(20);
+/// The longest time that an operator's command gives an actor to stop, whatever its policy.
+const KILL_AFTER: Duration = Duration::from_secs(10);
+/// The time within which a killed actor ends, unless its code does not yield.
+const KILL_WAIT: Duration = Duration::from_secs(1);
+
+/// The rounds of a move. Each lists the phases that follow `Holding` while the round lasts, with
+/// the milliseconds before each.
+///
+/// Calls of actors are served first, because the round may depend on them. Every caller that is
+/// served may leave a busy actor to the next round. So the pauses grow until they outlast the usual
+/// handler, except for callers that stop themselves. The last round starts no actor, which ends
+/// hooks that start each other.
+const ROUNDS: [&[(u64, Phase)]; 6] = {
+    const STOPPING: Phase = Phase::Serving(Caller::Stopping);
+    const ACTORS: Phase = Phase::Serving(Caller::Actor);
+    const ALL: Phase = Phase::Serving(Caller::Other);
+    [
+        &[(50, ACTORS), (200, ALL)],
+        &[(200, ACTORS), (800, ALL)],
+        &[(400, STOPPING), (1_600, ALL)],
+        &[(400, STOPPING), (2_600, ACTORS), (7_400, ALL)],
+        &[(400, STOPPING), (2_600, ACTORS), (7_400, ALL)],
+        &[(500, Phase::Refusing)],
+    ]
+};
+
+/// The progress of one actor's stop. The flags guard no other memory.
+pub(super) struct StopState {
+    /// Whether the actor is killed when it takes too long, by its policy or by an operator.
+    has_limit: AtomicBool,
+    is_requested: AtomicBool,
+    is_blocking: AtomicBool,
+}
+
+impl StopState {
+    pub(super) fn new(shutdown: Shutdown) -> Arc<Self> {
+        Arc::new(Self {
+            has_limit: AtomicBool::new(shutdown != Shutdown::Infinity),
+            is_requested: AtomicBool::new(false),
+            is_blocking: AtomicBool::new(false),
+        })
+    }
+
+    fn has_limit(&self) -> bool {
+        self.has_limit.load(Ordering::Acquire)
+    }
+
+    fn is_requested(&self) -> bool {
+        self.is_requested.load(Ordering::Acquire)
+    }
+
+    fn is_blocking(&self) -> bool {
+        self.is_blocking.load(Ordering::Acquire)
+    }
+
+    /// Returns whether the actor has survived its kill.
+    fn is_stuck(&self) -> bool {
+        self.has_limit() && self.is_blocking()
+    }
+
+    /// Returns the answer for callers of an actor that must get no more messages.
+    pub(super) fn refusal(&self) -> Option<Opened> {
+        if self.is_blocking() {
+            return Some(Opened::Failed(NotStopped.to_string()));
+        }
+        self.is_requested().then_some(Opened::Moving)
+    }
+}
+
+/// The error of a stop after which code of the actor may still run. The actor ends when that code
+/// returns or yields.
+#[derive(Debug)]
+pub(in crate::sharding) struct NotStopped;
+
+impl fmt::Display for NotStopped {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(
+            "its actor was told to stop, but a handler or a hook does not end; try again later, or restart the node that runs it",
+        )
+    }
+}
+
+impl From<NotStopped> for Refused {
+    fn from(error: NotStopped) -> Self {
+        Self::NotStarted(error.to_string())
+    }
+}
+
+impl<A: Actor> ShardActors<A> {
+    pub(super) fn gate(&self) -> &Gate {
+        &self.data.gate
+    }
+
+    /// Stops the actor of a key by its shutdown policy, and waits until it has ended.
+    ///
+    /// # Errors
+    ///
+    /// The actor blocks, or has not ended within [`STOP_PATIENCE`].
+    pub(in crate::sharding) async fn stop(self: &Arc<Self>, key: &str) -> Result<(), NotStopped> {
+        let Some(running) = self.known().actors.get(key).cloned() else {
+            return Ok(());
+        };
+        if running.stop.is_blocking() {
+            return Err(NotStopped);
+        }
+        let (actors, key) = (Arc::clone(self), key.to_owned());
+        // A task of its own, because the actor may turn out to block after this has returned.
+        let ending = tokio::spawn(async move { actors.end(&key, &running).await });
+        match timeout(STOP_PATIENCE, ending).await {
+            Ok(Ok(ended)) => ended,
+            Ok(Err(_)) | Err(_) => Err(NotStopped),
+        }
+    }
+
+    /// As [`stop`](Self::stop), but kills an actor whose policy would let it wait for long.
+    ///
+    /// # Errors
+    ///
+    /// A handler or a hook of the actor does not yield.
+    pub(in crate::sharding) async fn force_stop(
+        self: &Arc<Self>,
+        key: &str,
+    ) -> Result<(), NotStopped> {
+        let Some(running) = self.known().actors.get(key).cloned() else {
+            return Ok(());
+        };
+        if let Ok(Ok(())) = timeout(KILL_AFTER, self.stop(key)).await {
+            return Ok(());
+        }
+        let id = ActorRef::id(&running.actor);
+        running.stop.has_limit.store(true, Ordering::Release);
+        ActorRef::kill(&running.actor);
+        timeout(KILL_WAIT, running.removed()).await.map_err(|_| {
+            self.note_blocking(key, id);
+            NotStopped
+        })
+    }
+
+    /// Waits until the present actor of a key has ended, however long that takes.
+    pub(in crate::sharding) async fn until_ended(&self, key: &str) {
+        let found = self.known().actors.get(key).cloned();
+        if let Some(found) = found {
+            found.removed().await;
+        }
+    }
+
+    /// Stops all actors for a move, and closes the shard.
+    ///
+    /// # Errors
+    ///
+    /// An actor blocks. A shard that `may_stay` then serves its other keys again. Any other shard
+    /// waits for the actors without a time limit, and is closed.
+    pub(in crate::sharding) async fn wind_down(&self, may_stay: bool) -> Result<(), Obstacle> {
+        let must_stay = || may_stay && !self.gate().blocking_keys().is_empty();
+        let was_blocked = must_stay();
+        for phases in ROUNDS {
+            if must_stay() || self.is_closed_now() || !self.run_round(phases, may_stay).await {
+                break;
+            }
+        }
+        if must_stay() {
+            if !was_blocked {
+                self.gate().count_given_up();
+            }
+            self.gate().enter(Phase::Staying);
+            return Err(Obstacle::Resumed);
+        }
+        self.close();
+        if self.gate().blocking_keys().is_empty() {
+            Ok(())
+        } else {
+            Err(Obstacle::Stuck)
+        }
+    }
+
+    /// Stops the actors that run now. Returns false if there were none.
+    async fn run_round(&self, phases: &[(u64, Phase)], may_stay: bool) -> bool {
+        // Before the list is taken: `start` looks at the gate under the lock of that list.
+        self.gate().enter(Phase::Holding);
+        let mut actors = self.known().actors.clone();
+        actors.retain(|_, running| !running.stop.is_stuck());
+        let ends = actors.iter().map(async |(key, running)| {
+            let has_ended = self.end(key, running).await.is_ok();
+            if !has_ended && !may_stay && !running.stop.has_limit() {
+                running.clone().removed().await;
+            }
+        });
+        let mut ends = pin!(join_all(ends));
+        for &(millis, phase) in phases {
+            tokio::select! {
+                biased;
+                _ = &mut ends => return !actors.is_empty(),
+                () = sleep(Duration::from_millis(millis)) => self.gate().enter(phase),
+            }
+        }
+        ends.await;
+        true
+    }
+
+    /// Tells an actor to stop, and waits until it has ended or blocks.
+    async fn end(&self, key: &str, running: &Running<A>) -> Result<(), NotStopped> {
+        running.stop.is_requested.store(true, Ordering::Release);
+        let ending = self.system.terminate(&running.actor);
+        let has_ended = if running.stop.has_limit() {
+            ending.await
+        } else {
+            // Otherwise an actor that always needs longer would keep its shard here for ever.
+            let patience = STOP_PATIENCE.saturating_mul(1 << self.gate().given_up().min(16));
+            timeout(patience, ending).await.unwrap_or(false)
+        };
+        if !has_ended {
+            self.note_blocking(key, ActorRef::id(&running.actor));
+            return Err(NotStopped);
+        }
+        running.clone().removed().await;
+        Ok(())
+    }
+
+    /// Notes that an actor blocks, unless it has ended meanwhile.
+    pub(super) fn note_blocking(&self, key: &str, actor: ActorId) {
+        if let Some(running) = self.known().actors.get(key)
+            && ActorRef::id(&running.actor) == actor
+        {
+            running.stop.is_blocking.store(true, Ordering::Release);
+            self.gate().note_blocking(key, running.started.clone());
+            let problems = &mut self.data.store.problems.table();
+            problems.set(ActorProblem::Blocked, key, Some(String::new()));
+        }
+    }
+
+    /// Waits until a child that was [interrupted] should run again. Returns false if the shard is
+    /// closed instead.
+    pub(in crate::sharding) async fn is_needed_again(&self, id: &str) -> bool {
+        self.until_ended(id).await;
+        self.gate().until_needed(id).await;
+        !self.is_closed().await
+    }
+}
+
+/// Returns whether the shard has refused this start, or has stopped its actor. Neither says
+/// anything about the actor itself.
+pub(in crate::sharding) fn interrupted<A: Actor>(begun: &Result<Running<A>, StartError>) -> bool {
+    match begun {
+        Ok(running) => running.stop.is_requested(),
+        Err(error) => matches!(error, StartError::LeaseExpired),
+    }
+}

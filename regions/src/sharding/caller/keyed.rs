@@ -1,0 +1,220 @@
+//! Refs to keyed actors, which find their actor by its key.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Instant;
+
+use quorate::__private::CastLimits;
+#[cfg(doc)]
+use quorate::CallError;
+use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
+use tokio::runtime::Handle;
+
+use crate::id::shard_of;
+use crate::sharding::caller::records::NamedRecords;
+use crate::sharding::keyed::too_long;
+use crate::sharding::shard::{KEY_BYTES_MAX, KeyAddress, Shard};
+
+use super::key_lookup::key_redirector;
+use super::known_keys::KnownKeys;
+use super::places::{PlacedName, Places};
+use super::ref_names::RefNames;
+
+/// The actors of one type, one for each key. [`Cluster::keyed`](super::Cluster::keyed) returns it.
+/// A clone costs one reference count.
+pub struct KeyedActors<A: Actor> {
+    /// The error is the reason why all requests fail.
+    places: Result<Arc<KeyedPlaces<A>>, Arc<str>>,
+    /// The index of the place that `at` has chosen.
+    place: Option<usize>,
+}
+
+type KeyedPlaces<A> = Places<Arc<KeyedName<A>>>;
+
+/// A name of keyed actors or of children that this node has registered, in one place.
+pub(crate) struct KeyedName<A: Actor> {
+    name: &'static str,
+    pub(crate) names: RefNames,
+    pub(crate) records: NamedRecords,
+    pub(crate) system: System,
+    runtime: Handle,
+    /// One table for each shard, so that callers seldom wait for each other.
+    known: Vec<Mutex<KnownKeys<A>>>,
+    /// Not set for the children of a supervisor, which no message starts.
+    cast_limits: OnceLock<Arc<CastLimits>>,
+}
+
+impl<A: Actor> KeyedActors<A> {
+    pub(crate) fn new(places: KeyedPlaces<A>) -> Self {
+        Self {
+            places: Ok(Arc::new(places)),
+            place: None,
+        }
+    }
+
+    /// Creates a handle all of whose requests fail for this reason.
+    pub(crate) fn unregistered(why: &str) -> Self {
+        Self {
+            places: Err(why.into()),
+            place: None,
+        }
+    }
+
+    /// Returns the name, or the reason why it is not registered.
+    pub(crate) fn registered(&self) -> Result<&KeyedName<A>, String> {
+        let places = self.places.as_ref().map_err(ToString::to_string)?;
+        places.get(self.place).map(Arc::as_ref)
+    }
+
+    /// Lets a cast start its actor.
+    pub(crate) fn started_by_casts(self) -> Self {
+        for name in self.places.iter().flat_map(|it| it.values()) {
+            // Each place has its own limits, so that a lost region refuses no casts to the others.
+            let limits = || Arc::new(CastLimits::new(name.system.clone()));
+            name.cast_limits.get_or_init(limits);
+        }
+        self
+    }
+
+    /// Returns the actors of this name in one [place](crate::docs::distance). It costs about as
+    /// much as a clone, and sends nothing.
+    ///
+    /// The place is a part of an actor's address: `at("eu").get("ann")` and `at("us").get("ann")`
+    /// are two actors. The places are the entries of `places` in `[singletons.NAME]`, or the home
+    /// regions of a name with `scope = "region"`. With any other place, each request of the result
+    /// fails with a text that says what to add to the file.
+    #[must_use = "this returns the actors of the place, and changes nothing"]
+    pub fn at(&self, place: &str) -> Self {
+        match self.places.as_ref().map(|it| it.find(place)) {
+            Ok(Ok(index)) => Self {
+                places: self.places.clone(),
+                place: Some(index),
+            },
+            Ok(Err(why)) => Self::unregistered(&why),
+            Err(_) => self.clone(),
+        }
+    }
+
+    /// Returns the place that has this node's region earliest in its list, and among equals the
+    /// first by name. Returns `None` if no place has the region.
+    ///
+    /// Use it to choose the place of a new key, and keep the place with the key: other nodes give
+    /// other answers.
+    pub fn own_place(&self) -> Option<&str> {
+        self.places.as_ref().ok()?.own()
+    }
+
+    /// Returns the places that [`at`](Self::at) accepts.
+    pub fn places(&self) -> impl Iterator<Item = &str> {
+        self.places.iter().flat_map(|it| it.names())
+    }
+
+    /// Returns the ref to the actor of a key. It follows the actor from node to node.
+    ///
+    /// The first call starts the actor, on the node that holds the key's shard, and waits for that
+    /// within its deadline. If the start fails, the calls that wait for it end in
+    /// [`CallError::Exited`] with the reason, and the next call tries again. Calls of a key with
+    /// more than 1,024 bytes always fail in this way.
+    ///
+    /// A name with `places` needs [`at`](Self::at) first, unless it has `unplaced = true`.
+    ///
+    /// A cast starts the actor too. It waits on this node meanwhile, and later casts and calls wait
+    /// behind it. At most 16,384 casts wait for one key, and 65,536 for all keys. Another 16,384
+    /// are reserved for keys with fewer than 64. Further casts are refused.
+    ///
+    /// An accepted cast is lost in these cases:
+    ///
+    /// - The start fails, the actor is not found within 30 s, or the cast is too long for another
+    ///   node. `#[undelivered]` gets it on this node.
+    /// - The actor ends, also by idleness, while the cast is on its way or in the mailbox. This
+    ///   node hears of an end on another node half a round trip after the actor's `#[stopped]`.
+    /// - The mailbox stays full, and one of the two nodes has a release without flow control.
+    /// - One of the two nodes ends, or their connection.
+    ///
+    /// [`ActorRef::send`] is for actors of this process, and starts none. Use the methods instead.
+    pub fn get(&self, key: &str) -> ActorRef<A> {
+        match self.registered() {
+            Ok(name) => name.find(key).actor(),
+            Err(why) => failing(&why).actor(),
+        }
+    }
+}
+
+/// Returns the redirector of a ref whose calls end in [`CallError::Exited`] with this reason.
+pub(crate) fn failing<A: Actor>(why: &str) -> Redirector<A> {
+    let why = ExitReason::error(why);
+    ActorRef::located_by(move |redirector: Redirector<A>| redirector.fail(why.clone())).0
+}
+
+impl<A: Actor> KeyedName<A> {
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime.
+    pub(crate) fn new(name: &PlacedName, records: NamedRecords, system: System) -> Arc<Self> {
+        let table = |_| Mutex::new(KnownKeys::new(Instant::now()));
+        let known = records.shards().iter().map(table).collect();
+        let keyed = Arc::new(Self {
+            name: name.label,
+            names: name.refs.clone(),
+            records,
+            system,
+            runtime: Handle::current(),
+            known,
+            cast_limits: OnceLock::new(),
+        });
+        let get = |keyed: Arc<Self>, key: &str| Some(keyed.find(key).actor());
+        keyed.names.follow(&keyed.system, &keyed, get);
+        keyed
+    }
+
+    /// Returns the redirector of the ref to a key's actor.
+    pub(crate) fn find(&self, key: &str) -> Redirector<A> {
+        if key.len() > KEY_BYTES_MAX {
+            return failing(&too_long(key));
+        }
+        let known = self.known[shard_of(key)].lock();
+        let mut known = known.unwrap_or_else(PoisonError::into_inner);
+        known.get(key, Instant::now(), || self.redirector(key))
+    }
+
+    /// Creates the redirector of a ref that looks for a key's actor.
+    fn redirector(&self, key: &str) -> Redirector<A> {
+        let redirector =
+            key_redirector(self.name, key, self.shard(key), &self.system, &self.runtime);
+        self.names.of(key).give_to(&redirector.actor());
+        if let Some(limits) = self.cast_limits.get() {
+            redirector.hold_casts(limits);
+        }
+        redirector
+    }
+
+    /// Returns the ref to the actor of a key that runs at `location`.
+    pub(crate) fn found(&self, key: &str, location: KeyAddress) -> ActorRef<A> {
+        let redirector = self.find(key);
+        if let Some(at) = location.actor.into_ref(&self.system) {
+            redirector.set(&at, location.epoch);
+        }
+        redirector.actor()
+    }
+
+    /// Returns the shard of a key.
+    pub(crate) fn shard(&self, key: &str) -> &ActorRef<Shard> {
+        &self.records.holders()[shard_of(key)]
+    }
+}
+
+impl<A: Actor> Clone for KeyedActors<A> {
+    fn clone(&self) -> Self {
+        Self {
+            places: self.places.clone(),
+            place: self.place,
+        }
+    }
+}
+
+impl<A: Actor> fmt::Debug for KeyedActors<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = self.registered().map_or("", |it| it.name);
+        write!(f, "KeyedActors({name:?})")
+    }
+}

@@ -1,0 +1,32 @@
+//! Refs and requests to the holders of shards, from any node that knows the name.
+//!
+//! - `keyed`, `keyed_records`, `supervisor`: the types that a user holds.
+//! - `key_lookup`: leads the ref of one key to its actor; `known_keys` remembers the result.
+//! - `places`: the places of a name; `ref_names` has the names with which refs are sent and saved.
+//! - `records`: reads, deletes and moves the records of a name, without their type.
+//! - `cursor`: merges the keys of all shards; `usage` adds up their amounts.
+//! - `retry`: repeats a request while its shard moves; `error` has the reasons why one fails.
+
+mod cursor;
+mod error;
+mod key_lookup;
+mod keyed;
+mod keyed_records;
+mod known_keys;
+mod places;
+mod records;
+mod ref_names;
+mod retry;
+mod supervisor;
+mod usage;
+
+pub use cursor::KeyCursor;
+pub use error::{ForgetError, ReadError};
+pub use keyed::KeyedActors;
+pub(crate) use keyed::{KeyedName, failing};
+pub use keyed_records::Nearby;
+pub(crate) use places::{InvalidName, PlacedName, Places, intern};
+pub(crate) use records::NamedRecords;
+pub(crate) use ref_names::RefNames;
+pub use supervisor::{ClusterChild, ClusterSupervisor, StartChildError, StopChildError};
+pub(crate) use usage::NameUsage;

@@ -1,0 +1,167 @@
+//! The records of one name, without the type of their actor.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate::{ActorRef, CallError, SaveError};
+use serde::de::DeserializeOwned;
+
+use crate::config::StoreKind;
+use crate::format;
+use crate::hosting::{ShardStorage, ViewedRecord};
+use crate::id::{ResourceId, shard_of};
+use crate::records::Record;
+use crate::sharding::key_action::KeyAction;
+use crate::sharding::keyed::too_long;
+use crate::sharding::name::HostedName;
+use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
+use crate::storage::KeyPage;
+
+use super::error::{ForgetError, ReadError};
+use super::retry::ask;
+
+/// The handle for the records of one name. A clone costs two reference counts.
+#[derive(Clone)]
+pub(crate) struct NamedRecords {
+    pub(super) name: Arc<HostedName>,
+    holders: Arc<[ActorRef<Shard>]>,
+}
+
+impl NamedRecords {
+    pub(crate) fn new(name: Arc<HostedName>, holders: Arc<[ActorRef<Shard>]>) -> Self {
+        Self { name, holders }
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        self.name.name
+    }
+
+    pub(crate) fn shards(&self) -> &[ResourceId] {
+        &self.name.shards
+    }
+
+    /// Returns the refs that lead to the present holders, in the order of the shards.
+    pub(crate) fn holders(&self) -> &[ActorRef<Shard>] {
+        &self.holders
+    }
+
+    /// Returns the problems of the name on this node, and logs those that are new. It never waits.
+    pub(crate) fn review(&self) -> Vec<String> {
+        self.name.review()
+    }
+
+    /// Returns the newest confirmed record of a key.
+    pub(crate) async fn record(&self, key: &str) -> Result<Option<Record>, ReadError> {
+        if key.len() > KEY_BYTES_MAX {
+            return Ok(None);
+        }
+        let holder = &self.holders[shard_of(key)];
+        read(|timeout| holder.record(key.to_owned()).timeout(timeout)).await
+    }
+
+    /// As [`record`](Self::record), with the view of the state.
+    pub(crate) async fn viewed_record(&self, key: &str) -> Result<Option<ViewedRecord>, ReadError> {
+        let holder = &self.holders[shard_of(key)];
+        read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await
+    }
+
+    /// Returns the record in the nearest copy, or the holder's record if the copy cannot decide.
+    pub(crate) async fn record_nearby(&self, key: &str) -> Result<Option<Record>, ReadError> {
+        if key.len() > KEY_BYTES_MAX {
+            return Ok(None);
+        }
+        match self.name.load_nearby(key).await {
+            Some(Ok(record)) => Ok(record),
+            None | Some(Err(SaveError::InDoubt)) => self.record(key).await,
+            Some(Err(error)) => Err(ReadError::Store(Refused::from(error).reason())),
+        }
+    }
+
+    pub(crate) async fn forget(&self, key: &str) -> Result<(), ForgetError> {
+        if key.len() > KEY_BYTES_MAX {
+            return Ok(());
+        }
+        let holder = &self.holders[shard_of(key)];
+        match ask(|timeout| holder.forget(key.to_owned()).timeout(timeout)).await {
+            (Ok(Ok(())), _) => Ok(()),
+            (Ok(Err(refused)), false) => Err(ForgetError::Store(refused.reason())),
+            (Ok(Err(refused)), true) => Err(ForgetError::InDoubt(refused.into_call_error())),
+            (Err(CallError::UnknownMessage { .. }), false) => Err(ForgetError::OldRelease),
+            (Err(error), _) => Err(ForgetError::InDoubt(error)),
+        }
+    }
+
+    /// Carries out an operator's action on a key. The error is a sentence for the operator.
+    pub(crate) async fn act(&self, key: &str, action: KeyAction) -> Result<(), String> {
+        if key.len() > KEY_BYTES_MAX {
+            return Err(too_long(key));
+        }
+        let holder = &self.holders[shard_of(key)];
+        let act = |timeout| holder.act(key.to_owned(), action.clone()).timeout(timeout);
+        let why = match ask(act).await {
+            (Ok(Ok(())), _) => return Ok(()),
+            (Ok(Err(refused)), false) => return Err(refused.reason()),
+            (Err(CallError::UnknownMessage { .. }), false) => {
+                return Err(ReadError::OldRelease.to_string());
+            }
+            (Ok(Err(refused)), true) => refused.reason(),
+            (Err(error), _) => error.to_string(),
+        };
+        Err(format!(
+            "the command may or may not have had its effect; check with `quorate state`: {why}"
+        ))
+    }
+
+    pub(super) async fn page(
+        &self,
+        shard: usize,
+        from: &str,
+        limit: u16,
+    ) -> Result<KeyPage, ReadError> {
+        let list = |timeout| {
+            self.holders[shard]
+                .keys(from.to_owned(), limit)
+                .timeout(timeout)
+        };
+        let (keys, next) = read(list).await?;
+        Ok(KeyPage { keys, next })
+    }
+
+    /// Asks each holder once. A holder that is silent, fails or has an older release gives `None`.
+    pub(super) async fn storage(&self, timeout: Duration) -> Vec<Option<ShardStorage>> {
+        let ask = |holder: ActorRef<Shard>| async move {
+            decode(holder.storage().timeout(timeout).await).ok()
+        };
+        join_all(self.holders.iter().cloned().map(ask)).await
+    }
+
+    /// Begins the move of each shard that is not in this store, and returns the progress of all.
+    /// After an error, other shards may be moving.
+    pub(crate) async fn move_to(&self, to: StoreKind) -> Result<Vec<ShardStorage>, ReadError> {
+        let begin = |holder: ActorRef<Shard>| async move {
+            read(|timeout| holder.move_records(to.to_string()).timeout(timeout)).await
+        };
+        let begun = join_all(self.holders.iter().cloned().map(begin)).await;
+        begun.into_iter().collect()
+    }
+}
+
+async fn read<T: DeserializeOwned, F>(request: impl Fn(Duration) -> F) -> Result<T, ReadError>
+where
+    F: IntoFuture<Output = Result<EncodedAnswer, CallError>>,
+{
+    decode(ask(request).await.0)
+}
+
+fn decode<T: DeserializeOwned>(answer: Result<EncodedAnswer, CallError>) -> Result<T, ReadError> {
+    match answer {
+        Ok(Ok(bytes)) => match format::decode(&bytes) {
+            Ok((_, value)) => Ok(value),
+            Err(_) => Err(ReadError::Unreachable(CallError::Malformed)),
+        },
+        Ok(Err(refused)) => Err(ReadError::Store(refused.reason())),
+        Err(CallError::UnknownMessage { .. }) => Err(ReadError::OldRelease),
+        Err(error) => Err(ReadError::Unreachable(error)),
+    }
+}

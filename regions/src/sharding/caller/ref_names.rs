@@ -1,0 +1,70 @@
+//! Names the refs to singletons, keyed actors and children, so that they can be sent and saved.
+
+use std::sync::Arc;
+
+use quorate::remote::RefName;
+use quorate::{Actor, ActorRef, ChildSpec, Context, System};
+
+use crate::config::Config;
+use crate::hosting::HostedSingleton;
+use crate::id::Scope;
+
+/// The name in all refs to the actors of one registration. Saved states have it, so its form never
+/// changes.
+///
+/// It has the cluster, and the region of a regional singleton. Without them, a ref that leaves
+/// either would lead to another actor of the same name.
+#[derive(Clone)]
+pub(crate) struct RefNames(Arc<str>);
+
+impl RefNames {
+    /// Creates the name for a `label` such as `carts` or `carts@eu`.
+    pub(crate) fn new(config: &Config, scope: &Scope, label: &str) -> Self {
+        let cluster = &config.cluster.name;
+        Self(match scope.region() {
+            None => format!("{cluster}/{label}").into(),
+            Some(region) => format!("{cluster}/{region}/{label}").into(),
+        })
+    }
+
+    /// Returns the place or the region in the name of an actor.
+    pub(crate) fn place_of<A: Actor>(cx: &Context<A>) -> Option<&str> {
+        let (_cluster, name) = RefName::without_key(cx)?.split_once('/')?;
+        let region = name.split_once('/').map(|(region, _)| region);
+        region.or_else(|| Some(name.split_once('@')?.1))
+    }
+
+    /// Returns the name of a key's actor.
+    pub(crate) fn of(&self, key: &str) -> RefName {
+        RefName::new(&self.0, key)
+    }
+
+    /// Names the spec of a singleton.
+    pub(crate) fn singleton_spec<A: Actor>(&self, spec: ChildSpec<A>) -> ChildSpec<A> {
+        spec.ref_name(self.of(""))
+    }
+
+    /// Names the ref of a singleton, and lets the system read refs with that name.
+    pub(crate) fn follow_singleton<A: Actor>(
+        &self,
+        system: &System,
+        host: &Arc<HostedSingleton<A>>,
+    ) {
+        self.of("").give_to(&host.actor());
+        self.follow(system, host, |host, key| {
+            key.is_empty().then(|| host.actor())
+        });
+    }
+
+    /// Lets the system read refs with this name, for as long as `owner` exists.
+    pub(crate) fn follow<A: Actor, T: Send + Sync + 'static>(
+        &self,
+        system: &System,
+        owner: &Arc<T>,
+        get: fn(Arc<T>, &str) -> Option<ActorRef<A>>,
+    ) {
+        // The owner keeps the system alive, so the system must not keep the owner.
+        let owner = Arc::downgrade(owner);
+        system.resolve_refs_by(&self.0, move |key| get(owner.upgrade()?, key));
+    }
+}

@@ -1,0 +1,328 @@
+//! Cluster supervisors, whose children run on any node.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use futures_util::future::join_all;
+use quorate::{Actor, ActorRef, CallError, ExitReason, Message, SaveError, StoredState};
+
+use crate::hosting::ShapedBytes;
+use crate::sharding::caller::retry::ask;
+use crate::sharding::children::ChildEntry;
+use crate::sharding::shard::{Refused, Shard};
+
+use super::keyed::{KeyedActors, KeyedName};
+
+/// A supervisor whose children run somewhere in the cluster, each until it is stopped.
+/// [`Cluster::supervisor`](super::Cluster::supervisor) returns it. `T` is the type of a child's
+/// arguments. A clone costs one reference count.
+///
+/// - The regions keep the list of children with their arguments. When a node is lost or leaves, its
+///   children start on other nodes from the same arguments, and from what they have
+///   [saved](quorate::Context::save).
+/// - A child that fails is restarted on its node, by the `restart` of its spec. When it has failed
+///   too often, it starts again after a pause of 1 s, which doubles up to 1 min. A warning in the
+///   log says so.
+/// - A transient child that ends as expected has done its work, and is removed from the list. So is
+///   a temporary child after any end, also when it would have to move.
+/// - When a node joins, some children move there: they are stopped and start again.
+/// - The arguments and the saved state of one child have at most 1 MiB together.
+///
+/// ```no_run
+/// use quorate::prelude::*;
+/// use quorate_regions::{Cluster, ClusterSupervisor, Config};
+///
+/// static IMPORTERS: Name<ClusterSupervisor<Importer, String>> = Name::new("importers");
+///
+/// /// Imports one feed.
+/// #[actor]
+/// pub struct Importer {
+///     url: String,
+/// }
+///
+/// #[actor]
+/// impl Importer {
+///     #[init]
+///     fn open(url: String) -> Self {
+///         Self { url }
+///     }
+/// }
+///
+/// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
+/// let cluster = Cluster::builder(Config::load("regions.toml")?)
+///     .supervisor(IMPORTERS, |_id, url| Importer::spec(url))
+///     .join()
+///     .await?;
+/// let importers = cluster.supervisor(IMPORTERS);
+/// importers.start("feed-7", "https://example.com/7".to_owned()).await?;
+/// importers.stop("feed-7").await?;
+/// # Ok(())
+/// # }
+/// ```
+pub struct ClusterSupervisor<A: Actor, T> {
+    children: KeyedActors<A>,
+    arguments: PhantomData<fn(T)>,
+}
+
+impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
+    pub(crate) fn new(children: KeyedActors<A>) -> Self {
+        let arguments = PhantomData;
+        Self {
+            children,
+            arguments,
+        }
+    }
+
+    /// Returns the supervisor of this name in one place; see [`KeyedActors::at`]. Each place has
+    /// its own list of children.
+    #[must_use = "this returns the supervisor of the place, and changes nothing"]
+    pub fn at(&self, place: &str) -> Self {
+        Self::new(self.children.at(place))
+    }
+
+    /// Returns the place for a new child; see [`KeyedActors::own_place`].
+    pub fn own_place(&self) -> Option<&str> {
+        self.children.own_place()
+    }
+
+    /// Returns the places that [`at`](Self::at) accepts.
+    pub fn places(&self) -> impl Iterator<Item = &str> {
+        self.children.places()
+    }
+
+    /// Starts a child, and waits until it has started. Returns a ref that follows the child from
+    /// node to node.
+    ///
+    /// `id` has at most 1,024 bytes. While its shard moves, also after the loss of a node, this
+    /// tries again, for up to 30 s. So a child that has done its work by then may run once more.
+    ///
+    /// # Errors
+    ///
+    /// [`StartChildError`].
+    ///
+    /// # Cancel safety
+    ///
+    /// When this future is dropped, the child may start nevertheless.
+    pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
+        let arguments = ShapedBytes::from(StoredState::of(&arguments));
+        let name = self
+            .children
+            .registered()
+            .map_err(StartChildError::Failed)?;
+        let shard = name.shard(id);
+        let start = |timeout| {
+            let start = shard.start_child(id.to_owned(), arguments.clone());
+            start.timeout(timeout)
+        };
+        let (started, _) = ask(start).await;
+        match started.map_err(StartChildError::InDoubt)? {
+            Ok(location) => Ok(name.found(id, location)),
+            Err(Refused::AlreadyStarted) => Err(StartChildError::AlreadyStarted(self.get(id))),
+            Err(Refused::NotSaved(error)) => Err(StartChildError::NotSaved(error)),
+            Err(Refused::NotStarted(why)) => Err(StartChildError::Failed(why)),
+            Err(Refused::NotFound | Refused::Moving | Refused::InDoubt) => Err(
+                StartChildError::Failed("it was stopped meanwhile".to_owned()),
+            ),
+        }
+    }
+
+    /// As [`start`](Self::start), but returns the child that has this id already. Its arguments
+    /// stay as they are. So this may be repeated while the child runs.
+    ///
+    /// # Errors
+    ///
+    /// Those of `start`, except `AlreadyStarted`.
+    pub async fn start_or_get(
+        &self,
+        id: &str,
+        arguments: T,
+    ) -> Result<ActorRef<A>, StartChildError<A>> {
+        match self.start(id, arguments).await {
+            Err(StartChildError::AlreadyStarted(child)) => Ok(child),
+            started => started,
+        }
+    }
+
+    /// Stops a child by its shutdown policy, wherever it runs. Waits until it has ended, for
+    /// up to 30 s. The child is removed from the list, and its saved state is deleted.
+    ///
+    /// A child whose [arguments have an unknown type](super::ClusterBuilder::arguments_from) keeps
+    /// its saved state, for the next child with this id. This also holds while a node with an
+    /// older program runs the child, unless that node has the first release of Quorate.
+    ///
+    /// # Errors
+    ///
+    /// [`StopChildError`].
+    ///
+    /// # Cancel safety
+    ///
+    /// When this future is dropped, the child may be stopped nevertheless.
+    pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
+        let name = self.registered().map_err(StopChildError::InDoubt)?;
+        let (shard, shape) = (name.shard(id), StoredState::shape_for(T::SHAPE));
+        let stop = |timeout| async move {
+            let stop = shard.stop_child_with_shape(id.to_owned(), shape);
+            match stop.timeout(timeout).await {
+                // The holder has the first release.
+                Err(CallError::UnknownMessage { .. }) => {
+                    shard.stop_child(id.to_owned()).timeout(timeout).await
+                }
+                answer => answer,
+            }
+        };
+        let (stopped, was_in_doubt) = ask(stop).await;
+        match stopped.map_err(StopChildError::InDoubt)? {
+            Ok(()) => Ok(()),
+            Err(failed @ Refused::NotSaved(_)) => {
+                Err(StopChildError::InDoubt(failed.into_call_error()))
+            }
+            // An earlier attempt has stopped it.
+            Err(_) if was_in_doubt => Ok(()),
+            Err(_) => Err(StopChildError::NotFound),
+        }
+    }
+
+    /// Returns the ref to a child. It follows the child from node to node. While there is no child
+    /// with this id, calls end in [`CallError::Exited`].
+    pub fn get(&self, id: &str) -> ActorRef<A> {
+        self.children.get(id)
+    }
+
+    /// Lists the children on all nodes, in the order of their ids. When a node is lost meanwhile,
+    /// this waits until other nodes have its children.
+    ///
+    /// # Errors
+    ///
+    /// A part of the list was not found within 30 s. [`CallError::Exited`] has the reason why the
+    /// store of the list cannot be used.
+    ///
+    /// # Cancel safety
+    ///
+    /// May be dropped at any time.
+    pub async fn children(&self) -> Result<Vec<ClusterChild>, CallError> {
+        let parts = self
+            .registered()?
+            .records
+            .holders()
+            .iter()
+            .cloned()
+            .map(list);
+        let mut children = Vec::new();
+        for part in join_all(parts).await {
+            let part = part?.into_iter();
+            children.extend(part.map(|it| ClusterChild {
+                id: it.id,
+                node: it.node,
+                failure: it.failure,
+            }));
+        }
+        children.sort_by(|a, b| a.id.cmp(&b.id));
+        Ok(children)
+    }
+
+    fn registered(&self) -> Result<&KeyedName<A>, CallError> {
+        let name = self.children.registered();
+        name.map_err(|why| CallError::Exited(ExitReason::error(why)))
+    }
+}
+
+/// Lists the children of one shard.
+async fn list(shard: ActorRef<Shard>) -> Result<Vec<ChildEntry>, CallError> {
+    let (listed, _) = ask(|timeout| shard.list().timeout(timeout)).await;
+    match listed? {
+        Err(failed @ Refused::NotSaved(_)) => Err(failed.into_call_error()),
+        listed => Ok(listed.unwrap_or_default()),
+    }
+}
+
+impl<A: Actor, T> Clone for ClusterSupervisor<A, T> {
+    fn clone(&self) -> Self {
+        let (children, arguments) = (self.children.clone(), PhantomData);
+        Self {
+            children,
+            arguments,
+        }
+    }
+}
+
+impl<A: Actor, T> fmt::Debug for ClusterSupervisor<A, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut f = f.debug_tuple("ClusterSupervisor");
+        f.field(&self.children).finish()
+    }
+}
+
+/// A child of a [`ClusterSupervisor`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ClusterChild {
+    /// The id that it was started with.
+    pub id: String,
+    /// Its node: the region, `/`, and the node's name.
+    pub node: String,
+    /// The reason of its last end, while it waits for its next start; `None` while it runs.
+    pub failure: Option<String>,
+}
+
+/// Reasons why a [`ClusterSupervisor`] did not start a child.
+#[non_exhaustive]
+pub enum StartChildError<A: Actor> {
+    /// There is a child with this id. Its arguments may be others. An earlier attempt of this call
+    /// may have started it while its shard moved.
+    AlreadyStarted(ActorRef<A>),
+    /// The child did not start, for this reason. The list is as before: it has this id only if that
+    /// child's [arguments have an unknown type](super::ClusterBuilder::arguments_from).
+    Failed(String),
+    /// The list of children was not saved. The child is not in the list.
+    NotSaved(SaveError),
+    /// Nobody knows whether the child is in the list and starts. Start it again:
+    /// [`AlreadyStarted`](Self::AlreadyStarted) then means that it is.
+    InDoubt(CallError),
+}
+
+impl<A: Actor> fmt::Display for StartChildError<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::AlreadyStarted(_) => f.write_str("there is a child with this id"),
+            Self::Failed(why) => write!(f, "the child did not start: {why}"),
+            Self::NotSaved(error) => write!(f, "the child did not start: {error}"),
+            Self::InDoubt(error) => write!(
+                f,
+                "nobody knows whether the child starts; start it again to find out: {error}"
+            ),
+        }
+    }
+}
+
+impl<A: Actor> fmt::Debug for StartChildError<A> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "StartChildError({self})")
+    }
+}
+
+impl<A: Actor> std::error::Error for StartChildError<A> {}
+
+/// Reasons why a [`ClusterSupervisor`] did not stop a child.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StopChildError {
+    /// There is no child with this id, or another call has stopped it.
+    NotFound,
+    /// Nobody knows whether the child was stopped. Try again:
+    /// [`NotFound`](Self::NotFound) then means that it was.
+    InDoubt(CallError),
+}
+
+impl fmt::Display for StopChildError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::NotFound => f.write_str("there is no child with this id"),
+            Self::InDoubt(error) => write!(
+                f,
+                "nobody knows whether the child was stopped; stop it again to find out: {error}"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for StopChildError {}

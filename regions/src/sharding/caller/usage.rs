@@ -1,0 +1,71 @@
+//! The amounts of a name, as an operator sees them: the sums over its shards.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+
+use crate::config::StoreKind;
+use crate::hosting::ShardStorage;
+use crate::records::ShardUsage;
+use crate::report::LATE_AFTER;
+
+use super::records::NamedRecords;
+
+/// The records of one name.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct NameUsage {
+    /// The stores that take saves. During a move there are two.
+    pub(crate) stores: BTreeSet<StoreKind>,
+    pub(crate) records: u64,
+    pub(crate) bytes: u64,
+    /// The keys with a reminder.
+    pub(crate) reminded: u64,
+    /// The keys with a reminder that is due.
+    pub(crate) due: u64,
+    /// The part of `due` that is late.
+    pub(crate) late: u64,
+    /// The keys with a reminder that the program cannot read.
+    pub(crate) undeliverable: u64,
+    /// The shards that the sums lack, because a holder or a store has not answered.
+    pub(crate) silent_shards: u64,
+}
+
+impl NamedRecords {
+    /// Asks the holder and the nearest copy of each shard, each for `timeout` at most.
+    pub(crate) async fn usage(&self, timeout: Duration) -> NameUsage {
+        let storages = self.storage(timeout).await.into_iter().enumerate();
+        let shards = storages.map(async |(shard, storage)| {
+            let storage: ShardStorage = storage?;
+            // The map or the source has all keys that were there when the move began.
+            let usage = match (storage.map.clone(), storage.source.or(storage.store)) {
+                (Some(totals), _) => ShardUsage {
+                    totals,
+                    ..ShardUsage::default()
+                },
+                (None, store) => {
+                    let asking = self.name.usage(shard, store?, LATE_AFTER);
+                    tokio::time::timeout(timeout, asking).await.ok()??
+                }
+            };
+            Some((storage, usage))
+        });
+        let mut sum = NameUsage::default();
+        for shard in join_all(shards).await {
+            let Some((storage, ShardUsage { totals, due, late })) = shard else {
+                sum.silent_shards += 1;
+                continue;
+            };
+            let stores = [storage.store.or(Some(StoreKind::Regions)), storage.source];
+            sum.stores.extend(stores.into_iter().flatten());
+            sum.records += totals.records;
+            sum.bytes += totals.bytes;
+            sum.reminded += totals.reminded;
+            sum.due += due;
+            sum.late += late;
+            sum.undeliverable += storage.undeliverable;
+        }
+        sum
+    }
+}

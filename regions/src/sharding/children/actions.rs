@@ -1,0 +1,54 @@
+//! An operator's actions on one child.
+
+use quorate::prelude::*;
+
+use crate::hosting::stored;
+use crate::sharding::key_action::KeyAction;
+use crate::sharding::shard::{HeldShard as _, Refused};
+
+use super::ShardChildren;
+use super::list::Removal;
+
+impl<A: Actor> ShardChildren<A> {
+    /// Carries out an action. The child's own task starts it again when this releases the turn.
+    pub(super) async fn carry_out(&self, id: &str, action: KeyAction) -> Result<(), Refused> {
+        self.listed().await?;
+        let _turn = self.turns.lock(id).await;
+        let failure = self.children().get(id).map(|child| child.failure.clone());
+        let failure = failure.ok_or(Refused::NotFound)?;
+        if matches!(action, KeyAction::Forget) {
+            return self.delete(id).await;
+        }
+        self.data().check_action(id, &action).await?;
+        let arguments = self.data().record(id).await?.arguments;
+        if arguments.is_some_and(|it| self.is_temporary(id, &stored(it).into())) {
+            let why = "the child is temporary, so it would not start again after a stop";
+            return Err(Refused::NotStarted(why.to_owned()));
+        }
+        self.actors.force_stop(id).await?;
+        match (action, failure) {
+            (KeyAction::CancelReminder(name), _) => {
+                self.data().cancel_reminder(id, &name, None).await?;
+                Ok(())
+            }
+            (_, Some(why)) => Err(Refused::NotStarted(format!(
+                "the child does not run, and starts again after a pause, because it {why}"
+            ))),
+            (_, None) => Ok(()),
+        }
+    }
+
+    /// Ends a child for good, and deletes its record whatever its types. The caller has the turn.
+    async fn delete(&self, id: &str) -> Result<(), Refused> {
+        self.actors.force_stop(id).await?;
+        let task = match self.children().get_mut(id) {
+            // Without a task, another request is stopping the child.
+            Some(child) => child.task.take().ok_or(Refused::Moving)?,
+            None => return Ok(()),
+        };
+        task.abort();
+        let _ = task.await;
+        let is_removed = self.remove(id, Removal::WithState).await;
+        is_removed.then_some(()).ok_or(Refused::InDoubt)
+    }
+}

@@ -1,0 +1,159 @@
+//! The saved list of children: the records that have arguments.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::{Actor, SaveError};
+use tokio::sync::watch;
+
+use crate::hosting::{ShapedBytes, record_of, stored};
+use crate::records::{Agenda, Record};
+use crate::sharding::shard::{HeldShard as _, RELIST_INTERVAL, Refused};
+use crate::storage::LoadedRecord;
+
+use super::{Origin, ShardChildren};
+
+/// The pause before another attempt to read or save the list. It doubles up to the maximum.
+const RETRY_MIN: Duration = Duration::from_millis(100);
+const RETRY_MAX: Duration = Duration::from_secs(2);
+/// The children that a shard loads at once.
+const PAGE_KEYS: u16 = 32;
+
+/// The result of the attempts to read the list; `None` before the first answer of the store.
+pub(super) type ListResult = Option<Result<(), SaveError>>;
+
+/// The fate of a child's saved state when the child leaves the list.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Removal {
+    WithState,
+    /// The next child with this id starts from the state.
+    KeepState,
+}
+
+impl<A: Actor> ShardChildren<A> {
+    /// Starts the children of the saved list, and those that appear in it later.
+    pub(super) async fn follow_list(self: Arc<Self>, listed: watch::Sender<ListResult>) {
+        if self.data().records.refusal().await.is_some() {
+            return;
+        }
+        let mut pause = RETRY_MIN;
+        while let Err(error) = self.adopt_all().await {
+            if self.actors.is_closed().await {
+                return;
+            }
+            let message = "the list of children could not be read; trying again after the pause";
+            self.warn(message, None, &error, pause);
+            listed.send_replace(Some(Err(error)));
+            tokio::time::sleep(pause).await;
+            pause = RETRY_MAX.min(pause * 2);
+        }
+        self.data().arguments().is_complete = true;
+        listed.send_replace(Some(Ok(())));
+        loop {
+            tokio::time::sleep(RELIST_INTERVAL).await;
+            // The next round makes up for a failure.
+            let _ = self.adopt_all().await;
+        }
+    }
+
+    /// Waits until the saved list is known.
+    pub(super) async fn listed(&self) -> Result<(), Refused> {
+        let mut listed = self.listed.clone();
+        let listed = listed.wait_for(Option::is_some).await.map(|it| it.clone());
+        listed
+            .ok()
+            .flatten()
+            .ok_or(Refused::Moving)?
+            .map_err(Refused::unread)
+    }
+
+    async fn adopt_all(self: &Arc<Self>) -> Result<(), SaveError> {
+        let adopt = |(_, id): (_, String)| async move {
+            let _turn = self.turns.lock(&id).await;
+            self.adopt(&id).await.map(drop)
+        };
+        let mut after = None;
+        loop {
+            let page = self
+                .data()
+                .records
+                .due(Agenda::Children, after, PAGE_KEYS)
+                .await?;
+            after = page.entries.last().filter(|_| page.has_more).cloned();
+            try_join_all(page.entries.into_iter().map(adopt)).await?;
+            if after.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Runs a child that only the saved list knows. Returns the record of an id that has no child.
+    /// The caller has the id's turn.
+    pub(super) async fn adopt(
+        self: &Arc<Self>,
+        id: &str,
+    ) -> Result<Option<LoadedRecord>, SaveError> {
+        if self.children().contains_key(id) {
+            return Ok(None);
+        }
+        let mut loaded = self.data().records.load(id).await?;
+        let Some(arguments) = loaded.record.as_mut().and_then(|it| it.arguments.take()) else {
+            return Ok(Some(loaded));
+        };
+        self.keep(id, stored(arguments).into(), loaded.pin, Origin::Listed);
+        Ok(None)
+    }
+
+    /// Saves a new child with the state that a stop has kept.
+    pub(super) async fn add(
+        &self,
+        id: &str,
+        arguments: ShapedBytes,
+        kept: Option<Record>,
+    ) -> Result<(), SaveError> {
+        let state = kept.and_then(|it| it.state).map(stored);
+        let record = record_of(state, Some(arguments.into()));
+        self.data().records.save(id, record, None).await.map(drop)
+    }
+
+    /// As [`remove`](Self::remove), after an operator's action that could write the record back.
+    pub(super) async fn remove_in_turn(&self, id: &str, removal: Removal) -> bool {
+        let _turn = self.turns.lock(id).await;
+        self.remove(id, removal).await
+    }
+
+    /// Removes a child that does not run any more. Tries until this is saved.
+    /// Returns false when the shard was closed before.
+    pub(super) async fn remove(&self, id: &str, removal: Removal) -> bool {
+        let mut pause = RETRY_MIN;
+        while let Err(error) = self.save_removal(id, removal).await {
+            if self.actors.is_closed().await {
+                return false;
+            }
+            let message = "the end of a child was not saved; trying again after the pause";
+            self.warn(message, Some(id), &error, pause);
+            tokio::time::sleep(pause).await;
+            pause = RETRY_MAX.min(pause * 2);
+        }
+        self.data().store.problems.table().note_deletion(id);
+        if let Some(child) = self.children().remove(id) {
+            self.data().arguments().remove(child.shape);
+        }
+        true
+    }
+
+    pub(super) async fn save_removal(&self, id: &str, removal: Removal) -> Result<(), SaveError> {
+        let records = &self.data().records;
+        if removal == Removal::WithState {
+            return records.delete(id).await;
+        }
+        // No reminder is due while the id has no child.
+        let kept = Record {
+            arguments: None,
+            remind_at: None,
+            ..records.load(id).await?.record.unwrap_or_default()
+        };
+        records.save(id, kept, None).await.map(drop)
+    }
+}

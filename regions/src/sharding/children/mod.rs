@@ -1,0 +1,490 @@
+//! The children of a cluster supervisor on this node.
+//!
+//! Each child has a record with its arguments and its state; `list` reads and writes these. The
+//! holder of the shard starts every child in the list. A child that fails is restarted by the rules
+//! of its spec. When it fails too often, it is started again after a pause; `pauses` has that one,
+//! and the one after a start that has taken the process down. `actions` has those of operators.
+//!
+//! ```text
+//!   start --> saved in the list --> runs <--> restarts in place
+//!                                    |  ^
+//!                     fails too often|  | after a pause, which doubles
+//!                                    v  |
+//!                                   waits
+//!   stopped, or ended for good --> removed from the list
+//! ```
+
+mod actions;
+mod arguments;
+mod list;
+mod pauses;
+
+pub(crate) use self::arguments::OlderArguments;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate::__private::SharedLog;
+use quorate::prelude::*;
+use quorate::{ExitReason, StoredState, System};
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use crate::hosting::{KeyLocks, Obstacle, ShapedBytes, Shapes, Task, stored};
+use crate::records::Record;
+
+use self::list::{ListResult, Removal};
+use super::actors::{ShardActors, interrupted};
+use super::key_action::KeyAction;
+use super::keyed::{caught, too_long};
+use super::lease::ShardLease;
+use super::name::HostedName;
+use super::readers::ShardData;
+use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
+
+/// The pause before a child that has failed too often starts again. It doubles up to the maximum.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_mins(1);
+/// The pause before another look whether the shard has begun to move.
+const MOVE_RETRY: Duration = Duration::from_millis(100);
+
+/// The reason why a child does not run whose arguments have a type that this program does not read.
+pub(crate) const UNKNOWN_ARGUMENTS: &str = "its arguments have another type than this program's; \
+    its saved state is kept; `.arguments_from(NAME, |old: OldArguments| ..)` on the cluster's \
+    builder reads older types";
+
+/// Makes the spec of a child from its id and its arguments.
+pub(crate) type MakeChild<A> =
+    Arc<dyn Fn(&str, StoredState) -> Result<ChildSpec<A>, String> + Send + Sync>;
+
+/// Makes the children of the shards that this node wins.
+pub(crate) struct ChildrenFactory<A: Actor> {
+    pub(crate) log: Arc<SharedLog>,
+    pub(crate) spec: MakeChild<A>,
+    /// The shapes of the arguments that `spec` reads, that of the present type first.
+    pub(crate) arguments: Vec<u64>,
+    pub(crate) system: System,
+}
+
+impl<A: Actor> ShardFactory for ChildrenFactory<A> {
+    fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.log)
+    }
+
+    fn readable_shapes(&self) -> Shapes {
+        Shapes::read_by::<A>(self.arguments.clone())
+    }
+
+    fn view(&self, id: &str, record: &Record) -> Option<String> {
+        let (arguments, state) = (stored(record.arguments.clone()?), record.state.clone()?);
+        let spec = caught(|| self.system.read_saved(|| (self.spec)(id, arguments)));
+        spec.ok()?
+            .ok()?
+            .state_view()?
+            .of(&self.system, &stored(state))
+    }
+
+    fn create(
+        &self,
+        _: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard> {
+        let (report, listed) = watch::channel(None);
+        let shard = Arc::new(ShardChildren {
+            log: self.log(),
+            node: self.system.node().name.to_string(),
+            spec: Arc::clone(&self.spec),
+            actors: ShardActors::new(self.system.clone(), lease, data, None),
+            turns: KeyLocks::default(),
+            children: Mutex::default(),
+            next_number: AtomicU64::new(0),
+            listed,
+        });
+        let following = Arc::clone(&shard).follow_list(report);
+        shard.data().records.spawn(following);
+        shard
+    }
+}
+
+/// A child in the list.
+#[message]
+#[derive(Debug)]
+pub(crate) struct ChildEntry {
+    pub(crate) id: String,
+    /// The node's region and name.
+    pub(crate) node: String,
+    /// The reason why the child does not run; `None` while it runs or starts.
+    pub(crate) failure: Option<String>,
+}
+
+/// The children of one shard.
+struct ShardChildren<A: Actor> {
+    log: Arc<SharedLog>,
+    node: String,
+    spec: MakeChild<A>,
+    actors: Arc<ShardActors<A>>,
+    children: Mutex<BTreeMap<String, Child>>,
+    next_number: AtomicU64,
+    /// Held from the load of an id without a child until the id is in `children`, or written.
+    turns: KeyLocks,
+    listed: watch::Receiver<ListResult>,
+}
+
+/// The caller that starts a child.
+type Starter = oneshot::Sender<Result<KeyAddress, Refused>>;
+
+/// The reason why a child begins to run.
+enum Origin {
+    /// The saved list has the child.
+    Listed,
+    /// A caller starts the child. The record has the state that a stop has kept.
+    Started(Starter, Option<Box<Record>>),
+}
+
+struct Child {
+    /// Differs from that of an earlier child with the same id.
+    number: u64,
+    /// The shape of its arguments.
+    shape: u64,
+    /// The task that runs the child. `None` when the child is being removed.
+    task: Option<JoinHandle<()>>,
+    /// Why the child waits for its next start.
+    failure: Option<String>,
+    /// Keeps the record as this holder knows it, also between two starts.
+    _pin: Box<dyn Any + Send + Sync>,
+}
+
+impl<A: Actor> ShardChildren<A> {
+    fn children(&self) -> MutexGuard<'_, BTreeMap<String, Child>> {
+        self.children.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<ChildSpec<A>, String> {
+        let make = || (self.spec)(id, arguments.into());
+        let spec = caught(|| self.actors.system.read_saved(make))??;
+        if spec.lifetime().is_some() {
+            return Err("its spec has `forget_after`, which is for keyed actors only; remove that, and stop the child when its work is done".to_owned());
+        }
+        Ok(spec)
+    }
+
+    /// Begins to run a child. The caller has the turn of this id, which has no child yet.
+    fn keep(
+        self: &Arc<Self>,
+        id: &str,
+        arguments: ShapedBytes,
+        pin: Box<dyn Any + Send + Sync>,
+        origin: Origin,
+    ) {
+        let mut children = self.children();
+        let child = Child {
+            number: self.next_number.fetch_add(1, Ordering::Relaxed),
+            shape: arguments.shape,
+            task: Some(tokio::spawn(Arc::clone(self).run(
+                id.to_owned(),
+                arguments,
+                origin,
+            ))),
+            failure: None,
+            _pin: pin,
+        };
+        self.data().arguments().add(child.shape);
+        children.insert(id.to_owned(), child);
+    }
+
+    /// Runs a child until it has ended for good, or the shard is closed.
+    async fn run(self: Arc<Self>, id: String, arguments: ShapedBytes, origin: Origin) {
+        let (mut pause, mut starter, mut refusal) = (PAUSE_MIN, None, Removal::WithState);
+        if let Origin::Started(caller, kept) = origin {
+            starter = Some(caller);
+            if kept.is_some() {
+                // A start that is refused must not delete the state that a stop has kept.
+                refusal = Removal::KeepState;
+            }
+            if let Err(error) = self.add(&id, arguments.clone(), kept.map(|it| *it)).await {
+                return self
+                    .refuse(&id, refusal, starter, Refused::NotSaved(error))
+                    .await;
+            }
+        } else if self.is_temporary(&id, &arguments) {
+            // A temporary child does not move. This one has run on the last holder.
+            self.remove_in_turn(&id, Removal::WithState).await;
+            return;
+        } else {
+            self.pause_after_death(&id).await;
+        }
+        let watch = self.data().store.starts.watch(self.log.name(), Some(&id));
+        loop {
+            let begun = Instant::now();
+            let spec = self.spec(&id, arguments.clone());
+            let restart = spec
+                .as_ref()
+                .map_or(Restart::Permanent, |it| it.policy().restart);
+            let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
+            // An operator's action has the turn while it changes the record of a stopped child.
+            let turn = self.turns.lock(&id).await;
+            let started = spec.map(|spec| self.actors.start(&id, spec));
+            drop(turn);
+            if starter.is_some() {
+                let opened = match &started {
+                    Ok(started) => self.actors.start_result(started.clone()).await,
+                    Err(why) => Opened::Failed(why.clone()),
+                };
+                let why = match opened {
+                    Opened::Running(location) => {
+                        // The caller may have stopped waiting.
+                        let _ = starter.take().map(|it| it.send(Ok(location)));
+                        None
+                    }
+                    Opened::Failed(why) => Some(Refused::NotStarted(why)),
+                    // The caller tries again at the next holder.
+                    Opened::Moving => Some(Refused::Moving),
+                };
+                if let Some(why) = why {
+                    return self.refuse(&id, refusal, starter, why).await;
+                }
+            }
+            let ended = match &started {
+                Ok(Ok(running)) => running.ended().await,
+                Ok(Err(error)) => Err(ExitReason::error(error.clone())),
+                Err(why) => Err(ExitReason::error(why)),
+            };
+            let is_moving =
+                self.actors.is_closed().await || started.is_ok_and(|it| interrupted(&it));
+            let reason = match (ended, restart) {
+                // The child's `#[init]` has answered that the child is not wanted.
+                (Ok(None), _) | (Ok(Some(_)), Restart::Temporary) => break,
+                // The next holder starts a child that was stopped for a move.
+                (Ok(Some(reason)), Restart::Transient)
+                    if reason.is_expected() && !(is_moving && reason == ExitReason::Shutdown) =>
+                {
+                    break;
+                }
+                (Ok(Some(reason)) | Err(reason), _) => reason,
+            };
+            if is_moving && self.actors.is_needed_again(&id).await {
+                continue;
+            }
+            if is_moving || self.moves_to_reader(&id).await {
+                return;
+            }
+            if begun.elapsed() > PAUSE_MAX {
+                pause = PAUSE_MIN;
+            }
+            self.pause_after_failure(&id, reason.to_string(), pause)
+                .await;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+        self.remove_in_turn(&id, Removal::WithState).await;
+    }
+
+    /// Moves the shard if only another node can read the child. Returns whether it was closed.
+    async fn moves_to_reader(&self, id: &str) -> bool {
+        while !self.actors.is_closed().await && self.data().move_if_unreadable(id, None).await {
+            tokio::time::sleep(MOVE_RETRY).await;
+        }
+        self.actors.is_closed().await
+    }
+
+    fn has_unknown_arguments(&self, id: &str) -> bool {
+        let shape = self.children().get(id).map(|child| child.shape);
+        shape.is_some_and(|shape| !self.data().readable.arguments.contains(&shape))
+    }
+
+    fn is_temporary(&self, id: &str, arguments: &ShapedBytes) -> bool {
+        let spec = self.spec(id, arguments.clone());
+        spec.is_ok_and(|spec| spec.policy().restart == Restart::Temporary)
+    }
+
+    /// Removes a child that could not be started, and tells the caller why.
+    async fn refuse(&self, id: &str, removal: Removal, starter: Option<Starter>, why: Refused) {
+        let why = if self.remove_in_turn(id, removal).await {
+            why
+        } else {
+            Refused::InDoubt
+        };
+        // The caller may have stopped waiting.
+        let _ = starter.map(|starter| starter.send(Err(why)));
+    }
+
+    async fn open(&self, id: &str) -> Opened {
+        if let Err(refused) = self.listed().await {
+            return refused.into();
+        }
+        match self.children().get(id) {
+            None => return Opened::Failed("there is no child with this id".to_owned()),
+            Some(Child {
+                failure: Some(why), ..
+            }) => {
+                return Opened::Failed(format!("it starts again after a pause, because it {why}"));
+            }
+            Some(_) => {}
+        }
+        match self.actors.find(id).await {
+            Some(running) => self.actors.opened(Ok(running)).await,
+            // The child is about to start.
+            None => Opened::Moving,
+        }
+    }
+
+    async fn start(
+        self: Arc<Self>,
+        id: String,
+        arguments: ShapedBytes,
+    ) -> Result<KeyAddress, Refused> {
+        if id.len() > KEY_BYTES_MAX {
+            return Err(Refused::NotStarted(too_long(&id)));
+        }
+        self.listed().await?;
+        let shape = Some(arguments.shape);
+        if self.data().move_if_unreadable(&id, shape).await {
+            return Err(Refused::Moving);
+        }
+        if self.has_unknown_arguments(&id) {
+            let why = format!("a child with this id is in the list, and {UNKNOWN_ARGUMENTS}");
+            return Err(Refused::NotStarted(why));
+        }
+        let (starter, started) = oneshot::channel();
+        let turn = self.turns.lock(&id).await;
+        let free = self.adopt(&id).await.map_err(Refused::unread)?;
+        let free = free.ok_or(Refused::AlreadyStarted)?;
+        self.keep(
+            &id,
+            arguments,
+            free.pin,
+            Origin::Started(starter, free.record.map(Box::new)),
+        );
+        drop(turn);
+        // Without an answer, the child was stopped meanwhile.
+        started.await.unwrap_or(Err(Refused::NotFound))
+    }
+
+    async fn stop(self: Arc<Self>, id: &str, arguments: Option<u64>) -> Result<(), Refused> {
+        if id.len() > KEY_BYTES_MAX {
+            return Err(Refused::NotFound);
+        }
+        self.listed().await?;
+        let turn = self.turns.lock(id).await;
+        if let Some(_pinned) = self.adopt(id).await.map_err(Refused::unread)? {
+            // Without this write, a start that an earlier holder left in doubt could appear later.
+            self.save_removal(id, Removal::KeepState)
+                .await
+                .map_err(Refused::unread)?;
+            return Err(Refused::NotFound);
+        }
+        drop(turn);
+        let reads_caller = arguments.is_none_or(|it| self.data().readable.arguments.contains(&it));
+        let removal = if reads_caller && !self.has_unknown_arguments(id) {
+            Removal::WithState
+        } else if self.data().move_if_unreadable(id, arguments).await {
+            return Err(Refused::Moving);
+        } else {
+            Removal::KeepState
+        };
+        let child = |children: &mut BTreeMap<String, Child>| {
+            let child = children.get_mut(id).ok_or(Refused::NotFound)?;
+            // Without a task, an earlier request stops the child. `NotFound` would tell a caller
+            // that has repeated its request that the child has ended.
+            Ok::<_, Refused>((child.number, child.task.take().ok_or(Refused::Moving)?))
+        };
+        let (number, task) = child(&mut self.children())?;
+        task.abort();
+        // Waits for the end of the task, which could start the actor again after the stop below.
+        let _ = task.await;
+        let is_own = |child: &Child| child.number == number;
+        if !self.children().get(id).is_some_and(is_own) {
+            // The child has ended by itself meanwhile.
+            return Ok(());
+        }
+        if self.actors.stop(id).await.is_err() {
+            // The child has no task any more, so the stop goes on. The caller is left in doubt.
+            self.actors.until_ended(id).await;
+        }
+        if self.remove_in_turn(id, removal).await {
+            Ok(())
+        } else {
+            Err(Refused::InDoubt)
+        }
+    }
+
+    /// Waits for children that have ended and are being removed from the list.
+    async fn finish(&self) {
+        let tasks = || {
+            let mut children = self.children();
+            // One that waits for its next start is not removed.
+            let ending = children.values_mut().filter(|it| it.failure.is_none());
+            ending
+                .filter_map(|child| child.task.take())
+                .collect::<Vec<_>>()
+        };
+        for task in tasks() {
+            let _ = task.await;
+        }
+    }
+
+    async fn list(&self) -> Result<Vec<ChildEntry>, Refused> {
+        self.listed().await?;
+        let children = self.children();
+        let entries = children.iter().map(|(id, child)| ChildEntry {
+            id: id.clone(),
+            node: self.node.clone(),
+            failure: child.failure.clone(),
+        });
+        Ok(entries.collect())
+    }
+}
+
+impl<A: Actor> HeldShard for ShardChildren<A> {
+    fn open(self: Arc<Self>, key: String) -> Task<Opened> {
+        Box::pin(async move { Self::open(&self, &key).await })
+    }
+
+    fn start_child(
+        self: Arc<Self>,
+        id: String,
+        arguments: ShapedBytes,
+    ) -> Task<Result<KeyAddress, Refused>> {
+        Box::pin(async move { self.start(id, arguments).await })
+    }
+
+    fn stop_child(
+        self: Arc<Self>,
+        id: String,
+        arguments: Option<u64>,
+    ) -> Task<Result<(), Refused>> {
+        Box::pin(async move { self.stop(&id, arguments).await })
+    }
+
+    fn act(self: Arc<Self>, id: String, action: KeyAction) -> Task<Result<(), Refused>> {
+        Box::pin(async move { self.carry_out(&id, action).await })
+    }
+
+    fn list(self: Arc<Self>) -> Task<Result<Vec<ChildEntry>, Refused>> {
+        Box::pin(async move { Self::list(&self).await })
+    }
+
+    fn data(&self) -> &ShardData {
+        &self.actors.data
+    }
+
+    fn expire_lease(&self) {
+        self.actors.expire_lease();
+    }
+
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        Box::pin(async move { self.actors.wind_down(may_stay).await })
+    }
+
+    fn shut_down(self: Arc<Self>) -> Task<()> {
+        Box::pin(async move { self.actors.shut_down().await })
+    }
+
+    fn finish(self: Arc<Self>) -> Task<()> {
+        Box::pin(async move { Self::finish(&self).await })
+    }
+}

@@ -1,0 +1,188 @@
+//! One shard on this node, which the manager starts and stops like any singleton.
+
+use std::sync::Arc;
+
+use quorate::remote::{ActorAddress, Peer};
+use quorate::{ActorRef, Lease, Name, StartError, System};
+use tokio::runtime::Handle;
+
+use crate::hosting::{HostedSingleton, LeaseStore, Obstacle, Shapes, SingletonHost, Task};
+use crate::id::Epoch;
+
+use super::lease::ShardLease;
+use super::name::HostedName;
+use super::readers::ShardData;
+use super::shard::{HeldActors, Shard, ShardFactory};
+
+/// One shard, as the manager sees it.
+pub(crate) struct HostedShard {
+    name: Arc<HostedName>,
+    number: usize,
+    singleton: Arc<HostedSingleton<Shard>>,
+    /// `None` when this node only calls the actors.
+    actors: Option<Arc<dyn ShardFactory>>,
+    held: HeldActors,
+    runtime: Handle,
+}
+
+impl HostedShard {
+    /// # Panics
+    ///
+    /// Outside of a tokio runtime. That runtime later runs the actors.
+    pub(crate) fn new(
+        name: Arc<HostedName>,
+        number: usize,
+        own: Name<Shard>,
+        actors: Option<Arc<dyn ShardFactory>>,
+        system: &System,
+    ) -> Self {
+        system.open_keys_by(Shard::open_ahead);
+        let held = HeldActors::default();
+        let spec = actors.as_ref().map(|_| Shard::spec(held.clone()));
+        Self {
+            name,
+            number,
+            singleton: Arc::new(HostedSingleton::new(own, spec, system.clone())),
+            actors,
+            held,
+            runtime: Handle::current(),
+        }
+    }
+
+    /// Returns the ref that leads to the present holder of the shard.
+    pub(crate) fn actor(&self) -> ActorRef<Shard> {
+        self.singleton.actor()
+    }
+
+    /// Stops the actors of the present lease after `first`. A later lease is not affected, however
+    /// late this runs.
+    fn shut_down_after(&self, first: Task<()>) -> Task<()> {
+        let (held, all) = (self.held.lock().clone(), self.held.clone());
+        Box::pin(async move {
+            first.await;
+            if let Some(held) = held {
+                Arc::clone(&held).shut_down().await;
+                held.data().records.close();
+                all.lock().take_if(|present| Arc::ptr_eq(present, &held));
+            }
+        })
+    }
+}
+
+impl SingletonHost for HostedShard {
+    fn can_host(&self) -> bool {
+        self.singleton.can_host()
+    }
+
+    fn needs_store(&self) -> bool {
+        // The state of the singleton is the marker, or the map.
+        self.can_host()
+    }
+
+    fn is_shard(&self) -> bool {
+        true
+    }
+
+    fn readable_shapes(&self) -> Shapes {
+        let actors = self.actors.as_ref();
+        actors
+            .map(|it| self.name.readable(it.readable_shapes()))
+            .unwrap_or_default()
+    }
+
+    fn shard_shapes(&self) -> Option<Shapes> {
+        let held = self.held.lock().clone();
+        held.map(|it| it.data().shapes())
+    }
+
+    fn start(
+        self: Arc<Self>,
+        lease: Lease,
+        store: Arc<LeaseStore>,
+    ) -> Task<Result<(), StartError>> {
+        let Some(actors) = &self.actors else {
+            return Box::pin(std::future::ready(Err(StartError::Ignored)));
+        };
+        let lease = ShardLease::new(&lease, Arc::clone(&store.cell), actors.log());
+        let records = self.name.open(
+            self.number,
+            lease.clone(),
+            Arc::clone(&store),
+            Arc::clone(actors),
+        );
+        let data = Arc::new(ShardData::new(
+            records,
+            Arc::clone(&store),
+            self.readable_shapes(),
+        ));
+        data.records.spawn(Arc::clone(&data).leave_if_refused());
+        let held = actors.create(&self.name, lease.clone(), data);
+        *self.held.lock() = Some(Arc::clone(&held));
+        let started = Arc::clone(&self.singleton).spawn(lease.of_shard(), None);
+        Box::pin(async move {
+            let started = started.await;
+            if started.is_err() {
+                held.expire_lease();
+            }
+            started
+        })
+    }
+
+    fn exited(&self) -> Task<()> {
+        self.shut_down_after(self.singleton.exited())
+    }
+
+    fn shut_down(&self) -> Task<()> {
+        self.shut_down_after(self.singleton.shut_down())
+    }
+
+    fn stop_for_move(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        let Some(held) = self.held.lock().clone() else {
+            return Arc::clone(&self.singleton).stop_for_move(may_stay);
+        };
+        Box::pin(async move {
+            // The shard's own actor answers until the actors of the keys have ended.
+            let stopped = Arc::clone(&held).wind_down(may_stay).await;
+            if stopped.is_err() {
+                let (name, shard, keys) = (
+                    self.name.name,
+                    self.number,
+                    held.data().gate.blocking_keys(),
+                );
+                tracing::debug!(name, shard, ?keys, "actors keep their shard from moving");
+            }
+            // The lock keeps a later lease from starting, whose actor must not be stopped.
+            let present = self.held.lock();
+            let is_same = present.as_ref().is_some_and(|it| Arc::ptr_eq(it, &held));
+            if is_same && stopped != Err(Obstacle::Resumed) {
+                tokio::spawn(self.singleton.shut_down());
+            }
+            stopped
+        })
+    }
+
+    fn expire_lease(&self) {
+        if let Some(held) = self.held.lock().clone() {
+            let _runtime = self.runtime.enter();
+            held.expire_lease();
+        }
+        self.singleton.expire_lease();
+    }
+
+    fn redirect(
+        self: Arc<Self>,
+        epoch: Epoch,
+        peer: Arc<Peer>,
+        address: Option<ActorAddress>,
+    ) -> Task<bool> {
+        Arc::clone(&self.singleton).redirect(epoch, peer, address)
+    }
+
+    fn address(&self) -> Option<ActorAddress> {
+        self.singleton.address()
+    }
+
+    fn clear_location(&self) {
+        self.singleton.clear_location();
+    }
+}

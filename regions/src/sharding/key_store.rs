@@ -1,0 +1,175 @@
+//! The store of one keyed actor or supervised child: the record of its key.
+
+use std::any::Any;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
+use tokio::sync::{oneshot, watch};
+
+use crate::hosting::{RunningKey, ShardRecords, record_of, stored};
+use crate::lease::{STATE_BYTES_MAX, State};
+use crate::records::{Record, WallTime};
+use crate::sharding::lease::KeyValidity;
+
+/// The store of one actor, for all its incarnations.
+pub(crate) struct KeyStore {
+    shared: Arc<Shared>,
+    clock: Arc<dyn WallClock>,
+    /// Ends the lease of an actor that has dropped a save.
+    validity: Arc<KeyValidity>,
+    is_keyed: bool,
+}
+
+struct Shared {
+    key: String,
+    records: Arc<ShardRecords>,
+    lifetime: Option<Duration>,
+    loaded: Mutex<Loaded>,
+    due: watch::Sender<Option<DueTimes>>,
+}
+
+#[derive(Default)]
+struct Loaded {
+    /// The arguments of a child, which each save writes again.
+    arguments: Option<State>,
+    pin: Option<Box<dyn Any + Send + Sync>>,
+    /// Set by the first load. A restart or a failed save does not end the lifetime.
+    running: Option<RunningKey>,
+}
+
+/// The times at which the holder must act for a key whose actor does not run.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct DueTimes {
+    pub(crate) remind_at: Option<WallTime>,
+    pub(crate) expires_at: Option<WallTime>,
+}
+
+impl DueTimes {
+    pub(crate) fn of(record: &Record) -> Self {
+        Self {
+            remind_at: record.remind_at,
+            expires_at: record.expires_at,
+        }
+    }
+}
+
+impl KeyStore {
+    pub(crate) fn new(
+        key: &str,
+        records: Arc<ShardRecords>,
+        lifetime: Option<Duration>,
+        clock: Arc<dyn WallClock>,
+        validity: Arc<KeyValidity>,
+        is_keyed: bool,
+    ) -> Self {
+        let shared = Arc::new(Shared {
+            key: key.to_owned(),
+            records,
+            lifetime,
+            loaded: Mutex::default(),
+            due: watch::Sender::default(),
+        });
+        Self {
+            shared,
+            clock,
+            validity,
+            is_keyed,
+        }
+    }
+
+    /// Follows the times of the last load or confirmed save; `None` before the first load.
+    pub(crate) fn due(&self) -> watch::Receiver<Option<DueTimes>> {
+        self.shared.due.subscribe()
+    }
+
+    /// Frees the record when the actor has ended. A ref to the actor may keep this store for long.
+    pub(crate) fn release(&self) {
+        *self.shared.loaded() = Loaded::default();
+    }
+}
+
+impl Shared {
+    async fn save(
+        self: Arc<Self>,
+        state: Option<StoredState>,
+        ordered: Option<oneshot::Sender<()>>,
+    ) -> Result<(), SaveError> {
+        self.records.note_reminders(&self.key, state.as_ref());
+        let record = record_of(state, self.loaded().arguments.clone());
+        let due = DueTimes {
+            remind_at: record.remind_at,
+            expires_at: self
+                .records
+                .save_in_order(&self.key, record, self.lifetime, ordered)
+                .await?,
+        };
+        self.due.send_replace(Some(due));
+        Ok(())
+    }
+
+    fn loaded(&self) -> MutexGuard<'_, Loaded> {
+        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl StateStore for KeyStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        let own = Arc::clone(&self.shared);
+        Box::pin(async move {
+            let is_running = own.loaded().running.is_some();
+            let found = if is_running {
+                own.records.load(&own.key).await?
+            } else {
+                let (found, running) = own.records.load_for_start(&own.key).await?;
+                own.loaded().running = Some(running);
+                found
+            };
+            let record = found.record.unwrap_or_default();
+            own.due.send_replace(Some(DueTimes::of(&record)));
+            let state = record.state.map(stored);
+            own.records.note_reminders(&own.key, state.as_ref());
+            let mut loaded = own.loaded();
+            (loaded.arguments, loaded.pin) = (record.arguments, Some(found.pin));
+            Ok(state)
+        })
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        Box::pin(Arc::clone(&self.shared).save(state, None))
+    }
+
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
+        let (ordered, is_ordered) = oneshot::channel();
+        let mut saving: Storing<()> = Box::pin(Arc::clone(&self.shared).save(state, Some(ordered)));
+        Box::pin(async move {
+            tokio::select! {
+                biased;
+                Ok(()) = is_ordered => Ok(saving),
+                saved = &mut saving => saved.map(|()| Box::pin(std::future::ready(Ok(()))) as _),
+            }
+        })
+    }
+
+    fn bytes_max(&self) -> usize {
+        let arguments = self
+            .shared
+            .loaded()
+            .arguments
+            .as_ref()
+            .map_or(0, |it| it.bytes.len());
+        STATE_BYTES_MAX.saturating_sub(arguments)
+    }
+
+    fn abandon(&self) {
+        self.validity.end();
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        Arc::clone(&self.clock)
+    }
+
+    fn wakes_actor(&self) -> bool {
+        self.is_keyed
+    }
+}

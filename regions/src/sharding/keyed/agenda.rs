@@ -1,0 +1,128 @@
+//! Carries out the schedule of one agenda of a shard: waits, lists, and acts for the due keys.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::FutureExt as _;
+use tokio::sync::Notify;
+
+use crate::hosting::Task;
+use crate::records::{Agenda, WallTime};
+use crate::sharding::limits::AgendaTurn;
+use crate::sharding::name::HostedName;
+use crate::sharding::readers::ShardData;
+use crate::sharding::shard::RELIST_INTERVAL;
+
+use super::schedule::{AgendaSchedule, AgendaStep};
+
+/// The entries in one page.
+const PAGE_KEYS: u16 = 64;
+/// The least time from one list to the next, so that keys which are due soon share a list.
+const LIST_PAUSE: Duration = Duration::from_millis(50);
+/// The pause after a list that has failed.
+const FAILURE_PAUSE: Duration = Duration::from_secs(1);
+
+/// Acts for a key that was listed as due by a time. Returns false if that must be tried again.
+pub(super) type ActForKey = Box<dyn Fn(String, WallTime, AgendaTurn) -> Task<bool> + Send + Sync>;
+
+/// The driver of one [`AgendaSchedule`].
+pub(super) struct AgendaDriver {
+    agenda: Agenda,
+    schedule: Mutex<AgendaSchedule>,
+    noted: Notify,
+}
+
+impl AgendaDriver {
+    pub(super) fn new(agenda: Agenda) -> Arc<Self> {
+        Arc::new(Self {
+            agenda,
+            schedule: Mutex::default(),
+            noted: Notify::new(),
+        })
+    }
+
+    /// Notes the time of a key whose actor does not run.
+    pub(super) fn note(&self, time: Option<WallTime>) {
+        if time.is_some_and(|time| self.schedule().note(time)) {
+            self.noted.notify_one();
+        }
+    }
+
+    pub(super) async fn run(
+        self: Arc<Self>,
+        name: Arc<HostedName>,
+        data: Arc<ShardData>,
+        act: ActForKey,
+    ) {
+        data.records.opened().await;
+        tokio::join!(
+            self.list_all_at_times(&data),
+            self.follow(&name, &data, &act)
+        );
+    }
+
+    async fn list_all_at_times(&self, data: &ShardData) {
+        loop {
+            let changed = data.records.changed();
+            self.schedule().list_all();
+            self.noted.notify_one();
+            let _ = tokio::time::timeout(RELIST_INTERVAL, changed).await;
+        }
+    }
+
+    async fn follow(self: &Arc<Self>, name: &HostedName, data: &ShardData, act: &ActForKey) {
+        let clock = &data.store.clock;
+        loop {
+            let now = clock.passed();
+            let step = self.schedule().next_step(now);
+            let keys = match step {
+                AgendaStep::List(after) => self.list(data, after, now).await,
+                AgendaStep::Retry(keys) => keys,
+                AgendaStep::Wait(deadline) => {
+                    let due = deadline.map(|it| clock.sleep_until(it).left_future());
+                    let due = due.unwrap_or_else(|| std::future::pending().right_future());
+                    tokio::select! {
+                        () = due => {}
+                        () = self.noted.notified() => {}
+                    }
+                    continue;
+                }
+            };
+            let pause = tokio::time::sleep(LIST_PAUSE);
+            for key in keys {
+                let turn = name.limits.turn(name.name, self.agenda).await;
+                let acting = act(key.clone(), now, turn);
+                let (driver, clock) = (Arc::clone(self), clock.clone());
+                // The next keys do not wait for this one, whose handler may be slow.
+                data.records.spawn(async move {
+                    if acting.await {
+                        driver.schedule().handle_success(&key);
+                    } else {
+                        let failed_at = clock.now().await.max(now);
+                        driver.schedule().handle_failure(failed_at, key);
+                    }
+                    driver.noted.notify_one();
+                });
+            }
+            pause.await;
+        }
+    }
+
+    async fn list(
+        &self,
+        data: &ShardData,
+        after: Option<(WallTime, String)>,
+        now: WallTime,
+    ) -> Vec<String> {
+        if let Ok(page) = data.records.due(self.agenda, after, PAGE_KEYS).await {
+            return self.schedule().handle_page(now, page);
+        }
+        self.schedule().list_all();
+        tokio::time::sleep(FAILURE_PAUSE).await;
+        Vec::new()
+    }
+
+    fn schedule(&self) -> MutexGuard<'_, AgendaSchedule> {
+        self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,303 @@
+//! Keyed actors on this node: a request for the key starts the actor, and so does a due reminder.
+//!
+//! - `schedule`: decides when reminders and lifetimes are looked at; `agenda` carries that out.
+
+mod agenda;
+mod schedule;
+
+use std::collections::HashMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate::__private::SharedLog;
+use quorate::prelude::*;
+use quorate::{ActorId, StartError, System};
+
+use crate::hosting::{KeyLocks, Obstacle, Shapes, Task, stored};
+use crate::records::{Agenda, Record, WallTime};
+use crate::report::ActorProblem;
+
+use self::agenda::{ActForKey, AgendaDriver};
+use super::actors::ShardActors;
+use super::gate::Caller;
+use super::key_action::KeyAction;
+use super::key_store::DueTimes;
+use super::lease::ShardLease;
+use super::limits::AgendaTurn;
+use super::name::HostedName;
+use super::readers::ShardData;
+use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
+
+/// The longest time for which callers wait for the end of a woken actor.
+const STOP_WAIT_MAX: Duration = Duration::from_secs(5);
+/// How long an actor lives without a message, if its spec does not say otherwise.
+const IDLE_DEFAULT: Duration = Duration::from_mins(10);
+
+/// Makes the spec of a key's actor.
+pub(crate) type MakeSpec<A> = Arc<dyn Fn(&str) -> ChildSpec<A> + Send + Sync>;
+
+/// Makes the keyed actors of the shards that this node wins.
+pub(crate) struct KeyedFactory<A: Actor> {
+    pub(crate) log: Arc<SharedLog>,
+    pub(crate) spec: MakeSpec<A>,
+    pub(crate) system: System,
+}
+
+impl<A: Actor> ShardFactory for KeyedFactory<A> {
+    fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.log)
+    }
+
+    fn readable_shapes(&self) -> Shapes {
+        Shapes::read_by::<A>(Vec::new())
+    }
+
+    fn lifetime(&self, key: &str) -> Option<Duration> {
+        caught(|| (self.spec)(key)).ok()?.lifetime()
+    }
+
+    fn view(&self, key: &str, record: &Record) -> Option<String> {
+        let state = record.state.clone()?;
+        let view = caught(|| (self.spec)(key)).ok()?.state_view()?;
+        view.of(&self.system, &stored(state))
+    }
+
+    fn create(
+        &self,
+        name: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard> {
+        let drivers = [Agenda::Reminders, Agenda::Expiries].map(AgendaDriver::new);
+        let [reminders, expiries] = drivers.clone();
+        let asleep = Arc::new(move |due: DueTimes| {
+            reminders.note(due.remind_at);
+            expiries.note(due.expires_at.filter(|_| due.remind_at.is_none()));
+        });
+        let shard = Arc::new(KeyedShard {
+            name: Arc::clone(name),
+            spec: Arc::clone(&self.spec),
+            actors: ShardActors::new(self.system.clone(), lease, Arc::clone(&data), Some(asleep)),
+            turns: KeyLocks::default(),
+            woken: Mutex::default(),
+        });
+        let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
+        let acts: [ActForKey; 2] = [
+            Box::new(move |key, now, turn| Box::pin(Arc::clone(&waking).wake(key, now, turn))),
+            Box::new(move |key, _, turn| Box::pin(Arc::clone(&expiring).expire(key, turn))),
+        ];
+        for (driver, act) in drivers.into_iter().zip(acts) {
+            data.records
+                .spawn(driver.run(Arc::clone(name), Arc::clone(&data), act));
+        }
+        shard
+    }
+}
+
+/// The keyed actors of one shard.
+struct KeyedShard<A: Actor> {
+    name: Arc<HostedName>,
+    spec: MakeSpec<A>,
+    actors: Arc<ShardActors<A>>,
+    /// Held to start an actor, so that none starts while its key is being forgotten.
+    turns: KeyLocks,
+    /// The actors that a reminder has started, and whose address no caller has asked for.
+    woken: Mutex<HashMap<String, ActorId>>,
+}
+
+impl<A: Actor> KeyedShard<A> {
+    fn spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
+        if key.len() > KEY_BYTES_MAX {
+            return Err(too_long(key));
+        }
+        let spec = self.checked_spec(key);
+        spec.inspect_err(|why| {
+            let problems = &self.data().store.problems;
+            problems.note_failure(ActorProblem::StartFails, key, why.clone());
+        })
+    }
+
+    fn checked_spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
+        let spec = caught(|| (self.spec)(key))?.restart(Restart::Transient);
+        if spec.has_store() && spec.lifetime().is_some() {
+            return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
+        }
+        Ok(match spec.policy().stop_after_idle {
+            Some(_) => spec,
+            None => spec.stop_after_idle(IDLE_DEFAULT),
+        })
+    }
+
+    /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
+    /// delivers its reminders itself. Returns false if the key must be tried again.
+    async fn wake(self: Arc<Self>, key: String, now: WallTime, mut agenda: AgendaTurn) -> bool {
+        if self.actors.has(&key) {
+            return true;
+        }
+        if !self.data().gate.is_open_for(Caller::Other) {
+            return false;
+        }
+        let turn = self.turns.lock(&key).await;
+        let Ok(loaded) = self.data().records.load(&key).await else {
+            return false;
+        };
+        let due = loaded.record.as_ref().map(DueTimes::of).unwrap_or_default();
+        if due.remind_at.is_none_or(|at| at > now) || self.actors.has(&key) {
+            self.actors.note_asleep(due);
+            return true;
+        }
+        // The last attempt never ended, and may have died in `#[init]`: no start before its pause.
+        if let Some(state) = loaded.record.and_then(|it| it.state).map(stored)
+            && state
+                .next_attempt()
+                .is_some_and(|at| WallTime::from(at) > now)
+        {
+            self.data().store.problems.note_asleep(&key, Some(&state));
+            return false;
+        }
+        let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
+            return false;
+        };
+        let id = ActorRef::id(&running.actor);
+        self.woken().insert(key.clone(), id);
+        drop(turn);
+        agenda.end_load();
+        let is_delivered = running.delivered(now).await;
+        let stop = Self::stop_woken(Arc::downgrade(&self), key.clone(), id);
+        self.name.limits.add_woken(Box::pin(stop));
+        if !is_delivered {
+            self.data().move_if_unreadable(&key, None).await;
+            return false;
+        }
+        true
+    }
+
+    /// Ends a woken actor after its present message, unless it was called since.
+    async fn stop_woken(shard: Weak<Self>, key: String, id: ActorId) {
+        let Some(shard) = shard.upgrade() else {
+            return;
+        };
+        let _turn = shard.turns.lock(&key).await;
+        if shard.woken().get(&key) != Some(&id) {
+            return;
+        }
+        shard.woken().remove(&key);
+        if let Some(running) = shard.actors.find(&key).await
+            && running.started().await.is_ok()
+        {
+            ActorRef::stop(&running.actor);
+            // A restart may swallow the signal, and callers must not wait for the idle end then.
+            let _ = tokio::time::timeout(STOP_WAIT_MAX, running.removed()).await;
+        }
+    }
+
+    /// Loads a key whose lifetime may have ended, which deletes it unless its actor runs (K12).
+    /// Returns false if the key must be tried again.
+    async fn expire(self: Arc<Self>, key: String, _agenda: AgendaTurn) -> bool {
+        if self.actors.has(&key) {
+            return true;
+        }
+        let Ok(loaded) = self.data().records.load(&key).await else {
+            return false;
+        };
+        if let Some(record) = &loaded.record {
+            self.actors.note_asleep(DueTimes::of(record));
+        }
+        true
+    }
+
+    fn woken(&self) -> MutexGuard<'_, HashMap<String, ActorId>> {
+        self.woken.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<A: Actor> HeldShard for KeyedShard<A> {
+    fn open(self: Arc<Self>, key: String) -> Task<Opened> {
+        Box::pin(async move {
+            let turn = self.turns.lock(&key).await;
+            self.woken().remove(&key);
+            let running: Result<_, StartError> = match self.actors.find(&key).await {
+                Some(running) => Ok(running),
+                None => match self.spec(&key) {
+                    Ok(spec) => self.actors.start(&key, spec),
+                    Err(why) => return Opened::Failed(why),
+                },
+            };
+            drop(turn);
+            self.actors.opened(running).await
+        })
+    }
+
+    fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
+        Box::pin(async move {
+            let _turn = self.turns.lock(&key).await;
+            self.actors.stop(&key).await?;
+            Ok(self.data().records.delete(&key).await?)
+        })
+    }
+
+    fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>> {
+        Box::pin(async move {
+            let turn = self.turns.lock(&key).await;
+            let records = &self.data().records;
+            // A mistyped key must neither start an actor, nor look like one that was deleted.
+            if !self.actors.has(&key)
+                && records.load(&key).await.is_ok_and(|it| it.record.is_none())
+            {
+                let why =
+                    "the key has no record and no running actor; `quorate keys` lists the keys";
+                return Err(Refused::NotStarted(why.to_owned()));
+            }
+            self.data().check_action(&key, &action).await?;
+            // Otherwise a state that is older than its lifetime would end between the two actors.
+            let _running = records.keep_running(&key);
+            self.actors.force_stop(&key).await?;
+            match action {
+                KeyAction::Restart => {
+                    drop(turn);
+                    match self.open(key).await {
+                        Opened::Running(_) => Ok(()),
+                        Opened::Failed(why) => Err(Refused::NotStarted(why)),
+                        Opened::Moving => Err(Refused::Moving),
+                    }
+                }
+                KeyAction::CancelReminder(name) => {
+                    let lifetime = self.spec(&key).ok().and_then(|it| it.lifetime());
+                    let due = self.data().cancel_reminder(&key, &name, lifetime).await?;
+                    self.actors.note_asleep(due);
+                    Ok(())
+                }
+                KeyAction::Forget => Ok(self.data().records.delete(&key).await?),
+            }
+        })
+    }
+
+    fn data(&self) -> &ShardData {
+        &self.actors.data
+    }
+
+    fn expire_lease(&self) {
+        self.actors.expire_lease();
+    }
+
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>> {
+        Box::pin(async move { self.actors.wind_down(may_stay).await })
+    }
+
+    fn shut_down(self: Arc<Self>) -> Task<()> {
+        Box::pin(async move { self.actors.shut_down().await })
+    }
+}
+
+/// Describes a key that is longer than [`KEY_BYTES_MAX`].
+pub(crate) fn too_long(key: &str) -> String {
+    let length = key.len();
+    format!("its key has {length} bytes; the longest key has {KEY_BYTES_MAX}")
+}
+
+/// Runs the user's function that makes a spec. A panic there is an error of the start.
+pub(super) fn caught<T>(make: impl FnOnce() -> T) -> Result<T, String> {
+    catch_unwind(AssertUnwindSafe(make))
+        .map_err(|_| "the function that makes its spec has panicked; the log has the place".into())
+}

@@ -1,0 +1,136 @@
+//! The bounds on the work that the shards of a node do without a call, so that calls go on.
+//!
+//! Each agenda of each name has bounds of its own, so slow handlers or a slow store delay no other
+//! name. The agendas share only the pace, in which each waits with at most one key for each shard.
+
+use std::collections::{HashMap, VecDeque};
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+
+use crate::hosting::Task;
+use crate::records::Agenda;
+
+/// The most keys of one agenda and name that a node loads at once.
+const AGENDA_LOADS_MAX: usize = 64;
+/// The most keys of one agenda and name for which a node acts at once. An actor that was woken
+/// counts until its reminder is delivered, however long its start and its handler take.
+const AGENDA_KEYS_MAX: usize = 1_024;
+/// The time after which the log says that an agenda stands still at [`AGENDA_KEYS_MAX`].
+const STALL_WARN_AFTER: Duration = Duration::from_mins(1);
+/// The most keys of all agendas in a second, for each core. One takes about half a millisecond of
+/// all its nodes together, so calls keep most of the processor.
+const AGENDA_KEYS_A_SECOND: u32 = 250;
+/// The most keys that a node copies or deletes at once for moves between stores.
+const MOVING_KEYS_MAX: usize = 128;
+/// The most actors that stay awake after a reminder although they were never called.
+const WOKEN_MAX: usize = 1_024;
+
+/// The limits that all shards of a node share.
+pub(crate) struct BackgroundLimits {
+    agendas: Mutex<HashMap<(&'static str, Agenda), Arc<AgendaLimits>>>,
+    /// The least time between two keys of the agendas, and the time of the last one.
+    pace: (Duration, Mutex<Instant>),
+    pub(crate) moves: Semaphore,
+    /// The tasks that would stop the woken actors, oldest first.
+    woken: Mutex<VecDeque<Task<()>>>,
+}
+
+/// The limits that the shards of one name share for one agenda.
+struct AgendaLimits {
+    keys: Arc<Semaphore>,
+    loads: Arc<Semaphore>,
+    /// Whether the log has the present stall.
+    is_stall_logged: AtomicBool,
+}
+
+/// The right to act for one key of an agenda. It ends when this is dropped.
+pub(super) struct AgendaTurn {
+    _key: Option<OwnedSemaphorePermit>,
+    load: Option<OwnedSemaphorePermit>,
+}
+
+impl AgendaTurn {
+    /// Lets the next key be loaded, while this one waits for the code of its actor.
+    pub(super) fn end_load(&mut self) {
+        self.load = None;
+    }
+}
+
+impl BackgroundLimits {
+    /// Waits until the node may act for one more key of this name and agenda.
+    pub(super) async fn turn(&self, name: &'static str, agenda: Agenda) -> AgendaTurn {
+        let limits = {
+            let mut agendas = self.agendas.lock().unwrap_or_else(PoisonError::into_inner);
+            Arc::clone(agendas.entry((name, agenda)).or_default())
+        };
+        let turn = AgendaTurn {
+            _key: limits.admit_key(name).await,
+            load: Arc::clone(&limits.loads).acquire_owned().await.ok(),
+        };
+        let (interval, last) = &self.pace;
+        let time = {
+            let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+            *last = Instant::now().max(*last + *interval);
+            *last
+        };
+        tokio::time::sleep_until(time).await;
+        turn
+    }
+
+    /// Counts a woken actor, which `stop` ends. Ends the oldest one if there are too many.
+    pub(super) fn add_woken(&self, stop: Task<()>) {
+        let mut woken = self.woken.lock().unwrap_or_else(PoisonError::into_inner);
+        woken.push_back(stop);
+        if woken.len() > WOKEN_MAX
+            && let Some(oldest) = woken.pop_front()
+        {
+            tokio::spawn(oldest);
+        }
+    }
+}
+
+impl Default for BackgroundLimits {
+    fn default() -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, |it| it.get() as u32);
+        let interval = Duration::from_secs(1) / (AGENDA_KEYS_A_SECOND * cores);
+        Self {
+            agendas: Mutex::default(),
+            pace: (interval, Mutex::new(Instant::now())),
+            moves: Semaphore::new(MOVING_KEYS_MAX),
+            woken: Mutex::default(),
+        }
+    }
+}
+
+impl AgendaLimits {
+    async fn admit_key(&self, name: &str) -> Option<OwnedSemaphorePermit> {
+        if self.keys.available_permits() > 0 {
+            self.is_stall_logged.store(false, Ordering::Relaxed);
+        }
+        let mut permit = pin!(Arc::clone(&self.keys).acquire_owned());
+        if let Ok(permit) = tokio::time::timeout(STALL_WARN_AFTER, &mut permit).await {
+            return permit.ok();
+        }
+        if !self.is_stall_logged.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                "further reminders of {name} are late on this node, because {AGENDA_KEYS_MAX} of its actors are still busy with theirs; check what their handlers wait for"
+            );
+        }
+        permit.await.ok()
+    }
+}
+
+impl Default for AgendaLimits {
+    fn default() -> Self {
+        Self {
+            keys: Arc::new(Semaphore::new(AGENDA_KEYS_MAX)),
+            loads: Arc::new(Semaphore::new(AGENDA_LOADS_MAX)),
+            is_stall_logged: AtomicBool::new(false),
+        }
+    }
+}

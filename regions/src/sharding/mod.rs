@@ -1,0 +1,41 @@
+//! Keyed actors and the children of cluster supervisors: many actors under the lease of one shard.
+//!
+//! - `shard`: a singleton that runs the `actors` of many keys under one `lease`. The manager sees a
+//!   `hosted_shard`. Its `gate` admits callers while it moves.
+//! - `keyed`: starts an actor when its key is asked for, or its reminder is due.
+//! - `children`: starts the actors in a saved list, and restarts them.
+//! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
+//! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
+//! - `readers`: keeps shards on nodes that can read them.
+//! - `caller`: refs and requests to the shards, from any node.
+
+mod actors;
+#[cfg_attr(not(feature = "admin"), allow(dead_code, unused_imports))]
+mod caller;
+mod children;
+mod gate;
+mod hosted_shard;
+mod key_action;
+mod key_store;
+mod keyed;
+mod lease;
+mod limits;
+mod name;
+mod readers;
+mod shard;
+
+#[cfg(feature = "admin")]
+pub(crate) use caller::NameUsage;
+pub use caller::{
+    ClusterChild, ClusterSupervisor, ForgetError, KeyCursor, KeyedActors, Nearby, ReadError,
+    StartChildError, StopChildError,
+};
+pub(crate) use caller::{
+    InvalidName, KeyedName, NamedRecords, PlacedName, Places, RefNames, failing, intern,
+};
+pub(crate) use children::{ChildrenFactory, OlderArguments};
+pub(crate) use hosted_shard::HostedShard;
+pub(crate) use key_action::KeyAction;
+pub(crate) use keyed::{KeyedFactory, MakeSpec};
+pub(crate) use name::{HostedName, NodeStores};
+pub(crate) use shard::{Shard, ShardFactory};

@@ -1,0 +1,426 @@
+//! Actors that are found by a key and spread over the nodes: keyed actors, and the children of
+//! cluster supervisors.
+//!
+//! The keys of one name are divided among 64 shards. Each shard is a singleton, so it has a
+//! lease and one holder, and the actors of its keys run there under this lease.
+//!
+//! Other nodes ask the actor [`Shard`].
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate::__private::{KeyAnswer, SharedLog};
+use quorate::prelude::*;
+use quorate::remote::ActorAddress;
+use quorate::{CallError, ExitReason, SaveError};
+use serde::Serialize;
+use tokio::task::JoinSet;
+
+use crate::format::{self, FormatVersion};
+use crate::hosting::{Obstacle, ShapedBytes, Shapes, ShardRecords, Task};
+use crate::records::Record;
+
+use super::children::ChildEntry;
+use super::gate::Caller;
+use super::key_action::KeyAction;
+use super::lease::ShardLease;
+use super::name::HostedName;
+use super::readers::ShardData;
+
+/// The longest key, in bytes. Every node that calls the actor remembers the key.
+pub(crate) const KEY_BYTES_MAX: usize = 1_024;
+/// The time between two full lists of an agenda, in which a save in doubt may have appeared.
+pub(super) const RELIST_INTERVAL: Duration = Duration::from_mins(1);
+
+/// Time limit for one request to open a key. It includes the start of the actor.
+pub(crate) const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// An answer in the encoding of [`format::encode`].
+pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
+
+/// The place where an actor runs.
+#[message]
+pub(crate) struct KeyAddress {
+    /// The address of the actor.
+    pub(crate) actor: ActorAddress,
+    /// The epoch of the shard's lease.
+    pub(crate) epoch: u64,
+}
+
+/// The answer of a shard about the actor of one key.
+#[message]
+pub(crate) enum Opened {
+    /// The actor runs here.
+    Running(KeyAddress),
+    /// The actor does not run, for this reason.
+    Failed(String),
+    /// The shard is moving to another node.
+    Moving,
+}
+
+/// Reason why a shard did not carry out a request.
+#[message]
+pub(crate) enum Refused {
+    /// There is a child with this id.
+    AlreadyStarted,
+    /// There is no child with this id.
+    NotFound,
+    /// The child did not start, for this reason, and is not in the list.
+    NotStarted(String),
+    /// The store has failed, and the record is as before.
+    NotSaved(SaveError),
+    /// The shard is moving to another node, or the child is being stopped. Nothing has changed,
+    /// and the caller asks again.
+    Moving,
+    /// The shard is moving to another node. The child may be in the list or not.
+    InDoubt,
+}
+
+impl Refused {
+    /// Converts the error of a request that has changed nothing.
+    pub(super) fn unread(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::Moving,
+            error => Self::NotSaved(error),
+        }
+    }
+
+    pub(crate) fn into_call_error(self) -> CallError {
+        CallError::Exited(ExitReason::error(self.reason()))
+    }
+
+    pub(crate) fn reason(self) -> String {
+        match self {
+            Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
+            Self::NotSaved(error) => error.to_string(),
+            Self::AlreadyStarted => "there is a child with this id".to_owned(),
+            Self::NotFound => "there is no child with this id".to_owned(),
+            Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
+        }
+    }
+}
+
+impl From<SaveError> for Refused {
+    fn from(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::InDoubt,
+            error => Self::NotSaved(error),
+        }
+    }
+}
+
+impl From<KeyAnswer> for Opened {
+    fn from(answer: KeyAnswer) -> Self {
+        match answer {
+            KeyAnswer::Running(actor, epoch) => Self::Running(KeyAddress { actor, epoch }),
+            KeyAnswer::Failed(why) => Self::Failed(why),
+            KeyAnswer::Later | KeyAnswer::Ended => Self::Moving,
+        }
+    }
+}
+
+impl From<Refused> for Opened {
+    fn from(refused: Refused) -> Self {
+        match refused {
+            Refused::Moving | Refused::InDoubt => Self::Moving,
+            refused => Self::Failed(refused.reason()),
+        }
+    }
+}
+
+/// The actors of one shard that run on this node under one lease, without their type.
+pub(crate) trait HeldShard: Send + Sync + 'static {
+    /// Returns the address of the key's actor.
+    fn open(self: Arc<Self>, key: String) -> Task<Opened>;
+
+    /// Stops a keyed actor, and deletes its record.
+    fn forget(self: Arc<Self>, _key: String) -> Task<Result<(), Refused>> {
+        let why = "the node that answers has a supervisor under this name, and no keyed actors";
+        Box::pin(async move { Err(Refused::NotStarted(why.to_owned())) })
+    }
+
+    /// Carries out an operator's action on a key.
+    fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>>;
+
+    /// Adds a child to the list, and starts it.
+    fn start_child(
+        self: Arc<Self>,
+        id: String,
+        arguments: ShapedBytes,
+    ) -> Task<Result<KeyAddress, Refused>> {
+        let _ = (id, arguments);
+        no_supervisor()
+    }
+
+    /// Stops a child, and removes it from the list.
+    ///
+    /// `arguments` is the shape in the caller's program. Only a node that reads both this shape and
+    /// the child's deletes the state. Otherwise the state stays, for a start with new arguments.
+    fn stop_child(
+        self: Arc<Self>,
+        id: String,
+        arguments: Option<u64>,
+    ) -> Task<Result<(), Refused>> {
+        let _ = (id, arguments);
+        no_supervisor()
+    }
+
+    /// Lists the children.
+    fn list(self: Arc<Self>) -> Task<Result<Vec<ChildEntry>, Refused>> {
+        no_supervisor()
+    }
+
+    /// Returns the saved data of the actors.
+    fn data(&self) -> &ShardData;
+
+    /// Ends all actors at once, because their lease has ended.
+    fn expire_lease(&self);
+
+    /// Stops all actors for a planned move, and serves calls meanwhile. See
+    /// [`ShardActors::wind_down`](super::actors::ShardActors::wind_down).
+    fn wind_down(self: Arc<Self>, may_stay: bool) -> Task<Result<(), Obstacle>>;
+
+    /// Stops all actors by their shutdown policies, and waits until they have ended.
+    fn shut_down(self: Arc<Self>) -> Task<()>;
+
+    /// Waits until the ends of actors are saved, after a shutdown with a valid lease.
+    fn finish(self: Arc<Self>) -> Task<()> {
+        Box::pin(std::future::ready(()))
+    }
+}
+
+fn no_supervisor<T: Send + 'static>() -> Task<Result<T, Refused>> {
+    let why = "the node that answers has keyed actors under this name, and no supervisor";
+    Box::pin(async move { Err(Refused::NotStarted(why.to_owned())) })
+}
+
+/// Makes the actors of a shard when this node has won its lease. Runs on the user's runtime.
+pub(crate) trait ShardFactory: Send + Sync + 'static {
+    fn create(
+        &self,
+        name: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard>;
+
+    /// Returns the lifetime in the spec of a key.
+    fn lifetime(&self, _key: &str) -> Option<Duration> {
+        None
+    }
+
+    /// Returns the JSON that the spec of a key makes of its state.
+    fn view(&self, key: &str, record: &Record) -> Option<String>;
+
+    /// Returns the shapes of the states and arguments that this program reads.
+    fn readable_shapes(&self) -> Shapes;
+
+    /// Returns the log that the actors of all shards share.
+    fn log(&self) -> Arc<SharedLog>;
+}
+
+/// The actors of the present lease; `None` while this node does not hold the shard.
+#[derive(Clone, Default)]
+pub(super) struct HeldActors(Arc<Mutex<Option<Arc<dyn HeldShard>>>>);
+
+impl HeldActors {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Option<Arc<dyn HeldShard>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The actor of a shard's singleton.
+#[actor(shutdown = infinity)]
+pub(crate) struct Shard {
+    held: Arc<dyn HeldShard>,
+    /// Requests that are being carried out. Meanwhile the shard takes others.
+    requests: JoinSet<()>,
+}
+
+#[actor(name = "quorate-regions::Shard")]
+impl Shard {
+    #[init]
+    pub(super) fn new(held: HeldActors) -> Option<Self> {
+        let held = held.lock().clone()?;
+        let requests = JoinSet::new();
+        Some(Self { held, requests })
+    }
+
+    /// Stops the actors that are left, which are none in a planned move. All requests get their
+    /// answers, as this node still has the lease.
+    #[stopped]
+    async fn stopped(&mut self) {
+        Arc::clone(&self.held).shut_down().await;
+        while self.requests.join_next().await.is_some() {}
+        Arc::clone(&self.held).finish().await;
+    }
+
+    /// Returns the address of the key's actor, and starts a keyed actor if it does not run.
+    pub(crate) fn open(&mut self, key: String, reply: ReplyPort<Opened>) {
+        self.open_for(Caller::Other, key, reply);
+    }
+
+    /// As `open`, for a call of an actor. A shard that moves serves such calls first.
+    pub(crate) fn open_for_actor(&mut self, key: String, stops: bool, reply: ReplyPort<Opened>) {
+        let caller = if stops {
+            Caller::Stopping
+        } else {
+            Caller::Actor
+        };
+        self.open_for(caller, key, reply);
+    }
+
+    /// See [`HeldShard::start_child`].
+    pub(crate) fn start_child(
+        &mut self,
+        id: String,
+        arguments: ShapedBytes,
+        reply: ReplyPort<Result<KeyAddress, Refused>>,
+    ) {
+        // The request does not name its caller, which may be an actor that the shard waits for.
+        match self.held.data().gate.admit(&id, Caller::Actor) {
+            Ok(()) => self.answer(Arc::clone(&self.held).start_child(id, arguments), reply),
+            Err(refused) => reply.send(Err(refused)),
+        }
+    }
+
+    /// See [`HeldShard::stop_child`]. Kept for nodes that lack `stop_child_with_shape`.
+    pub(crate) fn stop_child(&mut self, id: String, reply: ReplyPort<Result<(), Refused>>) {
+        self.answer(Arc::clone(&self.held).stop_child(id, None), reply);
+    }
+
+    /// See [`HeldShard::list`].
+    pub(crate) fn list(&mut self, reply: ReplyPort<Result<Vec<ChildEntry>, Refused>>) {
+        self.answer(Arc::clone(&self.held).list(), reply);
+    }
+
+    /// See [`HeldShard::stop_child`].
+    pub(crate) fn stop_child_with_shape(
+        &mut self,
+        id: String,
+        arguments: u64,
+        reply: ReplyPort<Result<(), Refused>>,
+    ) {
+        self.answer(
+            Arc::clone(&self.held).stop_child(id, Some(arguments)),
+            reply,
+        );
+    }
+
+    /// See [`HeldShard::forget`].
+    pub(crate) fn forget(&mut self, key: String, reply: ReplyPort<Result<(), Refused>>) {
+        self.answer(Arc::clone(&self.held).forget(key), reply);
+    }
+
+    /// See [`HeldShard::act`].
+    pub(crate) fn act(
+        &mut self,
+        key: String,
+        action: KeyAction,
+        reply: ReplyPort<Result<(), Refused>>,
+    ) {
+        self.answer(Arc::clone(&self.held).act(key, action), reply);
+    }
+
+    /// Returns the record of a key, if it has one.
+    pub(crate) fn record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            Ok(records.load(&key).await?.record)
+        });
+    }
+
+    /// See [`ShardRecords::viewed`].
+    pub(crate) fn viewed_record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move { records.viewed(&key).await });
+    }
+
+    /// Returns a page of keys, and the first key of the next page.
+    pub(crate) fn keys(&mut self, from: String, limit: u16, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            let page = records.keys(&from, limit).await?;
+            Ok((page.keys, page.next))
+        });
+    }
+
+    /// See [`ShardRecords::storage`].
+    pub(crate) fn storage(&mut self, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move { records.storage().await });
+    }
+
+    /// See [`ShardRecords::move_to`].
+    pub(crate) fn move_records(&mut self, to: String, reply: ReplyPort<EncodedAnswer>) {
+        self.answer_encoded(reply, |records| async move {
+            let unknown = |_| SaveError::Failed(format!("the holder knows no store {to:?}"));
+            records.move_to(to.parse().map_err(unknown)?).await
+        });
+    }
+}
+
+impl Shard {
+    /// Answers a node whose calls have followed its request for a key.
+    pub(super) fn open_ahead(shard: ActorRef<Self>, key: String) -> Task<KeyAnswer> {
+        Box::pin(async move {
+            match shard.open(key).timeout(OPEN_TIMEOUT).await {
+                Ok(Opened::Running(KeyAddress { actor, epoch })) => {
+                    KeyAnswer::Running(actor, epoch)
+                }
+                Ok(Opened::Failed(why)) => KeyAnswer::Failed(why),
+                Err(CallError::Gone) => KeyAnswer::Ended,
+                Ok(Opened::Moving) | Err(_) => KeyAnswer::Later,
+            }
+        })
+    }
+
+    fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
+        if let Err(refused) = self.held.data().gate.admit(&key, caller) {
+            return reply.send(refused.into());
+        }
+        let held = Arc::clone(&self.held);
+        let opened = async move {
+            if let Err(refused) = held.data().check_store().await {
+                return refused.into();
+            }
+            let opened = Arc::clone(&held).open(key.clone()).await;
+            let has_failed = matches!(opened, Opened::Failed(_));
+            if has_failed && held.data().move_if_unreadable(&key, None).await {
+                return Opened::Moving;
+            }
+            opened
+        };
+        self.spawn(async move { reply.send(opened.await) });
+    }
+
+    fn answer_encoded<T: Serialize, F>(
+        &mut self,
+        reply: ReplyPort<EncodedAnswer>,
+        work: impl FnOnce(Arc<ShardRecords>) -> F,
+    ) where
+        F: Future<Output = Result<T, SaveError>> + Send + 'static,
+    {
+        let work = work(Arc::clone(&self.held.data().records));
+        let encoded = async move {
+            let encoded = format::encode(FormatVersion::RECORDS, &work.await?);
+            encoded.map_err(|error| SaveError::Failed(error.to_string()).into())
+        };
+        self.answer(Box::pin(encoded), reply);
+    }
+
+    /// Answers when the work is done, unless this node may not run the shard.
+    fn answer<T: Send + 'static>(
+        &mut self,
+        work: Task<Result<T, Refused>>,
+        reply: ReplyPort<Result<T, Refused>>,
+    ) {
+        let held = Arc::clone(&self.held);
+        self.spawn(async move {
+            reply.send(match held.data().check_store().await {
+                Ok(()) => work.await,
+                Err(refused) => Err(refused),
+            });
+        });
+    }
+
+    fn spawn(&mut self, request: impl Future<Output = ()> + Send + 'static) {
+        while self.requests.try_join_next().is_some() {}
+        self.requests.spawn(request);
+    }
+}
