@@ -89,8 +89,8 @@
 //! certificates this node's certificates, and the check of the others' names
 //! report       status, problems, history, and what a loss would stop                  pure
 //! cluster_time the time of day that a majority of the regions has passed
-//! storage      the stores of records, in the regions or in PostgreSQL; the time
 //! hosting      runs one actor under one lease
+//! persistence  the records of shards, in the regions or in PostgreSQL
 //! sharding     keyed actors and supervised children, and the refs to them
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
@@ -144,6 +144,7 @@ pub mod id;
 pub mod lease;
 mod node;
 mod os;
+mod persistence;
 #[doc(hidden)]
 pub mod placement;
 pub mod prelude;
@@ -164,7 +165,6 @@ mod singleton;
 #[cfg(feature = "mutations")]
 #[doc(hidden)]
 pub mod singleton;
-mod storage;
 #[doc(hidden)]
 pub mod store;
 #[cfg(feature = "test-util")]

@@ -47,7 +47,7 @@ const PURE: [&str; 29] = [
     "regions/src/formation",
     "regions/src/groups/table",
     "regions/src/sharding/keyed/schedule",
-    "regions/src/hosting/saved/marker",
+    "regions/src/persistence/migration/marker",
     "regions/src/lease",
     "regions/src/placement",
     "regions/src/records",

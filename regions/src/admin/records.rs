@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::hosting::stored;
 use crate::id::name_of;
+use crate::persistence::stored;
 use crate::records::WallTime;
 use crate::replica::DiskRoom;
 use crate::report::printable;

@@ -7,17 +7,12 @@
 
 mod host;
 mod problems;
-mod saved;
 mod shapes;
 mod start_notes;
 mod store;
 
 pub(crate) use host::{HostedSingleton, Obstacle, START_MAX, SingletonHost};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
-pub(crate) use saved::{
-    KeyLocks, Marker, MoveStage, RunningKey, ShapedBytes, ShardBackend, ShardRecords, ShardStorage,
-    ViewedRecord, first_end, record_of, stored,
-};
 pub use shapes::Shapes;
 pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StoreRequest, Task};

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::id::ConfigVersion;
 use crate::lease::{Introductions, RegionSet};
+use crate::persistence::QuorumStore;
 use crate::replica::Replica;
 use crate::rpc::{OwnReplica, RegionBook};
-use crate::storage::RegionsStore;
 
 /// The shortest time between two looks at the replica, which applies thousands of entries a second.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
@@ -15,7 +15,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 pub(super) async fn follow_regions(
     mut book: RegionBook,
     mut replica: OwnReplica,
-    store: RegionsStore,
+    store: QuorumStore,
 ) {
     loop {
         let current = replica.borrow_and_update().clone();
@@ -35,7 +35,7 @@ pub(super) async fn follow_regions(
     }
 }
 
-async fn follow_replica(book: &mut RegionBook, replica: &Replica, store: &RegionsStore) {
+async fn follow_replica(book: &mut RegionBook, replica: &Replica, store: &QuorumStore) {
     let mut applied = replica.watch_applied();
     let mut known: (Option<RegionSet>, Introductions) = Default::default();
     loop {

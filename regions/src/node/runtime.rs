@@ -18,6 +18,7 @@ use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, S
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
+use crate::persistence::{QuorumStore, Stores};
 use crate::replica::{Freed, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
@@ -30,7 +31,6 @@ use crate::singleton::{
     ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
     RegisteredResource, SingletonManager,
 };
-use crate::storage::{RegionsStore, Stores};
 
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::data_dir;
@@ -202,7 +202,7 @@ impl NodeRuntime {
             sender: events_sender.clone(),
         });
         // Records have sessions of their own, so that they do not delay the messages of Raft.
-        let records = RegionsStore::new(
+        let records = QuorumStore::new(
             config.node.region.clone(),
             timing(config),
             HostClock::start(ClockRole::Holder, drift),

@@ -6,7 +6,7 @@
 use quorate::StoredState;
 use quorate::prelude::*;
 
-use crate::hosting::{record_of, stored};
+use crate::persistence::{record_of, stored};
 use crate::records::Record;
 
 use super::key_store::DueTimes;

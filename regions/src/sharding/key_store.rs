@@ -7,8 +7,8 @@ use std::time::Duration;
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
-use crate::hosting::{RunningKey, ShardRecords, record_of, stored};
 use crate::lease::{STATE_BYTES_MAX, State};
+use crate::persistence::{RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;
 

@@ -10,15 +10,14 @@ use tokio::sync::Semaphore;
 
 use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
-use crate::hosting::{
-    LeaseProblems, LeaseStore, Marker, MoveStage, Shapes, ShardBackend, ShardRecords, Task,
-    first_end,
-};
+use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::lease::Mutations;
+use crate::persistence::{
+    Marker, MoveStage, ShardBackend, ShardRecords, ShardStore, StoreIdentity, Stores, first_end,
+};
 use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
-use crate::storage::{ShardStore, StoreIdentity, Stores};
 
 use super::lease::ShardLease;
 use super::limits::BackgroundLimits;

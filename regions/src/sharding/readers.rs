@@ -19,7 +19,8 @@ use quorate::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::hosting::{LeaseStore, Shapes, ShardRecords};
+use crate::hosting::{LeaseStore, Shapes};
+use crate::persistence::ShardRecords;
 use crate::report::ActorProblem;
 
 use super::gate::Gate;

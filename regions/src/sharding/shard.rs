@@ -17,7 +17,8 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::format::{self, FormatVersion};
-use crate::hosting::{Obstacle, ShapedBytes, Shapes, ShardRecords, Task};
+use crate::hosting::{Obstacle, Shapes, Task};
+use crate::persistence::{ShapedBytes, ShardRecords};
 use crate::records::Record;
 
 use super::children::ChildEntry;

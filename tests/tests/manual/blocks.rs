@@ -148,7 +148,7 @@ fn check_sql(text: &str) -> Result<(), String> {
                 .is_some_and(|(start, _)| text.starts_with(start))
         })
     };
-    let is_run = text == read("regions/src/storage/postgres/schema.sql")
+    let is_run = text == read("regions/src/persistence/postgres/schema.sql")
         || text.lines().all(|line| example.contains(line))
         || files("tests/tests/regions/postgres", "rs")
             .iter()

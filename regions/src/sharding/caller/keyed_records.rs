@@ -4,7 +4,7 @@ use std::time::SystemTime;
 
 use quorate::{Actor, Message, Stateful};
 
-use crate::hosting::stored;
+use crate::persistence::stored;
 use crate::records::Record;
 use crate::sharding::caller::cursor::KeyCursor;
 use crate::sharding::caller::error::{ForgetError, ReadError};

@@ -9,14 +9,13 @@ use serde::de::DeserializeOwned;
 
 use crate::config::StoreKind;
 use crate::format;
-use crate::hosting::{ShardStorage, ViewedRecord};
 use crate::id::{ResourceId, shard_of};
+use crate::persistence::{KeyPage, ShardStorage, ViewedRecord};
 use crate::records::Record;
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
 use crate::sharding::name::HostedName;
 use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
-use crate::storage::KeyPage;
 
 use super::error::{ForgetError, ReadError};
 use super::retry::ask;

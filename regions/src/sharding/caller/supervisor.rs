@@ -6,7 +6,7 @@ use std::marker::PhantomData;
 use futures_util::future::join_all;
 use quorate::{Actor, ActorRef, CallError, ExitReason, Message, SaveError, StoredState};
 
-use crate::hosting::ShapedBytes;
+use crate::persistence::ShapedBytes;
 use crate::sharding::caller::retry::ask;
 use crate::sharding::children::ChildEntry;
 use crate::sharding::shard::{Refused, Shard};

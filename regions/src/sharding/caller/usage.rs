@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
-use crate::hosting::ShardStorage;
+use crate::persistence::ShardStorage;
 use crate::records::ShardUsage;
 use crate::report::LATE_AFTER;
 

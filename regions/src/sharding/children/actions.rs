@@ -2,7 +2,7 @@
 
 use quorate::prelude::*;
 
-use crate::hosting::stored;
+use crate::persistence::stored;
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::shard::{HeldShard as _, Refused};
 

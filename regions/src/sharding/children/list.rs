@@ -7,10 +7,9 @@ use futures_util::future::try_join_all;
 use quorate::{Actor, SaveError};
 use tokio::sync::watch;
 
-use crate::hosting::{ShapedBytes, record_of, stored};
+use crate::persistence::{LoadedRecord, ShapedBytes, record_of, stored};
 use crate::records::{Agenda, Record};
 use crate::sharding::shard::{HeldShard as _, RELIST_INTERVAL, Refused};
-use crate::storage::LoadedRecord;
 
 use super::{Origin, ShardChildren};
 

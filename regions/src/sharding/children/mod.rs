@@ -34,7 +34,8 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use crate::hosting::{KeyLocks, Obstacle, ShapedBytes, Shapes, Task, stored};
+use crate::hosting::{Obstacle, Shapes, Task};
+use crate::persistence::{KeyLocks, ShapedBytes, stored};
 use crate::records::Record;
 
 use self::list::{ListResult, Removal};

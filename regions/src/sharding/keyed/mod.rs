@@ -14,7 +14,8 @@ use quorate::__private::SharedLog;
 use quorate::prelude::*;
 use quorate::{ActorId, StartError, System};
 
-use crate::hosting::{KeyLocks, Obstacle, Shapes, Task, stored};
+use crate::hosting::{Obstacle, Shapes, Task};
+use crate::persistence::{KeyLocks, stored};
 use crate::records::{Agenda, Record, WallTime};
 use crate::report::ActorProblem;
 

@@ -1,7 +1,7 @@
 //! Schedules that break simpler protocols. Each runs with the real rules, and then with a fault.
 //!
 //! The numbers in the names count the 22 schedules. The 17th is about the map of format 1, and so
-//! stands in `regions/src/hosting/saved/tests.rs`. `K` is the key, and 10 its first state. The
+//! stands in `regions/src/persistence/migration/tests.rs`. `K` is the key, and 10 its first state. The
 //! states 11 and 20 both come of 10, but not of each other.
 
 use quorate_regions::lease::Mutation;

@@ -13,15 +13,17 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
 use crate::config::StoreKind::{Postgres, Regions};
-use crate::hosting::LeaseProblems;
-use crate::hosting::store::Task;
+use crate::hosting::{LeaseProblems, Task};
 use crate::lease::{Mutation, Mutations};
+use crate::persistence::backend::ShardBackend;
+use crate::persistence::convert::record_of;
+use crate::persistence::shard_records::{ShardRecords, ShardStorage};
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
 use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, SavedShapes, WallTime};
 use crate::report::Subject;
-use crate::storage::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
 
-use super::map::SavedStates;
-use super::{Marker, MoveStage, ShardBackend, ShardRecords, ShardStorage, record_of};
+use super::format_1::SavedStates;
+use super::{Marker, MoveStage};
 
 const KEYS: [&str; 7] = ["", "a", "b", "c", "d", "e", "f"];
 /// A key of the old map that gets no request.

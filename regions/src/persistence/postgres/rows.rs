@@ -7,10 +7,10 @@ use tokio_postgres::Row;
 
 use crate::id::{ClusterName, Epoch, ResourceId, Scope, ShardName};
 use crate::lease::State;
+use crate::persistence::{KeyPage, StoreIdentity};
 use crate::records::{
     Agenda, DuePage, PAGE_KEYS_MAX, Record, SavedShapes, ShardTotals, ShardUsage, WallTime,
 };
-use crate::storage::{KeyPage, StoreIdentity};
 
 use super::connection::SqlValues;
 use super::error::DatabaseError;

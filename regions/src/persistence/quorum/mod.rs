@@ -8,4 +8,4 @@ mod link;
 mod shard;
 mod store;
 
-pub(crate) use store::RegionsStore;
+pub(crate) use store::QuorumStore;

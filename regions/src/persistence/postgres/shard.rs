@@ -10,9 +10,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 
 use crate::lease::STATE_BYTES_MAX;
+use crate::persistence::stores::View;
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
-use crate::storage::stores::View;
-use crate::storage::{KeyPage, LoadedRecord, ShardStore};
 
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;

@@ -9,12 +9,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate::SaveError;
 
+use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, WallTime};
-use crate::storage::{KeyPage, LoadedRecord};
 
-use super::layout::StoreLayout;
 use super::lifetime::{first_end, without_state};
-use super::records::ShardRecords;
+use super::migration::StoreLayout;
+use super::shard_records::ShardRecords;
 
 /// The most expired keys that a list asks for. If a shard has more, the list checks all its keys.
 const EXPIRED_KEYS_MAX: u16 = 64;

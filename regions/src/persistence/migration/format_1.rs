@@ -10,10 +10,9 @@ use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, message}
 use serde::{Deserialize, Serialize};
 
 use crate::lease::{STATE_BYTES_MAX, State};
+use crate::persistence::convert::{ShapedBytes, record_of, stored};
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, ShardTotals, WallTime};
-use crate::storage::{KeyPage, LoadedRecord, ShardStore};
-
-use super::convert::{ShapedBytes, record_of, stored};
 
 /// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
 const ENTRY_BYTES: usize = 96;
@@ -34,12 +33,16 @@ impl SavedStates {
         states.and_then(Result::ok).ok_or_else(damaged)
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(in crate::persistence) fn is_empty(&self) -> bool {
         self.states.is_empty() && self.children.is_empty()
     }
 
     /// Replaces the state and the arguments of a key. Nothing changes if there is no room.
-    pub(super) fn set(&mut self, key: &str, record: Record) -> Result<(), SaveError> {
+    pub(in crate::persistence) fn set(
+        &mut self,
+        key: &str,
+        record: Record,
+    ) -> Result<(), SaveError> {
         let parts = [record.state, record.arguments];
         let parts = parts.map(|part| part.map(|it| ShapedBytes::from(stored(it))));
         let own: usize = parts.iter().flatten().map(|it| entry_bytes(key, it)).sum();
@@ -108,7 +111,7 @@ fn entry_bytes(key: &str, entry: &ShapedBytes) -> usize {
 
 /// A map as a store of records. The caller lets the saves of one key take turns.
 #[derive(Clone)]
-pub(super) struct MapStore(Arc<SharedMap>);
+pub(in crate::persistence) struct MapStore(Arc<SharedMap>);
 
 impl MapStore {
     /// Goes on from the map that was loaded from `store`.
@@ -134,7 +137,7 @@ impl MapStore {
     }
 
     /// Counts the records, their bytes and their reminders, without waiting for saves.
-    pub(super) fn totals(&self) -> ShardTotals {
+    pub(in crate::persistence) fn totals(&self) -> ShardTotals {
         let mut totals = ShardTotals::default();
         for (key, record) in self.0.map().states.iter().flat_map(SavedStates::records) {
             totals.records += 1;
@@ -318,7 +321,7 @@ impl SharedMap {
 mod tests {
     use super::*;
     use crate::config::StoreKind;
-    use crate::hosting::saved::{Marker, MoveStage};
+    use crate::persistence::migration::{Marker, MoveStage};
 
     fn record(length: usize) -> Record {
         let (shape, bytes) = (u64::MAX, vec![255; length]);
@@ -329,7 +332,7 @@ mod tests {
     fn a_full_map_fits_into_one_state_also_when_it_is_frozen() {
         let marker = Marker {
             store: StoreKind::Postgres,
-            identity: crate::storage::StoreIdentity::default(),
+            identity: crate::persistence::StoreIdentity::default(),
             stage: MoveStage::Importing,
         };
         // The room that the longest identity needs beyond the default one.

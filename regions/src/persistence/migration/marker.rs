@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
 use crate::format::{self, FormatVersion};
+use crate::persistence::StoreIdentity;
 use crate::records::MARKER_SHAPE;
-use crate::storage::StoreIdentity;
 
-use super::map::SavedStates;
+use super::format_1::SavedStates;
 
 /// The place of a shard's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +43,7 @@ pub(crate) enum MoveStage {
 
 impl Marker {
     /// Returns the marker of a shard that has had none.
-    pub(super) fn first(store: StoreKind) -> Self {
+    pub(in crate::persistence) fn first(store: StoreKind) -> Self {
         Self {
             store,
             identity: StoreIdentity::default(),

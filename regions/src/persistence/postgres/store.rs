@@ -8,9 +8,9 @@ use tokio::runtime::Handle;
 use crate::config::PostgresConfig;
 use crate::id::{ClusterName, Epoch, ResourceId, mix};
 use crate::os::random;
+use crate::persistence::stores::{ExternalStore, View};
+use crate::persistence::{RecordStore, ShardStore, StoreIdentity};
 use crate::records::{Record, ShardUsage, WallTime};
-use crate::storage::stores::{ExternalStore, View};
-use crate::storage::{RecordStore, ShardStore, StoreIdentity};
 
 use super::endpoint::DatabaseEndpoint;
 use super::health::DatabaseHealth;

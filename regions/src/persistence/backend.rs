@@ -7,12 +7,11 @@ use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
 use crate::config::StoreKind;
-use crate::hosting::LeaseProblems;
-use crate::hosting::store::Task;
+use crate::hosting::{LeaseProblems, Task};
+use crate::persistence::{ShardStore, StoreIdentity};
 use crate::records::{Record, WallTime};
-use crate::storage::{ShardStore, StoreIdentity};
 
-use super::marker::Marker;
+use super::migration::Marker;
 
 /// The stores, the clock and the lease of one shard.
 pub(crate) trait ShardBackend: Send + Sync + 'static {

@@ -11,13 +11,13 @@ use quorate::{SaveError, StateStore};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::StoreKind;
+use crate::persistence::shard_records::{ShardRecords, StoreAccess};
+use crate::persistence::{ShardStore, StoreIdentity};
 use crate::records::Agenda;
-use crate::storage::{ShardStore, StoreIdentity};
 
+use super::format_1::{MapStore, SavedStates};
 use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
-use super::map::{MapStore, SavedStates};
 use super::marker::{Marker, MoveStage};
-use super::records::{ShardRecords, StoreAccess};
 
 /// The pause after a failed step. It doubles up to the maximum.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -28,10 +28,10 @@ const READY_WAIT: Duration = Duration::from_millis(500);
 const PAGE_KEYS: u16 = 128;
 
 /// The target of a move, and the sender that learns whether the move has begun.
-pub(super) type MoveRequest = (StoreKind, oneshot::Sender<Result<(), SaveError>>);
+pub(in crate::persistence) type MoveRequest = (StoreKind, oneshot::Sender<Result<(), SaveError>>);
 
 /// The only task that saves the marker of a shard. Dropping it closes the stores.
-pub(super) struct Mover {
+pub(in crate::persistence) struct Mover {
     records: Arc<ShardRecords>,
     /// The store of the shard's singleton.
     state: Arc<dyn StateStore>,
@@ -41,7 +41,7 @@ pub(super) struct Mover {
 }
 
 impl Mover {
-    pub(super) fn new(
+    pub(in crate::persistence) fn new(
         records: Arc<ShardRecords>,
         state: Arc<dyn StateStore>,
         requests: mpsc::Receiver<MoveRequest>,
@@ -54,7 +54,7 @@ impl Mover {
         }
     }
 
-    pub(super) async fn run(mut self) {
+    pub(in crate::persistence) async fn run(mut self) {
         let mut pause = PAUSE_MIN;
         loop {
             let result = match self.records.access() {

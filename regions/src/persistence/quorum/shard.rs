@@ -10,22 +10,22 @@ use quorate::{SaveError, Storing};
 use tokio::sync::{Notify, oneshot};
 
 use crate::lease::Time;
+use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{
     Agenda, DuePage, ListedKey, OpAnswer, OpTag, Record, RecordFailure, RecordOutcome,
     RecordTicket, SavedShapes, ShardCommand, ShardHolder, WallTime,
 };
-use crate::storage::{KeyPage, LoadedRecord, ShardStore};
 
-use super::store::RegionsStore;
+use super::store::QuorumStore;
 
 /// The result of a request, with the pin of a load.
 type Completed = Result<(RecordOutcome, Option<Pin>), RecordFailure>;
 
 /// The records of one shard in the regions, under one lease.
-pub(super) struct RegionsShard(Arc<Driver>);
+pub(super) struct QuorumShard(Arc<Driver>);
 
 struct Driver {
-    store: RegionsStore,
+    store: QuorumStore,
     /// `None` when the shard is closed.
     open: Mutex<Option<Open>>,
     /// Tells the task of an earlier deadline, or of the end.
@@ -42,8 +42,8 @@ struct Open {
 /// Keeps a loaded record in the holder.
 struct Pin(Weak<Driver>, String);
 
-impl RegionsShard {
-    pub(super) fn open(store: RegionsStore, holder: ShardHolder) -> Self {
+impl QuorumShard {
+    pub(super) fn open(store: QuorumStore, holder: ShardHolder) -> Self {
         let open = Open {
             holder,
             callers: HashMap::new(),
@@ -172,7 +172,7 @@ async fn outcome_of(
     })
 }
 
-impl ShardStore for RegionsShard {
+impl ShardStore for QuorumShard {
     fn load(&self, key: &str) -> Storing<LoadedRecord> {
         self.0.load(key)
     }
@@ -238,7 +238,7 @@ impl ShardStore for RegionsShard {
     }
 }
 
-impl Drop for RegionsShard {
+impl Drop for QuorumShard {
     fn drop(&mut self) {
         self.close();
     }

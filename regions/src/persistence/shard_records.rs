@@ -11,20 +11,17 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
 
 use crate::config::StoreKind;
-use crate::hosting::shapes::Shapes;
+use crate::hosting::Shapes;
 use crate::lease::{Mutation, Mutations, STATE_BYTES_MAX};
+use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
 use crate::report::{ActorProblem, ProblemTable};
-use crate::storage::{KeyPage, LoadedRecord};
 
 use super::backend::ShardBackend;
 use super::expiry::{RunningKey, RunningKeys};
 use super::key_locks::KeyLocks;
-use super::layout::{StoreLayout, blank, is_blank};
 use super::lifetime::stamped;
-use super::map::MapStore;
-use super::marker::Marker;
-use super::mover::{MoveRequest, Mover};
+use super::migration::{MapStore, Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
 
 /// A record is a problem in the status above this size.
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;

@@ -13,14 +13,14 @@ use tokio::sync::{OnceCell, oneshot, watch};
 use crate::id::{Epoch, RegionName, ResourceId, Scope};
 use crate::lease::{Binding, Mutations, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
+use crate::persistence::{RecordStore, ShardStore};
 use crate::records::{
     OpAnswer, Record, RecordOp, RecordReply, ShardHolder, ShardRead, ShardUsage, WallTime,
 };
 use crate::rpc::RemoteRegions;
-use crate::storage::{RecordStore, ShardStore};
 
 use super::link::{RegionLink, adopt};
-use super::shard::RegionsShard;
+use super::shard::QuorumShard;
 
 /// The pause between two questions to regions that do not write format 2 yet.
 const READY_PAUSE: Duration = Duration::from_millis(500);
@@ -30,7 +30,7 @@ const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// The records in the regions. Clones share their links.
 #[derive(Clone)]
-pub(crate) struct RegionsStore(Arc<Shared>);
+pub(crate) struct QuorumStore(Arc<Shared>);
 
 struct Shared {
     own: RegionName,
@@ -46,7 +46,7 @@ struct Shared {
     ready: [OnceCell<()>; 2],
 }
 
-impl RegionsStore {
+impl QuorumStore {
     /// Creates the store on the present runtime. Requests wait for [`adopt`](Self::adopt).
     pub(crate) fn new(
         own: RegionName,
@@ -110,7 +110,7 @@ impl RegionsStore {
     }
 
     /// Returns the figures of a shard in the nearest region.
-    pub(in crate::storage) async fn usage(
+    pub(in crate::persistence) async fn usage(
         &self,
         shard: &ResourceId,
         due_by: WallTime,
@@ -197,11 +197,11 @@ impl RegionsStore {
     }
 }
 
-impl RecordStore for RegionsStore {
+impl RecordStore for QuorumStore {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
         let holder = ShardHolder::new(shard.clone(), epoch, near, timing, Mutations::default());
-        Arc::new(RegionsShard::open(self.clone(), holder))
+        Arc::new(QuorumShard::open(self.clone(), holder))
     }
 
     fn load_nearby(&self, shard: &ResourceId, key: &str) -> Storing<Option<Record>> {

@@ -9,32 +9,35 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use quorate::SaveError;
 
+use crate::persistence::{KeyPage, ShardStore};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime, merge_agendas};
-use crate::storage::{KeyPage, ShardStore};
 
-use super::map::MapStore;
+use super::format_1::MapStore;
 use super::marker::{Marker, MoveStage};
 
 /// The time under which [`Agenda::Expiries`] lists blank records, so finding them needs no scan.
 pub(super) const BLANK_EXPIRY: WallTime = WallTime(0);
 
 /// The open stores of a shard.
-pub(super) struct StoreLayout {
+pub(in crate::persistence) struct StoreLayout {
     /// `None` while `store` is the map.
-    pub(super) marker: Option<Marker>,
-    pub(super) store: Arc<dyn ShardStore>,
-    pub(super) source: Option<Arc<dyn ShardStore>>,
+    pub(in crate::persistence) marker: Option<Marker>,
+    pub(in crate::persistence) store: Arc<dyn ShardStore>,
+    pub(in crate::persistence) source: Option<Arc<dyn ShardStore>>,
     /// The map, while it is the store or the source.
-    pub(super) map: Option<MapStore>,
+    pub(in crate::persistence) map: Option<MapStore>,
 }
 
 impl StoreLayout {
-    pub(super) fn is_moving(&self) -> bool {
+    pub(in crate::persistence) fn is_moving(&self) -> bool {
         self.marker.is_some_and(|it| it.stage != MoveStage::Settled)
     }
 
     /// Returns the record of a key, without copying it from the source.
-    pub(super) async fn peek(&self, key: &str) -> Result<Option<Record>, SaveError> {
+    pub(in crate::persistence) async fn peek(
+        &self,
+        key: &str,
+    ) -> Result<Option<Record>, SaveError> {
         let mut record = self.store.load(key).await?.record;
         if let (None, Some(source)) = (&record, &self.source) {
             record = source.load(key).await?.record;
@@ -43,7 +46,11 @@ impl StoreLayout {
     }
 
     /// Lists the keys of both stores, also those with a blank record.
-    pub(super) async fn keys(&self, from: &str, limit: u16) -> Result<KeyPage, SaveError> {
+    pub(in crate::persistence) async fn keys(
+        &self,
+        from: &str,
+        limit: u16,
+    ) -> Result<KeyPage, SaveError> {
         let own = self.store.keys(from, limit);
         let Some(source) = &self.source else {
             return own.await;
@@ -57,7 +64,7 @@ impl StoreLayout {
     }
 
     /// Lists an agenda of both stores. Expiries wait while blank records must stay.
-    pub(super) async fn due(
+    pub(in crate::persistence) async fn due(
         &self,
         agenda: Agenda,
         after: Option<(WallTime, String)>,
@@ -74,7 +81,7 @@ impl StoreLayout {
         Ok(merge_agendas(vec![own, other]))
     }
 
-    pub(super) fn shapes(&self) -> SavedShapes {
+    pub(in crate::persistence) fn shapes(&self) -> SavedShapes {
         let mut shapes = self.store.shapes();
         if let Some(more) = self.source.as_ref().map(|source| source.shapes()) {
             shapes.states.extend(more.states);
@@ -85,14 +92,14 @@ impl StoreLayout {
 }
 
 /// Returns the record of a key that is deleted during a move.
-pub(super) fn blank() -> Record {
+pub(in crate::persistence) fn blank() -> Record {
     Record {
         expires_at: Some(BLANK_EXPIRY),
         ..Record::default()
     }
 }
 
-pub(super) fn is_blank(record: &Record) -> bool {
+pub(in crate::persistence) fn is_blank(record: &Record) -> bool {
     record.state.is_none() && record.arguments.is_none()
 }
 

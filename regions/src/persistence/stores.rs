@@ -13,7 +13,7 @@ use crate::id::{Epoch, ResourceId, ResourceName};
 use crate::records::{Record, ShardUsage, WallTime};
 
 use super::interface::RecordStore;
-use super::regions::RegionsStore;
+use super::quorum::QuorumStore;
 
 /// Returns the JSON that shows the record of a key to SQL. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
@@ -26,7 +26,7 @@ pub(crate) struct StoreIdentity(pub(super) i64);
 /// The stores that this node can use.
 pub(crate) struct Stores {
     names: BTreeMap<ResourceName, StoreKind>,
-    pub(crate) regions: RegionsStore,
+    pub(crate) regions: QuorumStore,
     database: Option<Box<dyn ExternalStore>>,
 }
 
@@ -53,7 +53,7 @@ pub(super) trait ExternalStore: Send + Sync {
 impl Stores {
     /// Checks the files that `[postgres]` names. Connections are made on first use, so a node
     /// starts and votes while its database is down.
-    pub(crate) fn new(config: &Config, regions: RegionsStore) -> Result<Self, String> {
+    pub(crate) fn new(config: &Config, regions: QuorumStore) -> Result<Self, String> {
         let database: Option<Box<dyn ExternalStore>> = match &config.stores().postgres {
             None => None,
             #[cfg(feature = "postgres")]

@@ -1,0 +1,18 @@
+//! Takes the records of a shard from one store to another, while the shard runs (K14).
+//!
+//! - `marker`: the shard's own saved state, which names the store.
+//! - `format_1`: the form of that state in format 1, which has the data of all keys.
+//! - `layout`: finds a record while the shard has one store or two.
+//! - `mover`: opens the stores, and copies the records.
+
+mod format_1;
+mod layout;
+mod marker;
+mod mover;
+#[cfg(test)]
+mod tests;
+
+pub(super) use format_1::MapStore;
+pub(super) use layout::{StoreLayout, blank, is_blank};
+pub(crate) use marker::{Marker, MoveStage};
+pub(super) use mover::{MoveRequest, Mover};

@@ -1,0 +1,32 @@
+//! The saved data of shards: one record for each key, in whichever store.
+//!
+//! - `shard_records`: loads, saves and lists under one lease; `key_locks` orders the work on a key.
+//! - `lifetime`: the times at which a record ends; `expiry` deletes it then, before it is read.
+//! - `interface`: the promises of every store; `stores` and `backend` have the stores of a node.
+//! - `quorum`: records in a majority of the regions. `postgres`: records in a database of the user.
+//! - `migration`: takes the records of a shard from one store to another.
+//! - `convert`: the forms of a saved state.
+
+mod backend;
+mod convert;
+mod expiry;
+mod interface;
+mod key_locks;
+mod lifetime;
+mod migration;
+#[cfg(feature = "postgres")]
+mod postgres;
+mod quorum;
+mod shard_records;
+mod stores;
+
+pub(crate) use backend::ShardBackend;
+pub(crate) use convert::{ShapedBytes, record_of, stored};
+pub(crate) use expiry::RunningKey;
+pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
+pub(crate) use key_locks::KeyLocks;
+pub(crate) use lifetime::first_end;
+pub(crate) use migration::{Marker, MoveStage};
+pub(crate) use quorum::QuorumStore;
+pub(crate) use shard_records::{ShardRecords, ShardStorage, ViewedRecord};
+pub(crate) use stores::{StoreIdentity, Stores};
