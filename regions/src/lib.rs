@@ -87,6 +87,7 @@
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! certificates this node's certificates, and the check of the others' names
+//! controller   forms, recovers, settles and ends a region
 //! report       status, problems, history, and what a loss would stop                  pure
 //! cluster_time the time of day that a majority of the regions has passed
 //! hosting      runs one actor under one lease
@@ -128,6 +129,7 @@ mod certificates;
 pub mod cli;
 mod cluster_time;
 pub mod config;
+mod controller;
 #[doc(hidden)]
 pub mod discovery;
 pub mod docs;

@@ -1,12 +1,13 @@
 //! Opens the data directory of a node, without blocking the caller's runtime.
 
 use std::fs;
-use std::path::Path;
+
 use std::sync::Arc;
 
 use tokio::time::Instant;
 
 use crate::config::Config;
+use crate::controller::REMOVED_FILE;
 use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, ProcessId};
 use crate::replica::{DataDir, DataDirOwner, OpenError};
@@ -14,18 +15,7 @@ use crate::replica::{DataDir, DataDirOwner, OpenError};
 use super::error::JoinError;
 use super::options::JoinOptions;
 
-/// The file that has the version which removed the node's region. The other regions may refuse a
-/// removed node, so they cannot tell it again.
-const REMOVED_FILE: &str = "removed";
-
 const PANICKED: JoinError = JoinError::Config("opening the data directory panicked");
-
-/// Lets every later start in this directory fail with [`JoinError::Removed`].
-pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
-    if let Err(error) = fs::write(dir.join(REMOVED_FILE), version.0.to_string()) {
-        tracing::warn!(%error, "cannot note that this region was removed; do not start this node again");
-    }
-}
 
 pub(crate) async fn open(
     config: &Config,

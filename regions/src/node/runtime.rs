@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::cluster_time::ClusterTime;
 use crate::config::Config;
+use crate::controller::{GROUP_EVENTS_MAX, GroupChanges, GroupParts, RaftGroup, RaftGroupEvent};
 use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, MemberName, ProcessId, RaftGroupId, RegionName};
 use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
@@ -35,13 +36,11 @@ use crate::singleton::{
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::data_dir;
 use super::error::JoinError;
-use super::group::{self, GroupParts, RaftGroup, RaftGroupEvent};
 use super::guard::keep_will;
 use super::known_regions::follow_regions;
 use super::meaning::check_meaning;
 use super::options::JoinOptions;
 use super::settings::{group_settings, timing};
-use super::settling::GroupChanges;
 use super::warming::Warming;
 
 /// Time limit for a region to release what a dead process held. It exceeds every default lease.
@@ -64,13 +63,13 @@ pub(crate) struct NodeRuntime {
     pub(super) app_sessions: Arc<Sessions>,
     voter: ActorRef<Voter>,
     /// The handles of the group's task, and of operators.
-    pub(super) regions: Arc<RemoteRegions>,
+    pub(crate) regions: Arc<RemoteRegions>,
     /// The version that has removed this node's region, once the node should end.
     pub(super) removed: watch::Receiver<Option<ConfigVersion>>,
     pub(crate) stores: Arc<Stores>,
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
-    pub(super) replica: OwnReplica,
+    pub(crate) replica: OwnReplica,
     group: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) group_events: mpsc::Sender<RaftGroupEvent>,
     /// The reason why certificates keep this node from its cluster.
@@ -145,7 +144,7 @@ impl NodeRuntime {
         }
 
         let (replica_sender, replica) = watch::channel(None);
-        let (events_sender, events) = mpsc::channel(group::EVENTS_MAX);
+        let (events_sender, events) = mpsc::channel(GROUP_EVENTS_MAX);
         let (calls_sender, calls) = mpsc::channel(FORMATION_CALLS_MAX);
         let (progress_sender, progress) = watch::channel(None);
         let (removed_sender, removed) = watch::channel(None);

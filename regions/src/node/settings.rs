@@ -1,13 +1,13 @@
 //! The settings of a node's parts, as they follow from its configuration.
 
 use crate::config::{Config, DiscoveryConfig, RegionConfig};
+use crate::controller::GroupSettings;
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::id::{ProcessId, RaftNode};
 use crate::lease::{Drift, Timing};
 use crate::replica::RaftTiming;
 use crate::rpc::OwnNode;
 
-use super::group::GroupSettings;
 use super::options::JoinOptions;
 
 pub(super) fn timing(config: &Config) -> Timing {

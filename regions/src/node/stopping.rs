@@ -94,7 +94,7 @@ impl StopNotice {
         }
     }
 
-    pub(super) fn send(&self) {
+    pub(crate) fn send(&self) {
         self.has_begun.send_replace(true);
     }
 

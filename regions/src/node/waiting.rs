@@ -7,11 +7,9 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::config::Config;
+use crate::controller::RaftGroupEvent;
 use crate::id::ConfigVersion;
-use crate::lease::Time;
-use crate::replica::Role;
 
-use super::group::{RaftGroup, RaftGroupEvent};
 use super::runtime::NodeRuntime;
 
 /// Time before the first warning. It doubles with each further one.
@@ -52,72 +50,5 @@ pub(super) fn warn_of_other_regions(config: &Config, node: &NodeRuntime) {
     }
     for region in voting.keys().filter(|it| !filed.contains_key(*it)) {
         tracing::warn!(%region, "this node's file lacks a region of the cluster; add its section to the file");
-    }
-}
-
-impl RaftGroup {
-    /// Says what keeps this node from joining its cluster.
-    pub(super) fn missing(&self, now: Time) -> String {
-        let region = &self.settings.cluster.region;
-        let replica = self.replica.borrow().clone();
-        let Some(replica) = replica.filter(|_| self.formation.formed().is_some()) else {
-            let problem = self.contacts.borrow().last_error.clone();
-            let problem = problem.map_or(String::new(), |problem| format!("; {problem}"));
-            return format!(
-                "the region {region}: {}{problem}",
-                self.formation.missing(now)
-            );
-        };
-        if replica.read(|acceptor, _, _| acceptor.is_removed()) {
-            return format!(
-                "the region {region} was removed from the cluster; this node ends when it hears that the others have settled, and may be stopped when `quorate status` says so"
-            );
-        }
-        match replica.status().role {
-            // The names of the voters come with the end of the snapshot.
-            Role::Learner { leader: None } if replica.is_led() => format!(
-                "it receives a copy of the records of the region {region}; that takes longer with more records, and needs no action"
-            ),
-            Role::Follower { leader: None } | Role::Learner { leader: None } => format!(
-                "the region {region} has no leader, because fewer than half of its voters reach each other; start the others. {}",
-                self.formation.contact_states()
-            ),
-            Role::Follower {
-                leader: Some(leader),
-            }
-            | Role::Learner {
-                leader: Some(leader),
-            } => format!(
-                "the region {region} has formed and waits for other regions, or is about to admit this node; the log of its leader, {}, \
-                 says more",
-                leader.name
-            ),
-            Role::Leader if self.cluster.is_active() => {
-                format!("the region {region} is about to admit this node")
-            }
-            Role::Leader => {
-                if let Some(problem) = self.cluster.problem() {
-                    return problem.to_string();
-                }
-                let missing = self.cluster.missing().map(|region| {
-                    let reason = self
-                        .silent_regions
-                        .get(region)
-                        .map_or("it was not asked yet", String::as_str);
-                    format!("no node of the region {region} answers ({reason})")
-                });
-                let missing: Vec<_> = missing.collect();
-                if missing.is_empty() {
-                    return "all regions answer, and are about to form a cluster".to_owned();
-                }
-                format!(
-                    "all regions must answer once to form a cluster, and {}; start its nodes, and check its discovery. A running cluster takes a new region by `quorate add-region`",
-                    missing.join("; ")
-                )
-            }
-            Role::Stopped(cause) => {
-                format!("its replica of the region {region} has stopped: {cause}")
-            }
-        }
     }
 }

@@ -16,6 +16,7 @@ const REGION_LAYERS: &[&str] = &[
     "placement",
     "rpc",
     "certificates",
+    "controller",
     "report",
     "cluster_time",
     "hosting",

@@ -12,7 +12,7 @@ use crate::id::{RaftGroupId, RaftId, RaftNode, RegionName};
 use crate::replica::{Replica, Role};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 
-use super::group::{RaftGroup, RaftGroupEvent};
+use super::driver::{RaftGroup, RaftGroupEvent};
 
 /// Time limit for a formation request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
@@ -25,7 +25,7 @@ const JOIN_INTERVAL: Duration = Duration::from_secs(2);
 const ASKS_MAX: usize = 4;
 
 impl RaftGroup {
-    pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
+    pub(crate) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
         let (actors, sender) = (Arc::clone(&self.actors), self.sender.clone());
         let region = self.settings.cluster.region.clone();
         tokio::spawn(async move {

@@ -18,15 +18,15 @@ use crate::lease::{
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
 use crate::replica::Replica;
 
-use super::data_dir::note_removal;
-use super::group::{RaftGroup, RaftGroupEvent};
-use super::group_calls::REQUEST_TIMEOUT;
+use super::calls::REQUEST_TIMEOUT;
+use super::driver::{RaftGroup, RaftGroupEvent};
+use super::removal::note_removal;
 
 /// Time limit for reading a page, and for a log entry.
 const COPY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of a request that the group's task has made for a change.
-pub(super) enum ChangeEvent {
+pub(crate) enum ChangeEvent {
     /// The copy with this number has ended: with so many states and the next page, or not at all.
     Copied(u64, Option<(usize, Option<CopyCursor>)>),
     Imported(ImportTag, ImportAnswer),
@@ -35,7 +35,7 @@ pub(super) enum ChangeEvent {
 }
 
 /// The part of the group's task that changes of the set need.
-pub(super) struct GroupChanges {
+pub(crate) struct GroupChanges {
     settling: Settling,
     import: RecordImport,
     /// The time at which this leader has begun to settle.
@@ -52,7 +52,7 @@ pub(super) struct GroupChanges {
 }
 
 impl GroupChanges {
-    pub(super) fn new(
+    pub(crate) fn new(
         config: &Config,
         progress: watch::Sender<Option<SettleProgress>>,
         removed: watch::Sender<Option<ConfigVersion>>,

@@ -15,8 +15,8 @@ use crate::records::{ImportAnswer, ImportRequest, ImportTag};
 use crate::replica::{OpenError, ProposeError, Replica, StartError, StopCause};
 use crate::rpc::RegionError;
 
-use super::group::{RaftGroup, RaftGroupEvent, formation};
-use super::group_calls::{REQUEST_TIMEOUT, new_id};
+use super::calls::{REQUEST_TIMEOUT, new_id};
+use super::driver::{RaftGroup, RaftGroupEvent, formation};
 
 /// Time between two requests for a proof, while no leader answers.
 const ASK_INTERVAL: Duration = Duration::from_millis(100);

@@ -30,15 +30,15 @@ use crate::replica::{
 };
 use crate::rpc::{FormationCall, RemoteActors, RemoteRegions, Voter, VoterTransport};
 
-use super::group_leader::may_speak_for_region;
+use super::leader::may_speak_for_region;
 use super::recovery::is_recovering;
 use super::settling::{ChangeEvent, GroupChanges};
 
 /// The most events that wait for this task.
-pub(super) const EVENTS_MAX: usize = 256;
+pub(crate) const GROUP_EVENTS_MAX: usize = 256;
 
 /// An input of the group's task.
-pub(super) enum RaftGroupEvent {
+pub(crate) enum RaftGroupEvent {
     /// A formation request from another node.
     Call(FormationCall),
     /// The answer of a contact to a formation request.
@@ -76,33 +76,33 @@ pub(super) enum RaftGroupEvent {
 }
 
 /// The settings of the group's task.
-pub(super) struct GroupSettings {
-    pub(super) node: RaftNode,
-    pub(super) process: ProcessId,
-    pub(super) formation: FormationSettings,
+pub(crate) struct GroupSettings {
+    pub(crate) node: RaftNode,
+    pub(crate) process: ProcessId,
+    pub(crate) formation: FormationSettings,
     /// See [`Formation::set_dual_stack`].
-    pub(super) is_dual_stack: bool,
-    pub(super) cluster: ClusterSettings,
-    pub(super) raft: RaftTiming,
+    pub(crate) is_dual_stack: bool,
+    pub(crate) cluster: ClusterSettings,
+    pub(crate) raft: RaftTiming,
     /// The time that a test has skipped.
-    pub(super) skipped: watch::Receiver<Duration>,
+    pub(crate) skipped: watch::Receiver<Duration>,
 }
 
 /// The state of the group's task.
-pub(super) struct RaftGroup {
-    pub(super) settings: GroupSettings,
-    pub(super) clock: HostClock,
-    pub(super) formation: Formation,
-    pub(super) cluster: ClusterFormation,
-    pub(super) dir: Option<DataDir>,
-    pub(super) replica: watch::Sender<Option<Replica>>,
-    pub(super) contacts: watch::Receiver<Contacts>,
-    pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: Arc<RemoteRegions>,
-    pub(super) changes: GroupChanges,
+pub(crate) struct RaftGroup {
+    pub(crate) settings: GroupSettings,
+    pub(crate) clock: HostClock,
+    pub(crate) formation: Formation,
+    pub(crate) cluster: ClusterFormation,
+    pub(crate) dir: Option<DataDir>,
+    pub(crate) replica: watch::Sender<Option<Replica>>,
+    pub(crate) contacts: watch::Receiver<Contacts>,
+    pub(crate) actors: Arc<RemoteActors<Voter>>,
+    pub(crate) regions: Arc<RemoteRegions>,
+    pub(crate) changes: GroupChanges,
     calls: mpsc::Receiver<FormationCall>,
     events: mpsc::Receiver<RaftGroupEvent>,
-    pub(super) sender: mpsc::Sender<RaftGroupEvent>,
+    pub(crate) sender: mpsc::Sender<RaftGroupEvent>,
     /// The reason why each region that was asked last has not answered.
     pub(super) silent_regions: BTreeMap<RegionName, String>,
     waiting: BTreeMap<ReplyTo, ReplyPort<Vec<u8>>>,
@@ -128,23 +128,23 @@ pub(super) struct ReplicaWatch {
 }
 
 /// The parts that the group's task is built from.
-pub(super) struct GroupParts {
-    pub(super) settings: GroupSettings,
-    pub(super) clock: HostClock,
-    pub(super) dir: DataDir,
-    pub(super) replica: watch::Sender<Option<Replica>>,
-    pub(super) contacts: watch::Receiver<Contacts>,
-    pub(super) actors: Arc<RemoteActors<Voter>>,
-    pub(super) regions: Arc<RemoteRegions>,
-    pub(super) changes: GroupChanges,
+pub(crate) struct GroupParts {
+    pub(crate) settings: GroupSettings,
+    pub(crate) clock: HostClock,
+    pub(crate) dir: DataDir,
+    pub(crate) replica: watch::Sender<Option<Replica>>,
+    pub(crate) contacts: watch::Receiver<Contacts>,
+    pub(crate) actors: Arc<RemoteActors<Voter>>,
+    pub(crate) regions: Arc<RemoteRegions>,
+    pub(crate) changes: GroupChanges,
     /// Formation requests from other nodes.
-    pub(super) calls: mpsc::Receiver<FormationCall>,
-    pub(super) events: mpsc::Receiver<RaftGroupEvent>,
-    pub(super) sender: mpsc::Sender<RaftGroupEvent>,
+    pub(crate) calls: mpsc::Receiver<FormationCall>,
+    pub(crate) events: mpsc::Receiver<RaftGroupEvent>,
+    pub(crate) sender: mpsc::Sender<RaftGroupEvent>,
 }
 
 impl RaftGroup {
-    pub(super) fn new(parts: GroupParts) -> Self {
+    pub(crate) fn new(parts: GroupParts) -> Self {
         let GroupParts {
             settings,
             clock,
@@ -195,7 +195,7 @@ impl RaftGroup {
     /// # Errors
     ///
     /// The replica could not be started, or the disk failed while the group formed.
-    pub(super) async fn run(mut self) -> Result<(), StartError> {
+    pub(crate) async fn run(mut self) -> Result<(), StartError> {
         let mut contacts = self.contacts.clone();
         contacts.mark_changed();
         let mut known = self.regions.regions().clone();
@@ -381,7 +381,7 @@ impl RaftGroup {
 }
 
 /// Returns the formation of a region as this node begins it.
-pub(super) fn formation(settings: &GroupSettings, dir: &DataDir, now: Time) -> Formation {
+pub(crate) fn formation(settings: &GroupSettings, dir: &DataDir, now: Time) -> Formation {
     let identity = Identity {
         name: settings.node.name.clone(),
         disk: dir.disk(),

@@ -9,7 +9,7 @@ use crate::lease::{Binding, Op, OpKind, RegionSet, Time};
 use crate::os::random;
 use crate::replica::Replica;
 
-use super::group::RaftGroup;
+use super::driver::RaftGroup;
 
 /// Time limit for the proposal of a configuration.
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(2);
