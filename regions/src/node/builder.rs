@@ -17,17 +17,12 @@ use crate::sharding::{
 };
 use crate::singleton::Event;
 
-use super::admin::Admin;
-use super::cluster::{Cluster, ExpireOnDrop};
+use super::cluster::{Cluster, ExpireOnDrop, StopNotice, join_until_signal};
 use super::error::JoinError;
 use super::in_cluster::NodeNames;
 use super::lookup::finder;
-use super::options::JoinOptions;
 use super::registrar::Registrar;
-use super::run::join_until_signal;
-use super::runtime::NodeRuntime;
-use super::stopping::StopNotice;
-use super::waiting::{warn_of_other_regions, with_warnings};
+use super::runtime::{Admin, JoinOptions, NodeRuntime, warn_of_other_regions, with_warnings};
 
 type Registration = (
     &'static str,

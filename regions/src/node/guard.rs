@@ -28,12 +28,10 @@ use crate::os::{child, platform, random};
 use crate::replica::private_file;
 use crate::rpc::{
     AddressBook, KnownRegions, OwnNode, RegionBook, RegionList, RemoteActors, RemoteRegions, STORE,
-    Sessions, VOTER, Voter, VoterConfig,
+    Sessions, VOTER, Voter, VoterConfig, find_leaders, release_dead,
 };
 
 use super::connections::IDLE_PAUSE;
-use super::runtime::release_dead;
-use super::warming::find_leaders;
 
 /// Tells a child its parent and the file of its will. It does not begin with `QUORATE_`, because
 /// such variables are keys of the configuration.

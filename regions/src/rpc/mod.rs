@@ -2,12 +2,14 @@
 //!
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
+//! - `all_regions`: requests that go to all regions at once.
 //! - `region_book`: the regions that this node knows, with their discoveries and handles.
 //! - `transport`: carries the Raft messages of a region's replicas.
 //! - `remote_actors`: refs to the actor that has the same name on each node, looked up on first
 //!   use.
 //! - `sessions`: sessions to other nodes, opened on first use and shared.
 
+mod all_regions;
 mod exchange;
 mod region_book;
 mod remote_actors;
@@ -18,6 +20,7 @@ mod voter;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+pub(crate) use all_regions::{find_leaders, release_dead};
 pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use remote_region::RegionError;

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -14,31 +13,31 @@ use tokio::task::JoinSet;
 use crate::cluster_time::ClusterTime;
 use crate::config::HostPort;
 use crate::report::{ClusterView, MemberStatus};
-use crate::rpc::{RemoteActors, RemoteRegions, Sessions};
+use crate::rpc::{RemoteActors, RemoteRegions, Sessions, find_leaders};
 use crate::singleton::{Event, ManagerEndpoint};
 
 /// In a cluster with more members, most pairs of nodes may never need a session.
 const MEMBERS_MAX: usize = 64;
-/// Time limit for one session, or for the answer of a region.
+/// Time limit for one session.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The shortest time between two passes.
 const PAUSE: Duration = Duration::from_millis(250);
 
 /// The sessions of one node that moves use.
-pub(super) struct Warming {
-    pub(super) own: HostPort,
+pub(in crate::node) struct Warming {
+    pub(in crate::node) own: HostPort,
     /// The runtime of the user's actors, on which the sessions for actors and records are opened.
-    pub(super) user: Handle,
-    pub(super) actors: Arc<Sessions>,
-    pub(super) managers: Arc<RemoteActors<ManagerEndpoint>>,
-    pub(super) states: Arc<RemoteRegions>,
+    pub(in crate::node) user: Handle,
+    pub(in crate::node) actors: Arc<Sessions>,
+    pub(in crate::node) managers: Arc<RemoteActors<ManagerEndpoint>>,
+    pub(in crate::node) states: Arc<RemoteRegions>,
     /// The parts that the save of a key needs; `None` for a node without shards.
-    pub(super) records: Option<(Arc<RemoteRegions>, ClusterTime)>,
+    pub(in crate::node) records: Option<(Arc<RemoteRegions>, ClusterTime)>,
 }
 
 impl Warming {
     /// Runs until the manager has ended.
-    pub(super) async fn run(
+    pub(in crate::node) async fn run(
         self,
         manager: mpsc::Sender<Event>,
         mut view: watch::Receiver<ClusterView>,
@@ -92,14 +91,4 @@ impl Warming {
             tasks.spawn(async move { drop(managers.get(&same, TIMEOUT).await) });
         }
     }
-}
-
-/// Asks each region a question that only its leader answers.
-pub(super) async fn find_leaders(remotes: Arc<RemoteRegions>) {
-    let regions = remotes.regions().borrow().clone();
-    let remotes: Vec<_> = regions
-        .voting()
-        .filter_map(|(region, _)| remotes.get(region))
-        .collect();
-    join_all(remotes.iter().map(|remote| remote.report(TIMEOUT))).await;
 }

@@ -1,9 +1,9 @@
 //! Starts the answers over HTTP, if the program has the feature `admin`.
 
 use crate::config::Config;
+use crate::node::error::JoinError;
 
-use super::error::JoinError;
-use super::runtime::{Joined, NodeRuntime};
+use super::{Joined, NodeRuntime};
 #[cfg(feature = "admin")]
 use {
     crate::admin::{AdminNode, NodeParts},
@@ -11,20 +11,20 @@ use {
 };
 
 #[derive(Default)]
-pub(super) struct Admin {
+pub(in crate::node) struct Admin {
     #[cfg(feature = "admin")]
     node: AdminNode,
     #[cfg(feature = "admin")]
     replica: Option<Arc<crate::rpc::OwnReplica>>,
-    pub(super) address: Option<std::net::SocketAddr>,
+    pub(in crate::node) address: Option<std::net::SocketAddr>,
     /// Aborted when this is dropped.
-    pub(super) tasks: tokio::task::JoinSet<()>,
+    pub(in crate::node) tasks: tokio::task::JoinSet<()>,
 }
 
 #[cfg(feature = "admin")]
 impl Admin {
     /// Starts to record metrics, and to answer if the configuration has an address.
-    pub(super) async fn start(config: &Config) -> Result<Self, JoinError> {
+    pub(in crate::node) async fn start(config: &Config) -> Result<Self, JoinError> {
         crate::admin::record_metrics();
         let Some(config) = &config.admin else {
             return Ok(Self::default());
@@ -41,7 +41,12 @@ impl Admin {
     }
 
     /// Tells which node the answers are about, when it has found its cluster.
-    pub(super) async fn set(&mut self, config: &Config, node: &NodeRuntime, joined: &Joined) {
+    pub(in crate::node) async fn set(
+        &mut self,
+        config: &Config,
+        node: &NodeRuntime,
+        joined: &Joined,
+    ) {
         let parts = NodeParts {
             name: node.own_node.name.clone(),
             manager: joined.manager.clone(),
@@ -64,7 +69,7 @@ impl Admin {
 #[cfg(not(feature = "admin"))]
 impl Admin {
     #[expect(clippy::unused_async, reason = "it awaits with the feature")]
-    pub(super) async fn start(config: &Config) -> Result<Self, JoinError> {
+    pub(in crate::node) async fn start(config: &Config) -> Result<Self, JoinError> {
         if config.admin.is_some() {
             let why = "[admin] needs the feature `admin` of quorate-regions; add it to the program, or remove the section";
             return Err(JoinError::Config(why));
@@ -73,5 +78,5 @@ impl Admin {
     }
 
     #[expect(clippy::unused_async, reason = "it is used with the feature")]
-    pub(super) async fn set(&mut self, _: &Config, _: &NodeRuntime, _: &Joined) {}
+    pub(in crate::node) async fn set(&mut self, _: &Config, _: &NodeRuntime, _: &Joined) {}
 }

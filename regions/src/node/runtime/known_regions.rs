@@ -12,7 +12,7 @@ use crate::rpc::{OwnReplica, RegionBook};
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// Follows each replica that this node starts, until the node stops.
-pub(super) async fn follow_regions(
+pub(in crate::node) async fn follow_regions(
     mut book: RegionBook,
     mut replica: OwnReplica,
     store: QuorumStore,

@@ -10,14 +10,14 @@ use crate::rpc::OwnNode;
 
 use super::options::JoinOptions;
 
-pub(super) fn timing(config: &Config) -> Timing {
+pub(in crate::node) fn timing(config: &Config) -> Timing {
     Timing {
         term: config.timings.lease,
         stop_budget: config.timings.stop_budget,
     }
 }
 
-pub(super) fn group_settings(
+pub(in crate::node) fn group_settings(
     config: &Config,
     own: &RegionConfig,
     node: &OwnNode,

@@ -3,12 +3,11 @@
 use crate::config::{Config, SingletonScope};
 use crate::id::{PlaceName, ResourceName, ShardName};
 use crate::lease::Acceptor;
-
-use super::error::JoinError;
+use crate::node::error::JoinError;
 
 /// Refuses a name for which `at` with the name of a region has led to other shards before. Nodes
 /// with the old and the new file would run two actors for one address.
-pub(super) fn check_meaning(
+pub(in crate::node) fn check_meaning(
     config: &Config,
     name: &'static str,
     regions: &Acceptor,

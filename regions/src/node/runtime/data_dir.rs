@@ -10,9 +10,9 @@ use crate::config::Config;
 use crate::controller::REMOVED_FILE;
 use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, ProcessId};
+use crate::node::error::JoinError;
 use crate::replica::{DataDir, DataDirOwner, OpenError};
 
-use super::error::JoinError;
 use super::options::JoinOptions;
 
 const PANICKED: JoinError = JoinError::Config("opening the data directory panicked");
@@ -47,7 +47,7 @@ pub(crate) async fn open(
 }
 
 /// Reads the notes that the last process has left in a directory which this process has opened.
-pub(super) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
+pub(in crate::node) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
     let path = config.node.data_dir.clone();
     let notes = tokio::task::spawn_blocking(move || StartNotes::open(&path)).await;
     notes.map(Arc::new).map_err(|_| PANICKED)

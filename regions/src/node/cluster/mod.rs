@@ -1,4 +1,19 @@
 //! The handle of a node that has joined its cluster.
+//!
+//! - `run` runs a node until a signal arrives, and `serve` runs it beside a server.
+//! - `stopping` tells the program's own tasks of the end.
+//! - `events` tells the program which nodes and regions come and go.
+
+mod events;
+mod run;
+mod serve;
+mod stopping;
+
+pub use self::events::ClusterEvents;
+pub(super) use self::run::join_until_signal;
+pub use self::serve::ServeError;
+pub(super) use self::stopping::StopNotice;
+pub use self::stopping::{Stopping, WorkGuard};
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -17,16 +32,13 @@ use crate::rpc::Sessions;
 use crate::sharding::{ClusterSupervisor, KeyedActors, NodeStores};
 use crate::singleton::{Event, Readiness};
 
-use super::admin::Admin;
+use self::run::Signals;
 use super::builder::ClusterBuilder;
 use super::error::FindError;
-use super::events::ClusterEvents;
 use super::guard::remove_will;
 use super::in_cluster::NodeNames;
 use super::lookup::lookup;
-use super::run::Signals;
-use super::runtime::{Joined, NodeRuntime};
-use super::stopping::StopNotice;
+use super::runtime::{Admin, Joined, NodeRuntime};
 
 /// Stops the actors of all singletons when the cluster is dropped, because their leases are no
 /// longer renewed.

@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
+use crate::node::error::JoinError;
 use crate::os::signals::is_handled;
 
-use super::cluster::Cluster;
-use super::error::JoinError;
+use super::Cluster;
 
 impl Cluster {
     /// Runs until the process receives SIGTERM or SIGINT (Ctrl-C), and then
@@ -60,7 +60,7 @@ impl Cluster {
         self.leave_unless_signalled(signals).await
     }
 
-    pub(super) async fn leave_unless_signalled(
+    pub(in crate::node) async fn leave_unless_signalled(
         self,
         mut signals: Signals,
     ) -> Result<(), quorate::Error> {
@@ -78,7 +78,7 @@ impl Cluster {
 ///
 /// The kernel drops the signals for which process 1 has no handler. Other processes get no handler
 /// here: it would stay for ever, and keep SIGTERM from ending a program that never calls `run`.
-pub(super) async fn join_until_signal(
+pub(in crate::node) async fn join_until_signal(
     joining: impl Future<Output = Result<Cluster, JoinError>>,
 ) -> Result<Cluster, JoinError> {
     // Decided once, because a second join would take the handler of the first for the program's.
@@ -101,13 +101,13 @@ pub(super) async fn join_until_signal(
 const TOGETHER: Duration = Duration::from_millis(500);
 
 /// The signals by which a process is asked to end.
-pub(super) struct Signals {
+pub(in crate::node) struct Signals {
     terminate: Option<Signal>,
     interrupt: Option<Signal>,
 }
 
 impl Signals {
-    pub(super) fn new() -> Self {
+    pub(in crate::node) fn new() -> Self {
         let listen = |kind| {
             let listening = signal(kind);
             listening
@@ -121,7 +121,7 @@ impl Signals {
     }
 
     /// Waits for a signal that is a request of its own, and returns its name.
-    pub(super) async fn again(&mut self) -> &'static str {
+    pub(in crate::node) async fn again(&mut self) -> &'static str {
         let end = Instant::now() + TOGETHER;
         loop {
             let name = self.next().await;
@@ -132,7 +132,7 @@ impl Signals {
     }
 
     /// Waits for a signal, and returns its name.
-    pub(super) async fn next(&mut self) -> &'static str {
+    pub(in crate::node) async fn next(&mut self) -> &'static str {
         tokio::select! {
             () = recv(&mut self.terminate) => "SIGTERM",
             () = recv(&mut self.interrupt) => "SIGINT",

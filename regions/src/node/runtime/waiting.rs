@@ -10,7 +10,7 @@ use crate::config::Config;
 use crate::controller::RaftGroupEvent;
 use crate::id::ConfigVersion;
 
-use super::runtime::NodeRuntime;
+use super::NodeRuntime;
 
 /// Time before the first warning. It doubles with each further one.
 const PAUSE_MIN: Duration = Duration::from_secs(10);
@@ -18,7 +18,10 @@ const PAUSE_MIN: Duration = Duration::from_secs(10);
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 
 /// Waits for `joining`, and logs what is missing meanwhile.
-pub(super) async fn with_warnings<T>(joining: impl Future<Output = T>, node: &NodeRuntime) -> T {
+pub(in crate::node) async fn with_warnings<T>(
+    joining: impl Future<Output = T>,
+    node: &NodeRuntime,
+) -> T {
     let (mut joining, started) = (pin!(joining), Instant::now());
     let mut pause = PAUSE_MIN;
     loop {
@@ -38,7 +41,7 @@ pub(super) async fn with_warnings<T>(joining: impl Future<Output = T>, node: &No
 }
 
 /// Logs the regions that only the file has, or only the cluster. The voted set counts.
-pub(super) fn warn_of_other_regions(config: &Config, node: &NodeRuntime) {
+pub(in crate::node) fn warn_of_other_regions(config: &Config, node: &NodeRuntime) {
     let replica = node.replica.borrow().clone();
     let set = replica.and_then(|it| it.read(|acceptor, _, _| acceptor.config().cloned()));
     let Some(set) = set.filter(|it| it.version >= ConfigVersion::FIRST) else {

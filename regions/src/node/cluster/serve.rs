@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::TryFutureExt as _;
 use futures_util::future::maybe_done;
 
-use super::cluster::Cluster;
+use super::Cluster;
 use super::run::Signals;
 use super::stopping::Stopping;
 

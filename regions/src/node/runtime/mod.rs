@@ -1,11 +1,27 @@
 //! Starts, connects and stops the parts of a node: threads, systems, listener, discovery, the
-//! region's group, the manager.
+//! controller and the manager.
+//!
+//! - `settings` reads the configuration, and `options` has the settings that no file has.
+//! - `data_dir` opens the disk, `meaning` checks the names, and `admin` starts the HTTP server.
+//! - `known_regions` tells the parts of a change of the regions.
+//! - `waiting` says what the node still waits for, and `warming` opens sessions for later moves.
+
+mod admin;
+mod data_dir;
+mod known_regions;
+mod meaning;
+mod options;
+mod settings;
+mod waiting;
+mod warming;
+
+pub(super) use self::admin::Admin;
+pub(crate) use self::options::JoinOptions;
+pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
-use futures_util::future::join_all;
 use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
@@ -14,8 +30,8 @@ use crate::cluster_time::ClusterTime;
 use crate::config::Config;
 use crate::controller::{GROUP_EVENTS_MAX, GroupChanges, GroupParts, RaftGroup, RaftGroupEvent};
 use crate::hosting::StartNotes;
-use crate::id::{ConfigVersion, MemberName, ProcessId, RaftGroupId, RegionName};
-use crate::lease::{Binding, ClockRole, Drift, RegionSet, Request, RequestKind, Seq};
+use crate::id::{ConfigVersion, MemberName, ProcessId};
+use crate::lease::{ClockRole, Drift, RegionSet};
 use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
@@ -24,7 +40,7 @@ use crate::replica::{Freed, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
     APP, AddressBook, FORMATION_CALLS_MAX, LEASE, OwnNode, OwnReplica, RegionBook, RemoteActors,
-    RemoteRegions, STORE, Sessions, VOTER, Voter, VoterConfig,
+    RemoteRegions, STORE, Sessions, VOTER, Voter, VoterConfig, release_dead,
 };
 use crate::sharding::NamedRecords;
 use crate::singleton::{
@@ -33,18 +49,14 @@ use crate::singleton::{
     RegisteredResource, SingletonManager,
 };
 
+use self::known_regions::follow_regions;
+use self::meaning::check_meaning;
+use self::settings::{group_settings, timing};
+use self::warming::Warming;
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
-use super::data_dir;
 use super::error::JoinError;
 use super::guard::keep_will;
-use super::known_regions::follow_regions;
-use super::meaning::check_meaning;
-use super::options::JoinOptions;
-use super::settings::{group_settings, timing};
-use super::warming::Warming;
 
-/// Time limit for a region to release what a dead process held. It exceeds every default lease.
-const RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The placement weight of a node that can run singletons.
 const WEIGHT: u32 = 100;
 
@@ -445,29 +457,4 @@ async fn report_freed(mut replica: OwnReplica, manager: mpsc::Sender<Event>) {
             }
         }
     }
-}
-
-/// Releases in all regions what the dead process of this node held (L27). Returns when all regions
-/// have answered.
-pub(super) async fn release_dead(
-    remotes: Arc<RemoteRegions>,
-    config: RegionSet,
-    process: ProcessId,
-    dead: ProcessId,
-) {
-    let release = |(region, group): (&RegionName, &RaftGroupId)| {
-        let remote = remotes.get(region)?;
-        let binding = Binding {
-            config: config.version,
-            group: *group,
-        };
-        let request = Request {
-            binding,
-            process,
-            seq: Seq::default(),
-            kind: RequestKind::ReleaseDead(dead),
-        };
-        Some(async move { remote.call(request, RELEASE_TIMEOUT).await })
-    };
-    join_all(config.regions.iter().filter_map(release)).await;
 }

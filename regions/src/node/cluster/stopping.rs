@@ -79,14 +79,14 @@ pub struct WorkGuard {
 
 /// The node's side of all its [`Stopping`]s.
 #[derive(Default)]
-pub(super) struct StopNotice {
+pub(in crate::node) struct StopNotice {
     has_begun: watch::Sender<bool>,
     /// Each receiver is a guard.
     guards: watch::Sender<()>,
 }
 
 impl StopNotice {
-    pub(super) fn subscribe(&self) -> Stopping {
+    pub(in crate::node) fn subscribe(&self) -> Stopping {
         Stopping {
             has_begun: self.has_begun.subscribe(),
             guards: self.guards.clone(),
@@ -98,11 +98,11 @@ impl StopNotice {
         self.has_begun.send_replace(true);
     }
 
-    pub(super) fn guards(&self) -> usize {
+    pub(in crate::node) fn guards(&self) -> usize {
         self.guards.receiver_count()
     }
 
-    pub(super) async fn until_unguarded(&self) {
+    pub(in crate::node) async fn until_unguarded(&self) {
         self.guards.closed().await;
     }
 }
