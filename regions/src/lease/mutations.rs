@@ -151,6 +151,26 @@ pub enum Mutation {
     TrustsCopies,
     /// The confirmation of a save counts for later saves that are under way (breaks K9 and L32).
     ConfirmsLaterSaves,
+    /// A keyed actor's store confirms a save that it has only begun (breaks K3).
+    RepliesBeforeSave,
+    /// A replica confirms a write to its log without a sync (breaks L25).
+    SkipsSync,
+}
+
+#[cfg(any(test, feature = "mutations"))]
+static PLANTED: std::sync::OnceLock<Mutation> = std::sync::OnceLock::new();
+
+impl Mutation {
+    /// Gives this fault to all code of this process, for a simulation of whole nodes.
+    #[cfg(any(test, feature = "mutations"))]
+    pub fn plant(self) {
+        assert_eq!(PLANTED.set(self), Ok(()), "a process has one fault");
+    }
+
+    /// Returns whether the whole process has this fault. Drivers ask this.
+    pub(crate) fn is_planted(self) -> bool {
+        Mutations::default().has(self)
+    }
 }
 
 /// The faults of one state machine: none, or one.
@@ -172,7 +192,7 @@ impl Mutations {
 
     #[cfg(any(test, feature = "mutations"))]
     pub(crate) fn has(self, mutation: Mutation) -> bool {
-        self.mutation == Some(mutation)
+        self.mutation == Some(mutation) || PLANTED.get() == Some(&mutation)
     }
 
     #[cfg(not(any(test, feature = "mutations")))]
