@@ -96,6 +96,7 @@
 //! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
 //! message/, id    archives and shapes of messages; ids
 //! runtime/        mailboxes, run queues, pooled memory: knows nothing of actors
+//! world/          simulated machines, clocks and sockets (feature `test-util`)
 //! ```
 //!
 //! The `mod.rs` of each folder lists its files.
@@ -144,6 +145,8 @@ mod system;
 #[cfg(feature = "test-util")]
 pub mod testing;
 pub mod trace;
+#[cfg(feature = "test-util")]
+mod world;
 
 pub use quorate_macros::{actor, message, supervisor};
 

@@ -34,6 +34,7 @@ pub use crate::message::{
     IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,
 };
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
+pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };
@@ -46,4 +47,10 @@ pub fn is_in_actor() -> bool {
 /// As [`is_in_actor`], for an actor that was told to end.
 pub fn is_in_stopping_actor() -> bool {
     crate::header::current::is_stopping()
+}
+
+/// The simulated machines, for crates that build nodes on them.
+#[cfg(feature = "test-util")]
+pub mod world {
+    pub use crate::world::*;
 }

@@ -31,6 +31,7 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::IncarnationId;
 use crate::actor::context::Context;
 pub use crate::actor::names::Name;
+use crate::runtime::machine::parallelism;
 
 /// The kind of a [`Registry`]: [`Unique`] or [`Duplicate`] keys.
 pub trait Keys: sealed::Sealed + 'static {}
@@ -257,11 +258,6 @@ where
     pub fn listen(&self) -> RegistryListener<A, K, V> {
         self.table.listen()
     }
-}
-
-/// Returns the number of hardware threads, or one if it is not known.
-fn parallelism() -> NonZeroUsize {
-    std::thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }
 
 impl<A: Actor, V: Clone> Clone for Entry<A, V> {

@@ -9,7 +9,6 @@ use std::net::SocketAddr;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use super::driver;
@@ -20,7 +19,7 @@ use super::peer::Peer;
 use super::peer_check::{PeerCheck, PeerInfo};
 use super::session::Heartbeat;
 use super::session_link::SessionLink;
-use super::socket::{Connection, OptionalTls, untrusted_reason};
+use super::socket::{Connection, OptionalTls, Socket, untrusted_reason};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]
 use super::tls::Tls;
@@ -335,7 +334,7 @@ async fn exchange_hellos(
 ) -> Result<(Connection, Hello, Features), ConnectError> {
     let io = |source| ConnectError::from_io(addr, source);
     let refused = |source| ConnectError::Refused { addr, source };
-    let stream = TcpStream::connect(addr).await.map_err(io)?;
+    let stream = Socket::connect(addr).await.map_err(io)?;
     let mut connection = Connection::connect(stream, tls).await.map_err(io)?;
     let hello = handshake::with_features(ours.to_bytes());
     // An end that does not accept this end's certificate says so after the handshake. The write may

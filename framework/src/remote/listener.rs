@@ -19,7 +19,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
@@ -31,7 +30,7 @@ use super::peer_check::{PeerCheck, PeerInfo};
 use super::refusal_log::RefusalLog;
 use super::session::Heartbeat;
 use super::session_link::SessionLink;
-use super::socket::{Connection, OptionalTls};
+use super::socket::{Connection, ListeningSocket, OptionalTls, Socket};
 use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]
 use super::tls::Tls;
@@ -238,8 +237,7 @@ impl Listener {
             return Err(BindError::NotLoopback { addr });
         }
         let io = |source| BindError::Io { addr, source };
-        let listener = TcpListener::bind(addr).await.map_err(io)?;
-        let addr = listener.local_addr().map_err(io)?;
+        let (listener, addr) = ListeningSocket::bind(addr).await.map_err(io)?;
         let shared = Arc::new(Shared {
             sessions: Arc::new(Semaphore::new(
                 options.sessions_max.min(Semaphore::MAX_PERMITS),
@@ -306,7 +304,7 @@ impl fmt::Debug for Shared {
     }
 }
 
-async fn accept(listener: TcpListener, shared: Arc<Shared>) {
+async fn accept(listener: ListeningSocket, shared: Arc<Shared>) {
     // The oldest first.
     let mut handshakes: VecDeque<(Instant, AbortHandle)> = VecDeque::new();
     loop {
@@ -351,7 +349,7 @@ async fn make_room(handshakes: &mut VecDeque<(Instant, AbortHandle)>, shared: &S
 }
 
 /// Does the handshake of one connection, and logs its failure.
-async fn serve(shared: Arc<Shared>, stream: TcpStream, from: SocketAddr) {
+async fn serve(shared: Arc<Shared>, stream: Socket, from: SocketAddr) {
     let limit = shared.options.hello_timeout;
     let why = match tokio::time::timeout(limit, open_session(&shared, stream, from)).await {
         Ok(Ok(())) => return,
@@ -364,7 +362,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, from: SocketAddr) {
 /// Reads the hello, answers it, and opens the session on the system's runtime or logs the refusal.
 async fn open_session(
     shared: &Shared,
-    stream: TcpStream,
+    stream: Socket,
     from: SocketAddr,
 ) -> Result<(), HelloIoError> {
     let accepted = Connection::accept(stream, &shared.options.tls).await;

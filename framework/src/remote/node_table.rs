@@ -130,6 +130,10 @@ impl NodeTable {
 
     /// Returns how long a session may poll for its next frame.
     pub(super) fn busy_poll(&self) -> Duration {
+        // Virtual time would stand still during the poll.
+        if crate::runtime::machine::is_simulated() {
+            return Duration::ZERO;
+        }
         self.busy_poll.get().copied().unwrap_or(BUSY_POLL)
     }
 

@@ -6,14 +6,20 @@
 //! off the first runtime and registered with the second.
 
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 
 #[cfg(feature = "tls")]
 use super::tls::{Tls, TlsConnection};
+#[cfg(feature = "test-util")]
+use crate::world::{
+    is_simulated,
+    socket::{SimulatedListener, SimulatedStream},
+};
 
 /// The certificates of this end, if it has any. Without the feature `tls` there can be none.
 #[cfg(feature = "tls")]
@@ -39,38 +45,95 @@ enum State {
     /// Registered with the runtime on which it was connected or [attached](Socket::attach).
     Attached(TcpStream),
     Detached(std::net::TcpStream),
+    #[cfg(feature = "test-util")]
+    Simulated(SimulatedStream),
     /// Moving failed, and the connection is closed.
     Closed,
 }
 
+/// A socket that accepts connections.
+pub(crate) enum ListeningSocket {
+    Tcp(TcpListener),
+    #[cfg(feature = "test-util")]
+    Simulated(SimulatedListener),
+}
+
+impl ListeningSocket {
+    /// Returns the socket, and its address with the port that it has got.
+    pub(crate) async fn bind(addr: SocketAddr) -> io::Result<(Self, SocketAddr)> {
+        #[cfg(feature = "test-util")]
+        if is_simulated() {
+            let listener = SimulatedListener::bind(addr)?;
+            let addr = listener.address;
+            return Ok((Self::Simulated(listener), addr));
+        }
+        let listener = TcpListener::bind(addr).await?;
+        let addr = listener.local_addr()?;
+        Ok((Self::Tcp(listener), addr))
+    }
+
+    pub(crate) async fn accept(&self) -> io::Result<(Socket, SocketAddr)> {
+        match self {
+            Self::Tcp(listener) => {
+                let (stream, from) = listener.accept().await?;
+                Ok((Socket(State::Attached(stream)), from))
+            }
+            #[cfg(feature = "test-util")]
+            Self::Simulated(listener) => {
+                let (stream, from) = listener.accept().await;
+                Ok((Socket(State::Simulated(stream)), from))
+            }
+        }
+    }
+}
+
 impl Socket {
-    pub(crate) fn new(stream: TcpStream) -> io::Result<Self> {
-        stream.set_nodelay(true)?;
-        Ok(Self(State::Attached(stream)))
+    pub(crate) async fn connect(addr: SocketAddr) -> io::Result<Self> {
+        #[cfg(feature = "test-util")]
+        if is_simulated() {
+            return Ok(Self(State::Simulated(
+                SimulatedStream::connect(addr).await?,
+            )));
+        }
+        Ok(Self(State::Attached(TcpStream::connect(addr).await?)))
+    }
+
+    fn set_nodelay(&self) -> io::Result<()> {
+        match &self.0 {
+            State::Attached(stream) => stream.set_nodelay(true),
+            _ => Ok(()),
+        }
     }
 
     /// Takes the socket off its runtime. Until it is attached again, reads and writes fail.
     fn detach(&mut self) -> io::Result<()> {
-        if let State::Attached(stream) = std::mem::replace(&mut self.0, State::Closed) {
-            self.0 = State::Detached(stream.into_std()?);
-        }
+        self.0 = match std::mem::replace(&mut self.0, State::Closed) {
+            State::Attached(stream) => State::Detached(stream.into_std()?),
+            other => other,
+        };
         Ok(())
     }
 
     /// Registers the socket with the present runtime.
     fn attach(&mut self) -> io::Result<()> {
-        if let State::Detached(stream) = std::mem::replace(&mut self.0, State::Closed) {
-            self.0 = State::Attached(TcpStream::from_std(stream)?);
-        }
+        self.0 = match std::mem::replace(&mut self.0, State::Closed) {
+            State::Detached(stream) => State::Attached(TcpStream::from_std(stream)?),
+            other => other,
+        };
         Ok(())
     }
+}
 
-    fn stream(&mut self) -> io::Result<Pin<&mut TcpStream>> {
-        match &mut self.0 {
-            State::Attached(stream) => Ok(Pin::new(stream)),
-            State::Detached(_) | State::Closed => Err(io::ErrorKind::NotConnected.into()),
+/// Calls a method of the stream in a socket.
+macro_rules! of_socket {
+    ($socket:expr, $method:ident($($argument:expr),*)) => {
+        match &mut $socket.0 {
+            State::Attached(stream) => Pin::new(stream).$method($($argument),*),
+            #[cfg(feature = "test-util")]
+            State::Simulated(stream) => Pin::new(stream).$method($($argument),*),
+            _ => Poll::Ready(Err(io::ErrorKind::NotConnected.into())),
         }
-    }
+    };
 }
 
 impl AsyncRead for Socket {
@@ -79,7 +142,7 @@ impl AsyncRead for Socket {
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.stream()?.poll_read(cx, buffer)
+        of_socket!(self, poll_read(cx, buffer))
     }
 }
 
@@ -89,15 +152,15 @@ impl AsyncWrite for Socket {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.stream()?.poll_write(cx, bytes)
+        of_socket!(self, poll_write(cx, bytes))
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.stream()?.poll_flush(cx)
+        of_socket!(self, poll_flush(cx))
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.stream()?.poll_shutdown(cx)
+        of_socket!(self, poll_shutdown(cx))
     }
 }
 
@@ -110,8 +173,8 @@ pub(crate) enum Connection {
 
 impl Connection {
     /// Accepts the connection: with certificates it does the handshake of TLS.
-    pub(crate) async fn accept(stream: TcpStream, tls: &OptionalTls) -> io::Result<Self> {
-        let socket = Socket::new(stream)?;
+    pub(crate) async fn accept(socket: Socket, tls: &OptionalTls) -> io::Result<Self> {
+        socket.set_nodelay()?;
         match tls {
             None => Ok(Self::Plain(socket)),
             #[cfg(feature = "tls")]
@@ -122,8 +185,8 @@ impl Connection {
     }
 
     /// As [`accept`](Self::accept), for the end that has connected.
-    pub(crate) async fn connect(stream: TcpStream, tls: &OptionalTls) -> io::Result<Self> {
-        let socket = Socket::new(stream)?;
+    pub(crate) async fn connect(socket: Socket, tls: &OptionalTls) -> io::Result<Self> {
+        socket.set_nodelay()?;
         match tls {
             None => Ok(Self::Plain(socket)),
             #[cfg(feature = "tls")]

@@ -1,4 +1,4 @@
-//! Runs actors inside the workers of a tokio runtime. Names no other room of the crate: an actor is
+//! Runs actors inside the workers of a tokio runtime. It knows nothing of their types: an actor is
 //! anything that is [`Schedulable`](scheduler::Schedulable).
 //!
 //! ```text
@@ -6,12 +6,14 @@
 //! oneshot    the channel of one reply
 //! scheduler  makes actors runnable, and runs them from its own queues
 //! inline     may an actor run on the thread of another task, what did it cost, and who pays
+//! machine    threads for the disk and the number of cores, which a simulation replaces
 //! memory     free lists for messages, calls and handlers
 //! panics, stopwatch, sync   panics as values; cheap deadlines; atomics that loom can replace
 //! ```
 
 pub(crate) mod inline;
 pub(crate) mod log_limiter;
+pub(crate) mod machine;
 pub(crate) mod mailbox;
 pub(crate) mod memory;
 pub(crate) mod oneshot;

@@ -5,6 +5,7 @@
 //! - [`ActorWatch`] waits for restarts and ends of an actor.
 //! - [`Log`] collects what the tested actors did, in order.
 //! - [`TestLease`] is the lease of a singleton that expires when the test says so.
+//! - [`Simulation`] runs whole nodes in virtual time, so that a seed repeats each failure.
 //!
 //! Each wait ends after [`WAIT_TIMEOUT`] with a panic that says what did not happen. In virtual
 //! time such a wait takes no real time.
@@ -58,6 +59,7 @@ mod actor_watch;
 mod lease;
 mod log;
 mod probe;
+mod simulation;
 
 use std::panic::Location;
 use std::time::Duration;
@@ -68,7 +70,11 @@ pub use self::actor_watch::ActorWatch;
 pub use self::lease::TestLease;
 pub use self::log::{LOG_MAX, Log};
 pub use self::probe::{PROBE_MAX, Probe};
+pub use self::simulation::{Simulation, SimulationFailure, SimulationOutcome};
+#[doc(inline)]
+pub use crate::__simulation_hooks as simulation_hooks;
 use crate::runtime::inline::{self, InlinePolicy};
+pub use crate::world::{note, random_below};
 
 /// The timeout of every wait in this module, in virtual or real time.
 pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);

@@ -3,7 +3,8 @@
 use crate::sources::{Rule, allows, keeps, names_other_modules};
 
 /// The modules of the framework, lowest first: each may use only itself and those before it.
-const LAYERS: [&str; 17] = [
+const LAYERS: [&str; 18] = [
+    "world",
     "runtime",
     "id",
     "message",

@@ -178,7 +178,7 @@ fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> Storing<T> {
     Box::pin(async move {
-        let done = tokio::task::spawn_blocking(work).await;
+        let done = crate::runtime::machine::spawn_disk_work(work).await;
         let done = done.unwrap_or_else(|error| Err(io::Error::other(error)));
         done.map_err(|error| SaveError::Failed(error.to_string()))
     })

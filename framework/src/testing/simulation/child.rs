@@ -1,0 +1,149 @@
+//! Plays one seed, in a process that was started for it, and leaves the result in its temporary
+//! folder.
+
+use std::cell::RefCell;
+use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use super::{SimulationOutcome, log};
+use crate::runtime::inline::{self, InlinePolicy};
+use crate::world::{self, SimulatedHost};
+
+/// The line after which the output of the process is the time line.
+pub(super) const BEGIN: &str = "the simulation begins\n";
+
+pub(super) const ELAPSED_FILE: &str = "elapsed";
+pub(super) const ERROR_FILE: &str = "error";
+pub(super) const TRACE_FILE: &str = "trace";
+
+const ORDER_VAR: &str = "QUORATE_SIMULATION_RUN";
+
+/// The real time after which a virtual millisecond counts as stuck. It is long, for busy machines.
+const STUCK_AFTER: Duration = Duration::from_secs(30);
+
+/// The stack of the world's thread. Unoptimised futures are large.
+const STACK_BYTES: usize = 64 << 20;
+
+thread_local! {
+    static LAST_PANIC: RefCell<String> = RefCell::default();
+}
+
+/// The run for which a process is started.
+pub(super) struct RunOrder {
+    /// The number of simulations that the test runs before this one.
+    pub(super) simulation: u64,
+    pub(super) seed: u64,
+    pub(super) is_traced: bool,
+}
+
+impl RunOrder {
+    pub(super) fn give_to(&self, command: &mut Command) {
+        let Self {
+            simulation,
+            seed,
+            is_traced,
+        } = self;
+        command.env(ORDER_VAR, format!("{simulation} {seed} {is_traced}"));
+    }
+
+    pub(super) fn of_this_process() -> Option<Self> {
+        let text = std::env::var(ORDER_VAR).ok()?;
+        let mut words = text.split(' ');
+        Some(Self {
+            simulation: words.next()?.parse().ok()?,
+            seed: words.next()?.parse().ok()?,
+            is_traced: words.next()?.parse().ok()?,
+        })
+    }
+
+    /// Runs the world on a new thread, which has drawn no random number yet, and watches it.
+    pub(super) fn play<T: SimulationOutcome>(
+        &self,
+        time_limit: Duration,
+        test: &(impl AsyncFn() -> T + Sync),
+    ) -> ! {
+        print!("{BEGIN}");
+        print_panics();
+        let has_ticked = AtomicBool::new(false);
+        let run = || {
+            let (_log, threads) = (log::install(), threads());
+            if self.is_traced {
+                world::record_trace();
+            }
+            let check_threads = || {
+                if self::threads() > threads {
+                    end(Some("it has started a thread, which no seed can repeat; look for `spawn_blocking`, `tokio::fs` and `std::thread`".into()));
+                }
+            };
+            let on_tick = || {
+                has_ticked.store(true, Ordering::Relaxed);
+                if world::elapsed().subsec_millis() == 0 {
+                    check_threads();
+                }
+                if world::elapsed() > time_limit {
+                    end(Some(format!(
+                        "it has not ended within its `time_limit` of {time_limit:?}"
+                    )));
+                }
+            };
+            let error = world::run(self.seed, async { test().await.into_error() }, on_tick);
+            check_threads();
+            error
+        };
+        std::thread::scope(|scope| {
+            let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
+            let started =
+                thread.spawn_scoped(scope, || {
+                    let run = || inline::with_default(InlinePolicy::Seeded(self.seed), run);
+                    end(catch_unwind(AssertUnwindSafe(run))
+                        .unwrap_or_else(|_| Some(LAST_PANIC.take())));
+                });
+            started.expect("a thread can be started");
+            loop {
+                std::thread::sleep(STUCK_AFTER);
+                if !has_ticked.swap(false, Ordering::Relaxed) {
+                    end(Some(
+                        "its time stands still, because some code blocks or never awaits".into(),
+                    ));
+                }
+            }
+        })
+    }
+}
+
+/// Puts each panic on the time line. With `RUST_BACKTRACE`, the usual message follows.
+fn print_panics() {
+    let usual = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        let text = panic.to_string().replacen('\n', " ", 1);
+        let host = SimulatedHost::current();
+        if let Some(host) = host {
+            host.print(&text);
+        }
+        if host.is_none() || std::env::var("RUST_BACKTRACE").is_ok_and(|it| it != "0") {
+            usual(panic);
+        }
+        LAST_PANIC.set(text);
+    }));
+}
+
+fn threads() -> usize {
+    fs::read_dir("/proc/self/task").map_or(0, Iterator::count)
+}
+
+/// Writes the result, and ends the process.
+fn end(error: Option<String>) -> ! {
+    // The parent takes a missing file for a failure.
+    let write = |name, text: String| drop(fs::write(std::env::temp_dir().join(name), text));
+    if let Some(error) = error {
+        write(ERROR_FILE, error);
+    } else {
+        SimulatedHost::default().note("has passed");
+        write(ELAPSED_FILE, world::elapsed().as_millis().to_string());
+    }
+    write(TRACE_FILE, world::take_trace());
+    std::process::exit(0)
+}

@@ -1,0 +1,58 @@
+//! Puts the log of the nodes on the time line, unless the program has a subscriber of its own.
+
+use std::fmt::{Debug, Write as _};
+
+use tracing::field::Field;
+use tracing::level_filters::LevelFilter;
+use tracing::subscriber::{DefaultGuard, NoSubscriber};
+use tracing::{Dispatch, Event, Metadata, Subscriber, span};
+
+use crate::world::SimulatedHost;
+
+struct TimeLineLog(LevelFilter);
+
+pub(super) fn install() -> Option<DefaultGuard> {
+    let level = std::env::var("QUORATE_LOG").map_or(LevelFilter::ERROR, |it| {
+        it.parse()
+            .expect("QUORATE_LOG is off, error, warn, info, debug or trace")
+    });
+    let has_none = tracing::dispatcher::get_default(Dispatch::is::<NoSubscriber>);
+    has_none.then(|| tracing::subscriber::set_default(TimeLineLog(level)))
+}
+
+impl Subscriber for TimeLineLog {
+    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
+        !metadata.is_span() && *metadata.level() <= self.0
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.0)
+    }
+
+    fn event(&self, event: &Event<'_>) {
+        // A real process would not run the destructors that log after its death.
+        let Some(host) = SimulatedHost::current().filter(|it| it.is_running()) else {
+            return;
+        };
+        let mut line = event.metadata().level().to_string();
+        event.record(&mut |field: &Field, value: &dyn Debug| {
+            let _ = match field.name() {
+                "message" => write!(line, " {value:?}"),
+                name => write!(line, " {name}={value:?}"),
+            };
+        });
+        host.print(&line);
+    }
+
+    fn new_span(&self, _: &span::Attributes<'_>) -> span::Id {
+        span::Id::from_u64(1)
+    }
+
+    fn record(&self, _: &span::Id, _: &span::Record<'_>) {}
+
+    fn record_follows_from(&self, _: &span::Id, _: &span::Id) {}
+
+    fn enter(&self, _: &span::Id) {}
+
+    fn exit(&self, _: &span::Id) {}
+}

@@ -1,0 +1,206 @@
+//! [`Simulation`]: runs a test in a simulated world, once for each seed.
+//!
+//! - `parent`: starts a process for each run, so that no run sees the statics of another.
+//! - `child`: plays one seed in such a process.
+//! - `failure`: the report of a seed that has failed.
+//! - `log`: puts the log of the nodes on the time line.
+
+mod child;
+mod failure;
+mod log;
+mod parent;
+
+use std::cell::Cell;
+use std::ops::Range;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use self::child::RunOrder;
+pub use self::failure::SimulationFailure;
+use self::parent::TestProgram;
+use crate::runtime::machine::parallelism;
+
+/// Runs a test in virtual time, with clocks, random numbers, sockets and an order of tasks that all
+/// follow from one seed. It needs Linux.
+///
+/// A `TestCluster` of `quorate-regions` that starts in the test runs in the same world, and can be
+/// given random faults. [The manual][page] has a whole example.
+///
+/// ```no_run
+/// use std::time::{Duration, Instant};
+/// use quorate::testing::{Simulation, random_below};
+///
+/// quorate::testing::simulation_hooks!();
+///
+/// # fn main() {
+/// Simulation::new().seeds(20).run(async || {
+///     let (began, pause) = (Instant::now(), Duration::from_secs(random_below(60)));
+///     tokio::time::sleep(pause).await;
+///     assert_eq!(began.elapsed(), pause);
+/// });
+/// # }
+/// ```
+///
+/// Each run starts the test anew in a process of its own, which ends with the closure. So the code
+/// before [`run`](Self::run) is repeated, and changes that the closure makes are not seen after it.
+/// The closure must start no thread and open no socket of its own.
+///
+/// | Variable | Effect |
+/// | --- | --- |
+/// | `QUORATE_SEED=17` | Plays only this seed, and prints its whole time line. |
+/// | `QUORATE_SEEDS=1000` | Plays so many seeds, from a random one on. |
+/// | `QUORATE_REPLAYS=1000` | Replaces [`replays`](Self::replays). |
+/// | `QUORATE_LOG=info` | Sets the level of the log in the time line. The default is `error`. |
+///
+/// A seed repeats a run for one build of a program. Any change to the code may lead to another run.
+///
+/// [page]: https://github.com/quorate/quorate/blob/main/docs/how-to/simulation.md
+#[derive(Clone, Debug)]
+#[must_use = "a simulation does nothing until it runs"]
+pub struct Simulation {
+    seeds: u64,
+    replays: u64,
+    time_limit: Duration,
+}
+
+/// The result of a simulated test: `()`, or a `Result` whose error fails the test.
+pub trait SimulationOutcome {
+    /// Returns the text of the error, if the test has failed.
+    fn into_error(self) -> Option<String>;
+}
+
+impl Simulation {
+    /// Returns a simulation of one seed.
+    pub fn new() -> Self {
+        Self {
+            seeds: 1,
+            replays: 1,
+            time_limit: Duration::from_hours(1),
+        }
+    }
+
+    /// Plays the seeds from 0 to `count - 1`, as many at once as the machine has cores.
+    pub fn seeds(mut self, count: u64) -> Self {
+        self.seeds = count;
+        self
+    }
+
+    /// Plays the first `count` seeds twice, and fails if the two runs differ in any message between
+    /// nodes, random number or [`note`](super::note). Default: 1.
+    pub fn replays(mut self, count: u64) -> Self {
+        self.replays = count;
+        self
+    }
+
+    /// Fails a run that has not ended after this much virtual time. Default: 1 hour.
+    pub fn time_limit(mut self, limit: Duration) -> Self {
+        self.time_limit = limit;
+        self
+    }
+
+    /// Runs the test once for each seed. Call it from the thread of a `#[test]`, or from `main`.
+    ///
+    /// # Panics
+    ///
+    /// When a run fails. The message has the seed and the end of its time line.
+    #[track_caller]
+    pub fn run<T: SimulationOutcome>(self, test: impl AsyncFn() -> T + Sync) {
+        if let Some(failure) = self.find_failure(test) {
+            panic!("{failure}");
+        }
+    }
+
+    /// As [`run`](Self::run), but returns the first seed that fails. Let this be the last simulation
+    /// of its test: in the processes of a later one, it is skipped and returns `None`.
+    ///
+    /// # Panics
+    ///
+    /// When a variable is no number, or no process can be started.
+    #[must_use]
+    pub fn find_failure<T: SimulationOutcome>(
+        self,
+        test: impl AsyncFn() -> T + Sync,
+    ) -> Option<SimulationFailure> {
+        thread_local! {
+            static SIMULATIONS: Cell<u64> = const { Cell::new(0) };
+        }
+        assert!(
+            !crate::world::is_simulated(),
+            "a simulation cannot run inside of another"
+        );
+        let number = SIMULATIONS.replace(SIMULATIONS.get() + 1);
+        match RunOrder::of_this_process() {
+            Some(order) if order.simulation == number => order.play(self.time_limit, &test),
+            Some(_) => None,
+            None => self.sweep(&TestProgram::current(number)),
+        }
+    }
+
+    fn sweep(&self, program: &TestProgram) -> Option<SimulationFailure> {
+        let seeds = self.chosen_seeds();
+        let replays = variable("QUORATE_REPLAYS").unwrap_or(self.replays);
+        let progress = Mutex::new((seeds.clone(), Duration::ZERO, Vec::new()));
+        let progress = || progress.lock().expect("no code panics under this lock");
+        let next_seed = || {
+            let (rest, _, failures) = &mut *progress();
+            rest.next().filter(|_| failures.is_empty())
+        };
+        std::thread::scope(|scope| {
+            for _ in 0..parallelism().get() {
+                scope.spawn(|| {
+                    while let Some(seed) = next_seed() {
+                        match program.try_seed(seed, seed - seeds.start < replays) {
+                            Ok(time) => progress().1 += time,
+                            Err(failure) => progress().2.push(failure),
+                        }
+                    }
+                });
+            }
+        });
+        let (_, time, failures) = std::mem::take(&mut *progress());
+        if failures.is_empty() {
+            println!(
+                "the seeds {seeds:?} have passed, in {} s of virtual time",
+                time.as_secs()
+            );
+        }
+        failures.into_iter().min_by_key(SimulationFailure::seed)
+    }
+
+    fn chosen_seeds(&self) -> Range<u64> {
+        let (first, count) = match (variable("QUORATE_SEED"), variable("QUORATE_SEEDS")) {
+            (Some(seed), count) => (seed, count.unwrap_or(1)),
+            (None, Some(count)) => (crate::id::random() >> 32, count),
+            (None, None) => (0, self.seeds),
+        };
+        let seeds = first..first.saturating_add(count);
+        assert!(!seeds.is_empty(), "a simulation needs at least one seed");
+        seeds
+    }
+}
+
+fn variable(name: &str) -> Option<u64> {
+    let text = std::env::var(name).ok().filter(|it| !it.is_empty())?;
+    let number = text.parse().ok();
+    assert!(number.is_some(), "{name} must be a number, and is {text:?}");
+    number
+}
+
+impl Default for Simulation {
+    fn default() -> Self {
+        Self::new()
+    }
+}
+
+impl SimulationOutcome for () {
+    fn into_error(self) -> Option<String> {
+        None
+    }
+}
+
+/// The error type is fixed, so that `?` and `Ok(())` in a closure need no annotation.
+impl SimulationOutcome for Result<(), Box<dyn std::error::Error>> {
+    fn into_error(self) -> Option<String> {
+        self.err().map(|error| error.to_string())
+    }
+}

@@ -1,0 +1,116 @@
+//! Starts the running test again for each run, and reads the result.
+
+use std::fs::{self, File};
+use std::io;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use super::child::{BEGIN, ELAPSED_FILE, ERROR_FILE, RunOrder, TRACE_FILE};
+use super::failure::SimulationFailure;
+use super::variable;
+
+/// One simulation of this program.
+pub(super) struct TestProgram {
+    /// The name of the test, which the test harness gives to its thread; `None` in `main`.
+    test: Option<String>,
+    simulation: u64,
+}
+
+struct Run {
+    result: Result<Duration, String>,
+    time_line: String,
+    trace: String,
+}
+
+impl TestProgram {
+    pub(super) fn current(simulation: u64) -> Self {
+        let thread = std::thread::current();
+        let name = thread
+            .name()
+            .expect("a simulation runs on the thread of a test, or in `main`");
+        let test = (name != "main").then(|| name.to_owned());
+        Self { test, simulation }
+    }
+
+    /// Plays a seed, and returns its virtual time.
+    pub(super) fn try_seed(&self, seed: u64, replays: bool) -> Result<Duration, SimulationFailure> {
+        let play = || {
+            self.play(seed, replays)
+                .expect("a temporary folder and a new process")
+        };
+        let Run {
+            result,
+            time_line,
+            trace,
+        } = play();
+        if variable("QUORATE_SEED").is_some() {
+            println!("{time_line}");
+        }
+        let result = result.and_then(|time| {
+            let difference = replays.then(|| difference(&trace, &play().trace));
+            difference.flatten().map_or(Ok(time), Err)
+        });
+        result.map_err(|reason| SimulationFailure {
+            seed,
+            reason,
+            time_line,
+        })
+    }
+
+    fn play(&self, seed: u64, is_traced: bool) -> io::Result<Run> {
+        let folder = std::env::temp_dir().join(format!("quorate-{:016x}", crate::id::random()));
+        fs::create_dir(&folder)?;
+        let output = File::create(folder.join("output"))?;
+        let mut command = Command::new(std::env::current_exe()?);
+        match &self.test {
+            Some(test) => command.args(["--exact", test, "--include-ignored", "--nocapture"]),
+            None => command.args(std::env::args_os().skip(1)),
+        };
+        let simulation = self.simulation;
+        RunOrder {
+            simulation,
+            seed,
+            is_traced,
+        }
+        .give_to(&mut command);
+        // Two runs of a seed draw the same names for their temporary files.
+        command.env("TMPDIR", &folder).stdin(Stdio::null());
+        let status = command
+            .stdout(output.try_clone()?)
+            .stderr(output)
+            .status()?;
+
+        let read =
+            |name| Some(String::from_utf8_lossy(&fs::read(folder.join(name)).ok()?).into_owned());
+        let output = read("output").unwrap_or_default();
+        let result = match (
+            read(ERROR_FILE),
+            read(ELAPSED_FILE).and_then(|it| it.parse().ok()),
+        ) {
+            (Some(error), _) => Err(error),
+            (None, Some(millis)) => Ok(Duration::from_millis(millis)),
+            (None, None) => Err(format!(
+                "its process has ended before the simulation ({status})"
+            )),
+        };
+        let run = Run {
+            result,
+            time_line: output
+                .split_once(BEGIN)
+                .map_or(&*output, |it| it.1)
+                .to_owned(),
+            trace: read(TRACE_FILE).unwrap_or_default(),
+        };
+        fs::remove_dir_all(&folder)?;
+        Ok(run)
+    }
+}
+
+/// Describes the first event in which two traces differ.
+fn difference(first: &str, second: &str) -> Option<String> {
+    let [first, second] = [first, second].map(|it| it.lines().chain(["no further event"]));
+    let (first, second) = first.zip(second).find(|(a, b)| a != b)?;
+    Some(format!(
+        "two runs differ, so the test depends on something outside of the simulation, such as a file, a process id or an address in memory\n   first run: {first}\n  second run: {second}"
+    ))
+}

@@ -1,0 +1,131 @@
+//! The clock and the random numbers of the world, in the place of two functions of libc.
+//!
+//! The standard library, tokio and most other crates read the time by `clock_gettime`, and seed
+//! their generators by `getrandom`. So timers, `select!` and the order of hash maps follow the
+//! seed without any change to their code. Other threads get the answers of the kernel.
+
+use std::cell::Cell;
+use std::time::Duration;
+
+// These have no destructors, so the hooks can read them at any moment of a thread's life.
+thread_local! {
+    static ELAPSED: Cell<Option<Duration>> = const { Cell::new(None) };
+    static RANDOM: Cell<u64> = const { Cell::new(0) };
+}
+
+/// The reading of the monotonic clocks when the world begins.
+pub(super) const UPTIME: Duration = Duration::from_hours(1_000);
+
+/// The reading of the wall clock when the world begins: 1 January 2030.
+const UNIX_TIME: Duration = Duration::from_hours(525_960);
+
+/// Lets a [`Simulation`](crate::testing::Simulation) control the clocks and the random numbers of
+/// this program. Write it once in a test binary, outside of any function.
+///
+/// It replaces libc's `clock_gettime` and `getrandom`. Tests without a simulation still get the
+/// real time and real random numbers. Do not use it in a program that you deploy.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __simulation_hooks {
+    () => {
+        #[cfg(target_os = "linux")]
+        const _: () = {
+            use ::std::ffi::{c_int, c_uint, c_void};
+            use $crate::__private::world::hooks;
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut c_void) -> c_int {
+                // SAFETY: the callers of libc's function pass a writable `timespec`.
+                unsafe { hooks::clock_gettime(clock, time.cast()) }
+            }
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn getrandom(bytes: *mut u8, count: usize, flags: c_uint) -> isize {
+                // SAFETY: the callers of libc's function pass `count` writable bytes.
+                unsafe { hooks::getrandom(bytes, count, flags) }
+            }
+        };
+    };
+}
+
+/// Starts the clock and the random numbers of this thread.
+pub(super) fn enable(seed: u64) {
+    ELAPSED.set(Some(Duration::ZERO));
+    RANDOM.set(seed);
+    assert!(
+        std::time::UNIX_EPOCH.elapsed().ok() == Some(UNIX_TIME),
+        "a simulation needs Linux, and the line `quorate::testing::simulation_hooks!();` once in its program"
+    );
+}
+
+pub(super) fn advance(time: Duration) {
+    ELAPSED.set(Some(elapsed() + time));
+}
+
+/// Returns whether this thread runs a world.
+pub fn is_simulated() -> bool {
+    ELAPSED.get().is_some()
+}
+
+/// Returns the virtual time since the world began.
+pub fn elapsed() -> Duration {
+    ELAPSED.get().unwrap_or_default()
+}
+
+/// Returns a number below `limit`, or 0 if `limit` is 0. It follows from the seed of the
+/// [`Simulation`](crate::testing::Simulation) that runs on this thread.
+pub fn random_below(limit: u64) -> u64 {
+    // SplitMix64 (Steele, Lea and Flood, 2014).
+    let mut bits = RANDOM.get().wrapping_add(0x9e37_79b9_7f4a_7c15);
+    RANDOM.set(bits);
+    bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    (bits ^ bits >> 31).checked_rem(limit).unwrap_or(0)
+}
+
+/// Returns a number that changes with each random draw.
+pub(super) fn random_state() -> u64 {
+    RANDOM.get()
+}
+
+/// Answers for libc's function.
+///
+/// # Safety
+///
+/// `time` is valid for a write.
+#[cfg(target_os = "linux")]
+pub unsafe fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> libc::c_int {
+    let Some(elapsed) = ELAPSED.get() else {
+        // SAFETY: the kernel writes only to `time`, which the caller allows.
+        return unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as _;
+    };
+    super::stepper::count_clock_reading();
+    let now = match clock {
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => UNIX_TIME + elapsed,
+        _ => UPTIME + elapsed,
+    };
+    // SAFETY: the caller allows writes to `time`, and its fields have no destructors.
+    unsafe {
+        (*time).tv_sec = now.as_secs().cast_signed() as _;
+        (*time).tv_nsec = now.subsec_nanos().cast_signed().into();
+    }
+    0
+}
+
+/// Answers for libc's function.
+///
+/// # Safety
+///
+/// `bytes` is valid for writes of `count` bytes.
+#[cfg(target_os = "linux")]
+pub unsafe fn getrandom(bytes: *mut u8, count: usize, flags: libc::c_uint) -> isize {
+    if !is_simulated() {
+        // SAFETY: the kernel writes at most `count` bytes, which the caller allows.
+        return unsafe { libc::syscall(libc::SYS_getrandom, bytes, count, flags) } as _;
+    }
+    for offset in 0..count {
+        // SAFETY: `offset` is below `count`.
+        unsafe { bytes.add(offset).write(random_below(256) as u8) };
+    }
+    count.cast_signed()
+}

@@ -1,0 +1,123 @@
+//! The simulated world: machines that one thread runs in turn, in virtual time and from one seed.
+//!
+//! ```text
+//! hooks     the clock and the random numbers, in the place of two functions of libc
+//! host      a machine, and the process that runs on it
+//! stepper   runs the tokio runtime of a process until it is idle
+//! network   the bytes on their way between machines
+//! socket    the two ends of a connection, and a listener
+//! trace     the events that two runs of one seed must have in common
+//! ```
+//! The world belongs to its thread. On any other thread, [`is_simulated`] is false.
+
+pub mod hooks;
+mod host;
+mod network;
+pub(crate) mod socket;
+mod stepper;
+mod trace;
+
+use std::cell::RefCell;
+use std::fmt;
+use std::mem::ManuallyDrop;
+use std::rc::Rc;
+use std::task::Waker;
+use std::time::Duration;
+
+pub use self::hooks::{elapsed, is_simulated, random_below};
+pub use self::host::{SimulatedHost, SimulatedProcess};
+pub use self::network::LinkQuality;
+
+use self::host::HostState;
+use self::network::Network;
+use self::stepper::Stepper;
+use self::trace::EventTrace;
+
+/// The time between two turns of a machine. It is the resolution of tokio's timers.
+const TICK: Duration = Duration::from_millis(1);
+
+thread_local! {
+    /// Never dropped, because the destructors of other thread-locals may still close sockets.
+    static WORLD: RefCell<ManuallyDrop<World>> = RefCell::default();
+}
+
+#[derive(Default)]
+struct World {
+    hosts: Vec<HostState>,
+    /// The machine whose code runs now.
+    current: SimulatedHost,
+    /// The runtimes of processes that were killed in this turn.
+    killed: Vec<(SimulatedHost, Rc<Stepper>)>,
+    network: Network,
+    trace: EventTrace,
+}
+
+/// Runs `change` on the world. Tasks are woken afterwards, because a waker may drop a socket.
+fn with<T>(change: impl FnOnce(&mut World) -> T) -> T {
+    let (result, woken) = WORLD.with_borrow_mut(|it| (change(it), it.network.take_woken()));
+    woken.into_iter().for_each(Waker::wake);
+    result
+}
+
+/// Makes this thread a world, and runs `test` on its first machine. `on_tick` runs after each
+/// millisecond.
+pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl FnMut()) -> T {
+    let own = SimulatedHost::new("test");
+    hooks::enable(seed);
+    let (stepper, mut test) = (Stepper::new(), Box::pin(test));
+    let (mut order, mut output) = (Vec::new(), None);
+    loop {
+        with(|world| {
+            order.extend((order.len()..world.hosts.len()).map(SimulatedHost));
+            world.network.deliver(&world.hosts);
+        });
+        for last in (1..order.len()).rev() {
+            order.swap(last, random_below(last as u64 + 1) as usize);
+        }
+        for &host in &order {
+            if let Some(process) = host.enter() {
+                process.step();
+            } else if host == own {
+                output = stepper.step_with(test.as_mut());
+            }
+            while let Some((host, killed)) = WORLD.with_borrow_mut(|it| it.killed.pop()) {
+                host.enter();
+                drop(killed);
+            }
+        }
+        if let Some(output) = output {
+            return output;
+        }
+        hooks::advance(TICK);
+        on_tick();
+    }
+}
+
+/// Lets the world keep its events from now on.
+pub(crate) fn record_trace() {
+    with(|world| world.trace.enable());
+}
+
+/// Returns the events so far, one on each line.
+pub(crate) fn take_trace() -> String {
+    with(|world| world.trace.take())
+}
+
+/// Adds a line to the time line of a [`Simulation`](crate::testing::Simulation), with the virtual
+/// time and the node whose code runs. Outside of a simulation it does nothing.
+pub fn note(text: impl fmt::Display) {
+    if let Some(host) = SimulatedHost::current() {
+        host.note(text);
+    }
+}
+
+/// Returns a random time below `limit`.
+pub fn random_time(limit: Duration) -> Duration {
+    Duration::from_nanos(random_below(limit.as_nanos() as u64))
+}
+
+/// Waits as a disk does: mostly for a moment, and sometimes much longer.
+pub async fn wait_for_disk() {
+    let millis_max = if random_below(100) == 0 { 30 } else { 3 };
+    tokio::time::sleep(Duration::from_millis(random_below(millis_max))).await;
+}
