@@ -237,6 +237,8 @@ impl ClusterBuilder {
             local,
             older,
         } = self;
+        #[cfg(feature = "test-util")]
+        super::runtime::check_simulated(&config)?;
         let mut admin = Admin::start(&config).await?;
         let mut node = NodeRuntime::start(&config, &options).await?;
         let mut registrar = Registrar::new(&config, &node, older);

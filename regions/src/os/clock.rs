@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+#[cfg(feature = "test-util")]
+use quorate::__private::world::SimulatedHost;
 use rustix::time::{ClockId, clock_gettime};
 
 use super::platform;
@@ -19,15 +21,18 @@ use crate::lease::{ClockReadings, ClockRole, Drift, LeaseClock, Time};
 pub(crate) struct HostClock {
     clock: Arc<Mutex<LeaseClock>>,
     role: ClockRole,
+    machine: MachineClocks,
 }
 
 impl HostClock {
     /// Starts a clock for `role`.
     pub(crate) fn start(role: ClockRole, drift: Drift) -> Self {
-        let clock = LeaseClock::new(role, drift, readings());
+        let machine = MachineClocks::default();
+        let clock = LeaseClock::new(role, drift, readings(machine));
         Self {
             clock: Arc::new(Mutex::new(clock)),
             role,
+            machine,
         }
     }
 
@@ -41,7 +46,7 @@ impl HostClock {
     pub(crate) fn read(&self) -> (Time, ClockReadings) {
         // A panic under the lock is harmless: the next reading brings the clock up to date.
         let mut clock = self.clock.lock().unwrap_or_else(PoisonError::into_inner);
-        let readings = readings();
+        let readings = readings(self.machine);
         let (now, disagreement) = clock.read(readings);
         drop(clock);
         if let Some(apart) = disagreement {
@@ -57,20 +62,51 @@ impl HostClock {
     }
 }
 
+/// The clocks of the machine on which this value was made. In a simulation each machine has its own
+/// rate, and the code of the test may read the leases of any of them.
+#[derive(Debug, Clone, Copy)]
+struct MachineClocks {
+    #[cfg(feature = "test-util")]
+    simulated: Option<SimulatedHost>,
+}
+
+impl MachineClocks {
+    #[cfg_attr(not(feature = "test-util"), allow(clippy::unused_self))]
+    fn read(self, real: impl FnOnce() -> u64) -> u64 {
+        #[cfg(feature = "test-util")]
+        if let Some(host) = self.simulated {
+            return host.clock().as_nanos() as u64;
+        }
+        real()
+    }
+}
+
+#[cfg_attr(not(feature = "test-util"), allow(clippy::derivable_impls))]
+impl Default for MachineClocks {
+    fn default() -> Self {
+        Self {
+            #[cfg(feature = "test-util")]
+            simulated: SimulatedHost::current(),
+        }
+    }
+}
+
 /// How far apart the first and the last reading of a set may be. Otherwise the thread was paused
 /// between them, and the clocks would seem to disagree.
 const READINGS_APART_MAX: u64 = 100_000;
 /// The most sets of readings that are tried.
 const READINGS_TRIES: usize = 5;
 
-fn readings() -> ClockReadings {
+fn readings(machine: MachineClocks) -> ClockReadings {
     let read = || {
         let readings = ClockReadings {
-            boottime: platform::boottime(),
-            monotonic: platform::monotonic(),
-            monotonic_raw: platform::monotonic_raw(),
+            boottime: machine.read(platform::boottime),
+            monotonic: machine.read(platform::monotonic),
+            monotonic_raw: machine.read(platform::monotonic_raw),
         };
-        let apart = platform::boottime().saturating_sub(readings.boottime);
+        let apart = machine
+            .read(platform::boottime)
+            .saturating_sub(readings.boottime);
         (apart, readings)
     };
     let mut best = read();
@@ -106,6 +142,7 @@ pub(crate) struct ValidityCell {
     /// is read, as NTP cannot slow it to half the rate of the other.
     halfway: AtomicU64,
     ended: AtomicBool,
+    machine: MachineClocks,
 }
 
 impl ValidityCell {
@@ -140,16 +177,20 @@ impl ValidityCell {
         if self.was_ended() {
             return false;
         }
-        let now = platform::boottime();
+        let now = self.machine.read(platform::boottime);
         now < self.halfway.load(Ordering::Acquire)
             || (now < self.boottime.load(Ordering::Acquire)
-                && platform::monotonic_raw() < self.raw.load(Ordering::Acquire))
+                && self.machine.read(platform::monotonic_raw) < self.raw.load(Ordering::Acquire))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn readings() -> ClockReadings {
+        super::readings(MachineClocks::default())
+    }
 
     #[test]
     fn an_ended_cell_never_becomes_valid_again() {

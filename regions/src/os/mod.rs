@@ -2,6 +2,7 @@
 //!
 //! - `child`: this program as a child process of itself.
 //! - `clock`: the clocks of this host, read for leases, and the validity cell of an epoch.
+//! - `disk`: the calls that make files durable; `simulated_disk` answers them in a simulation.
 //! - `platform`: all that differs between Linux (`linux.rs`) and macOS (`portable.rs`).
 //! - `random`: random numbers for ids and jitter.
 //! - `signals`: whether this process ignores or handles a signal.
@@ -10,10 +11,13 @@
 
 pub(crate) mod child;
 pub(crate) mod clock;
+pub(crate) mod disk;
 #[cfg_attr(all(target_os = "linux", not(quorate_portable)), path = "linux.rs")]
 #[cfg_attr(any(quorate_portable, not(target_os = "linux")), path = "portable.rs")]
 pub(crate) mod platform;
 pub(crate) mod random;
 pub(crate) mod signals;
+#[cfg(feature = "test-util")]
+pub(crate) mod simulated_disk;
 pub(crate) mod thread;
 pub(crate) mod wall_clock;

@@ -15,8 +15,15 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
-    /// Starts a thread with this name.
+    /// Starts a thread with this name. A simulated machine has only one runtime, and shares that.
     pub(crate) fn start(name: &str) -> io::Result<Self> {
+        if quorate::__private::is_simulated() {
+            return Ok(Self {
+                handle: Handle::current(),
+                end: None,
+                running: None,
+            });
+        }
         let runtime = Builder::new_current_thread().enable_all().build()?;
         let handle = runtime.handle().clone();
         let (end, ended) = oneshot::channel::<()>();

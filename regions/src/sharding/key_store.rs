@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
-use crate::lease::{STATE_BYTES_MAX, State};
+use crate::lease::{Mutation, STATE_BYTES_MAX, State};
 use crate::persistence::{RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;
@@ -145,7 +145,7 @@ impl StateStore for KeyStore {
         Box::pin(async move {
             tokio::select! {
                 biased;
-                Ok(()) = is_ordered => Ok(saving),
+                Ok(()) = is_ordered => Ok(confirmation(saving)),
                 saved = &mut saving => saved.map(|()| Box::pin(std::future::ready(Ok(()))) as _),
             }
         })
@@ -172,4 +172,13 @@ impl StateStore for KeyStore {
     fn wakes_actor(&self) -> bool {
         self.is_keyed
     }
+}
+
+/// Returns the future that confirms a save which is under way.
+fn confirmation(saving: Storing<()>) -> Storing<()> {
+    if Mutation::RepliesBeforeSave.is_planted() {
+        tokio::spawn(saving);
+        return Box::pin(std::future::ready(Ok(())));
+    }
+    saving
 }

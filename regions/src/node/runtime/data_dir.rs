@@ -4,6 +4,7 @@ use std::fs;
 
 use std::sync::Arc;
 
+use quorate::__private::spawn_disk_work;
 use tokio::time::Instant;
 
 use crate::config::Config;
@@ -23,7 +24,7 @@ pub(crate) async fn open(
     options: &JoinOptions,
 ) -> Result<DataDir, JoinError> {
     let path = config.node.data_dir.join(REMOVED_FILE);
-    let noted = tokio::task::spawn_blocking(move || fs::read_to_string(path).ok()?.parse().ok());
+    let noted = spawn_disk_work(move || fs::read_to_string(path).ok()?.parse().ok());
     if let Ok(Some(version)) = noted.await {
         let region = config.node.region.clone();
         return Err(JoinError::Removed(region, ConfigVersion(version)));
@@ -36,7 +37,7 @@ pub(crate) async fn open(
             node: config.node.name.clone(),
         };
         let path = config.node.data_dir.clone();
-        match tokio::task::spawn_blocking(move || DataDir::open_as(process, path, owner)).await {
+        match spawn_disk_work(move || DataDir::open_as(process, path, owner)).await {
             Ok(Err(OpenError::InUse { .. })) if Instant::now() < deadline => {
                 tokio::time::sleep(options.poll_interval).await;
             }
@@ -49,6 +50,6 @@ pub(crate) async fn open(
 /// Reads the notes that the last process has left in a directory which this process has opened.
 pub(in crate::node) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
     let path = config.node.data_dir.clone();
-    let notes = tokio::task::spawn_blocking(move || StartNotes::open(&path)).await;
+    let notes = spawn_disk_work(move || StartNotes::open(&path)).await;
     notes.map(Arc::new).map_err(|_| PANICKED)
 }

@@ -17,6 +17,8 @@ mod warming;
 
 pub(super) use self::admin::Admin;
 pub(crate) use self::options::JoinOptions;
+#[cfg(feature = "test-util")]
+pub(super) use self::options::check_simulated;
 pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 
 use std::collections::BTreeSet;

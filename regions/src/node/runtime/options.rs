@@ -32,3 +32,23 @@ impl Default for JoinOptions {
         }
     }
 }
+
+/// Refuses a node that would reach out of the simulation in which it starts.
+#[cfg(feature = "test-util")]
+pub(in crate::node) fn check_simulated(config: &crate::Config) -> Result<(), crate::JoinError> {
+    use crate::config::DiscoveryConfig;
+
+    let mut discoveries = config.regions.values().flat_map(|it| &it.discovery);
+    let reason = if !quorate::__private::is_simulated() {
+        return Ok(());
+    } else if crate::os::simulated_disk::SimulatedDisk::current().is_none() {
+        "in a simulation, start nodes with `TestCluster`"
+    } else if config.tls.is_some() || config.admin.is_some() || config.stores().postgres.is_some() {
+        "[tls], [admin] and [postgres] are not simulated; leave them out in this test"
+    } else if discoveries.any(|it| !matches!(it, DiscoveryConfig::Fixed { .. })) {
+        "DNS is not simulated; leave `discovery` as `TestCluster` sets it"
+    } else {
+        return Ok(());
+    };
+    Err(crate::JoinError::Config(reason))
+}

@@ -10,11 +10,11 @@
 
 use std::fs::File;
 use std::io::{Seek, Write};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use crate::formation::DiskId;
 use crate::id::ProcessId;
-use crate::os::platform::MEMORY_DIRECTORY;
+use crate::os::disk::memory_directory;
 
 use super::private_file;
 
@@ -31,7 +31,7 @@ impl CommitMark {
         let user = private_file::user();
         let names = [format!("quorate-{disk}"), format!("quorate-{disk}-{user}")];
         Self {
-            paths: MEMORY_DIRECTORY.map(|it| names.map(|name| Path::new(it).join(name))),
+            paths: memory_directory().map(|it| names.map(|name| it.join(name))),
             file: None,
             process,
         }

@@ -10,6 +10,8 @@ use std::path::Path;
 
 use redb::{Database, DatabaseError, StorageError};
 
+use crate::os::disk::{create_database, sync_dir};
+
 use super::super::error::OpenError;
 
 /// The name of the file in the data directory.
@@ -37,7 +39,7 @@ pub(super) fn open(path: &Path) -> Result<Database, OpenError> {
     }
     let opened = open_file(path);
     // Without the sync, a loss of power could take the name of a new file with it.
-    drop(dir.sync_all());
+    drop(sync_dir(path));
     // Closing is not enough while another thread starts a child process, which shares the lock.
     drop(dir.unlock());
     opened
@@ -46,7 +48,7 @@ pub(super) fn open(path: &Path) -> Result<Database, OpenError> {
 fn open_file(path: &Path) -> Result<Database, OpenError> {
     let file = path.join(FILE);
     let open = || {
-        let opened = builder().create(&file);
+        let opened = create_database(&builder(), &file);
         opened.map_err(|error| open_error(path, error))
     };
     match open() {

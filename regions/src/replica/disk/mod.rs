@@ -26,13 +26,14 @@ pub(super) use self::rows::{
 };
 pub(super) use database::FILE;
 pub(super) use deletions::Deletions;
-pub(super) use new_file::{TemporaryPath, sync_dir};
+pub(super) use new_file::TemporaryPath;
 pub(super) use tables::{DiskKey, StoredRaftState};
 pub(super) use writer::{Write, Writer, closed, io_error};
 
 use std::io;
 use std::path::{Path, PathBuf};
 
+use quorate::__private::spawn_disk_work;
 use redb::Database;
 use serde::{Deserialize, Serialize};
 
@@ -206,7 +207,7 @@ impl DataDir {
             source,
         })?;
         let same = path.clone();
-        let opened = tokio::task::spawn_blocking(move || Self::open_as(process, same, owner)).await;
+        let opened = spawn_disk_work(move || Self::open_as(process, same, owner)).await;
         // A runtime that shuts down cancels the task.
         opened.map_err(|error| OpenError::NotUsable {
             path,

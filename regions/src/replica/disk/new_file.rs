@@ -28,13 +28,3 @@ impl Drop for TemporaryPath {
         drop(fs::remove_file(&self.0));
     }
 }
-
-/// Makes the names in a directory durable. Some network file systems have no such call.
-pub(in super::super) fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?
-        .sync_all()
-        .or_else(|error| match error.kind() {
-            io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput => Ok(()),
-            _ => Err(error),
-        })
-}

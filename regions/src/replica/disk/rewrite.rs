@@ -9,6 +9,8 @@ use std::path::Path;
 
 use redb::{Database, ReadableDatabase as _, ReadableTable as _};
 
+use crate::os::disk::create_database;
+
 use super::database::{FILE, builder};
 use super::new_file::TemporaryPath;
 use super::tables::{DiskKey, LOG, VALUES};
@@ -21,7 +23,7 @@ pub(super) const NEW_FILE: &str = "quorate.redb.new";
 /// success the caller must sync the directory, and write only to the copy.
 pub(super) fn replace_by_copy(dir: &Path, database: &Database) -> io::Result<Database> {
     let (path, _file) = TemporaryPath::create(dir, NEW_FILE)?;
-    let copy = builder().create(&path.0).map_err(io_error)?;
+    let copy = create_database(&builder(), &path.0).map_err(io_error)?;
     fill(&copy, database).map_err(io_error)?;
     // A process that opens the directory has this lock. Without it, that process could open the old
     // file now, lock it after its close, and take the directory for its own.

@@ -10,16 +10,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use quorate::__private::spawn_disk_work;
 use redb::{Database, Table, WriteTransaction};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::format::{self, FormatVersion};
+use crate::lease::Mutation;
+use crate::os::disk::sync_dir;
 
 use super::super::formats::Formats;
 use super::super::raft::LogEntry;
 use super::commit_mark::CommitMark;
-use super::new_file::sync_dir;
 use super::rewrite::replace_by_copy;
 use super::rows::RecordsFile;
 use super::tables::{DiskKey, LOG, VALUES, open_log};
@@ -103,10 +105,9 @@ impl Writer {
             commits,
             mark,
             is_proved: Arc::clone(&is_proved),
+            failure: None,
         };
-        thread::Builder::new()
-            .name("quorate-log".into())
-            .spawn(move || run(file, waiting))?;
+        spawn(file, waiting)?;
         Ok(Self {
             jobs,
             formats: Arc::new(Formats::new(on_disk)),
@@ -149,7 +150,7 @@ impl Writer {
         let sent = self.jobs.send(Job::Rewrite(done)).await;
         sent.map_err(|_| closed())?;
         let old = rewritten.await.unwrap_or_else(|_| Err(closed()))?;
-        Ok(tokio::task::spawn_blocking(move || drop(old)).await?)
+        Ok(spawn_disk_work(move || drop(old)).await?)
     }
 
     /// Returns a write that sets a single value to the encoding of `value`.
@@ -208,78 +209,108 @@ struct DataFile {
     commits: u64,
     mark: CommitMark,
     is_proved: Arc<AtomicBool>,
+    /// The kind and the text of the first failure.
+    failure: Option<(io::ErrorKind, String)>,
 }
 
-fn run(mut file: DataFile, mut waiting: mpsc::Receiver<Job>) {
-    let mut failure: Option<(io::ErrorKind, String)> = None;
-    let mut closing = None;
-    while closing.is_none() {
-        let Some(first) = waiting.blocking_recv() else {
-            return file.close();
-        };
-        let mut writes = Vec::new();
-        let mut dones = Vec::new();
-        let (mut reading, mut rewriting) = (None, None);
-        let mut next = Some(first);
-        while let Some(job) = next {
-            match job {
-                Job::Write(mut more, done) => {
-                    writes.append(&mut more);
-                    dones.push(done);
-                }
-                Job::Read(indexes, done) => {
-                    reading = Some((indexes, done));
-                    break;
-                }
-                Job::Rewrite(done) => {
-                    rewriting = Some(done);
-                    break;
-                }
-                Job::Close(done) => {
-                    closing = Some(done);
-                    break;
-                }
+/// Runs the jobs until the file is closed: on a new thread, or in a simulation as a task.
+fn spawn(file: DataFile, mut waiting: mpsc::Receiver<Job>) -> io::Result<()> {
+    let mut open = Some(file);
+    #[cfg(feature = "test-util")]
+    if quorate::__private::is_simulated() {
+        tokio::spawn(async move {
+            while let Some(file) = open {
+                let first = waiting.recv().await;
+                quorate::__private::world::wait_for_disk().await;
+                open = run_jobs(file, first, &mut waiting);
             }
-            next = if dones.len() < JOBS_TOGETHER_MAX {
-                waiting.try_recv().ok()
-            } else {
-                None
-            };
+        });
+        return Ok(());
+    }
+    let run = move || {
+        while let Some(file) = open {
+            open = run_jobs(file, waiting.blocking_recv(), &mut waiting);
         }
-        if failure.is_none()
-            && !dones.is_empty()
-            && let Err(error) = file.commit(writes)
+    };
+    thread::Builder::new()
+        .name("quorate-log".into())
+        .spawn(run)
+        .map(drop)
+}
+
+/// Runs the `next` job, and the waiting ones that can share its sync. Returns the file unless it is
+/// closed, which it also is without a job.
+fn run_jobs(
+    mut file: DataFile,
+    mut next: Option<Job>,
+    waiting: &mut mpsc::Receiver<Job>,
+) -> Option<DataFile> {
+    let is_abandoned = next.is_none();
+    let mut writes = Vec::new();
+    let mut dones = Vec::new();
+    let (mut reading, mut rewriting, mut closing) = (None, None, None);
+    while let Some(job) = next {
+        match job {
+            Job::Write(mut more, done) => {
+                writes.append(&mut more);
+                dones.push(done);
+            }
+            Job::Read(indexes, done) => {
+                reading = Some((indexes, done));
+                break;
+            }
+            Job::Rewrite(done) => {
+                rewriting = Some(done);
+                break;
+            }
+            Job::Close(done) => {
+                closing = Some(done);
+                break;
+            }
+        }
+        next = if dones.len() < JOBS_TOGETHER_MAX {
+            waiting.try_recv().ok()
+        } else {
+            None
+        };
+    }
+    if file.failure.is_none()
+        && !dones.is_empty()
+        && let Err(error) = file.commit(writes)
+    {
+        file.failure = Some(report(&error));
+    }
+    let result = || match &file.failure {
+        Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
+        None => Ok(()),
+    };
+    for done in dones {
+        done(result());
+    }
+    if let Some((indexes, done)) = reading {
+        drop(done.send(result().and_then(|()| file.read(indexes))));
+    }
+    if let Some(done) = rewriting {
+        let dir = file.records.dir();
+        let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
+        // Until the new name is durable, a crash may bring the old file back without the next
+        // writes.
+        if copy.is_ok()
+            && let Err(error) = sync_dir(dir)
         {
-            failure = Some(report(&error));
+            file.failure = Some(report(&error));
         }
-        let result = || match &failure {
-            Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
-            None => Ok(()),
-        };
-        for done in dones {
-            done(result());
-        }
-        if let Some((indexes, done)) = reading {
-            drop(done.send(result().and_then(|()| file.read(indexes))));
-        }
-        if let Some(done) = rewriting {
-            let dir = file.records.dir();
-            let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
-            // Until the new name is durable, a crash may bring the old file back without the next
-            // writes.
-            if copy.is_ok()
-                && let Err(error) = sync_dir(dir)
-            {
-                failure = Some(report(&error));
-            }
-            drop(done.send(copy.map(|it| std::mem::replace(&mut file.database, it))));
-        }
+        drop(done.send(copy.map(|it| std::mem::replace(&mut file.database, it))));
+    }
+    if closing.is_none() && !is_abandoned {
+        return Some(file);
     }
     file.close();
     if let Some(done) = closing {
         // The caller may have stopped waiting.
         done.send(()).unwrap_or(());
     }
+    None
 }
 
 /// Logs a failure after which nothing is written any more, and returns its kind and its text.
@@ -297,7 +328,12 @@ impl DataFile {
             commits.map_err(io::Error::other)?,
         ));
         let discards = writes.iter().any(|it| matches!(it, Write::RemoveRaftState));
-        let transaction = self.database.begin_write().map_err(io_error)?;
+        let mut transaction = self.database.begin_write().map_err(io_error)?;
+        if Mutation::SkipsSync.is_planted() && !self.commits.is_multiple_of(64) {
+            transaction
+                .set_durability(redb::Durability::None)
+                .map_err(io_error)?;
+        }
         apply(&transaction, writes).map_err(io_error)?;
         transaction.commit().map_err(io_error)?;
         if discards {

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest};
+use quorate::__private::spawn_disk_work;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-use tokio::task::spawn_blocking;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::id::{RaftGroupId, RaftId, StartId};
@@ -335,7 +335,7 @@ impl RpcServer {
         if let Ok(mut incoming) = self.incoming.try_lock()
             && let Some(file) = incoming.take_abandoned(&request.vote)
         {
-            spawn_blocking(move || drop(file));
+            spawn_disk_work(move || drop(file));
         }
         let answer = self.raft.append_entries(request).await?;
         self.heard_at.send_replace(Some(Instant::now()));
@@ -389,7 +389,7 @@ impl RpcServer {
             return Err(RpcRefusal::Malformed);
         }
         let mut incoming = Arc::clone(&self.incoming).lock_owned().await;
-        let added = spawn_blocking(move || incoming.add(part)).await;
+        let added = spawn_disk_work(move || incoming.add(part)).await;
         let Some(snapshot) = added.map_err(|_| RpcRefusal::Stopped)?? else {
             return Ok(None);
         };

@@ -20,7 +20,8 @@ use tokio::sync::watch;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::formation::DiskId;
-use crate::replica::disk::{TemporaryPath, closed, io_error, sync_dir};
+use crate::os::disk::{create_database, open_database, sync_dir};
+use crate::replica::disk::{TemporaryPath, closed, io_error};
 use crate::replica::error::OpenError;
 use crate::replica::raft::SnapshotMeta;
 
@@ -197,7 +198,10 @@ impl RecordsFile {
     pub(super) fn create_new(&self) -> io::Result<NewRecordsFile> {
         let name = format!("{NEW_FILE}{:x}", getrandom::u64()?);
         let (path, file) = TemporaryPath::create(&self.dir, &name)?;
-        let database = RowDatabase::new(builder().create(&path.0).map_err(io_error)?, file);
+        let database = RowDatabase::new(
+            create_database(&builder(), &path.0).map_err(io_error)?,
+            file,
+        );
         Ok(NewRecordsFile { database, path })
     }
 
@@ -317,7 +321,7 @@ impl RowDatabase {
     }
 
     fn open(path: &Path) -> io::Result<(Self, DiskId, Checkpoint)> {
-        let database = builder().open(path).map_err(io_error)?;
+        let database = open_database(&builder(), path).map_err(io_error)?;
         let mut database = Self::new(database, File::options().write(true).open(path)?);
         let values = database.read(VALUES)?;
         let value = |key| {

@@ -45,6 +45,10 @@ pub(in crate::replica) enum Fullness {
 
 impl DiskRoom {
     pub(super) fn measure(dir: &Path, rows: RowSizes) -> Self {
+        if quorate::__private::is_simulated() {
+            // The room of the real disk would differ between two runs of a seed.
+            return Self::new((1 << 40, 1 << 40), 0, rows.bytes, rows);
+        }
         // The files are sparse, so their lengths say too much.
         let taken = |file| dir.join(file).metadata().map_or(0, |it| it.blocks() * 512);
         let [total, free] = rustix::fs::statvfs(dir).map_or([0; 2], |it| {

@@ -12,8 +12,8 @@ use bytes::Bytes;
 use openraft::RaftSnapshotBuilder;
 use openraft::storage::Snapshot;
 use openraft::type_config::alias::SnapshotOf;
+use quorate::__private::spawn_disk_work;
 use tokio::sync::OwnedMutexGuard;
-use tokio::task::spawn_blocking;
 
 use crate::replica::disk::{
     Checkpoint, DiskKey, NewRecordsFile, ReplacedFile, RowView, StoredRows, Write,
@@ -143,7 +143,7 @@ impl StateMachine {
         let _saving = self.saving.lock().await;
         self.check()?;
         let (file, has_file) = (Arc::clone(self.writer.records()), self.has_stored_rows());
-        let written = spawn_blocking(move || {
+        let written = spawn_disk_work(move || {
             let new = match rows {
                 Some(SnapshotRows::Received(new)) => Some(new),
                 Some(SnapshotRows::Own(_)) => return Err(io::ErrorKind::InvalidInput.into()),
@@ -178,7 +178,7 @@ impl StateMachine {
                 && let Some(replaced) = self.finish_copy().await?
             {
                 replaced.unused().await;
-                return Ok(spawn_blocking(move || drop(replaced)).await?);
+                return Ok(spawn_disk_work(move || drop(replaced)).await?);
             }
             tokio::time::sleep(COPY_PAUSE).await;
         }

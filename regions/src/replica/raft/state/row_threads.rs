@@ -6,6 +6,7 @@
 use std::io;
 use std::time::Duration;
 
+use quorate::__private::{is_simulated, spawn_disk_work};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 
@@ -28,6 +29,9 @@ impl RowThreads {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> JoinHandle<T> {
+        if is_simulated() {
+            return spawn_disk_work(work);
+        }
         let runtime = self.0.as_ref().expect("only the drop takes the runtime");
         runtime.spawn_blocking(work)
     }

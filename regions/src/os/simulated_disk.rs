@@ -1,0 +1,244 @@
+//! The disk of a simulated machine: real files, and a note of all that a loss of power may undo.
+//!
+//! Each sector that was written since the last sync of its file is kept or lost by chance. So are
+//! the length of the file, and the names that have changed since the last sync of the directory.
+//! A sector is never torn, and synced data never rots.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use quorate::__private::world::{SimulatedHost, random_below};
+
+const SECTOR_BYTES: usize = 512;
+
+thread_local! {
+    static DISKS: RefCell<BTreeMap<SimulatedHost, SimulatedDisk>> = RefCell::default();
+}
+
+/// One data directory. Clones share it.
+#[derive(Clone, Debug)]
+pub(crate) struct SimulatedDisk {
+    host: SimulatedHost,
+    dir: PathBuf,
+    state: Arc<Mutex<DiskState>>,
+}
+
+#[derive(Debug, Default)]
+struct DiskState {
+    /// Counts the processes. The files of an earlier one refuse all writes.
+    process: u64,
+    /// Whether the machine loses power in the middle of its next sync.
+    is_failing: bool,
+    /// The changes since the last sync of their files, the oldest first.
+    unsynced: Vec<(u64, Arc<File>, Undo)>,
+}
+
+#[derive(Debug)]
+enum Undo {
+    Write { offset: u64, old: Vec<u8> },
+    Growth { old_length: u64 },
+}
+
+/// A file as redb uses it.
+#[derive(Debug)]
+pub(super) struct SimulatedFile {
+    disk: SimulatedDisk,
+    process: u64,
+    inode: u64,
+    file: Arc<File>,
+}
+
+impl SimulatedDisk {
+    /// Gives a machine its disk.
+    pub(crate) fn attach(host: SimulatedHost, dir: PathBuf) -> io::Result<Self> {
+        let disk = Self {
+            host,
+            dir,
+            state: Arc::default(),
+        };
+        disk.replace_files(&[])?;
+        make_empty(&disk.memory_directory())?;
+        DISKS.with_borrow_mut(|disks| disks.insert(host, disk.clone()));
+        Ok(disk)
+    }
+
+    /// Returns the disk of the machine whose code runs.
+    pub(crate) fn current() -> Option<Self> {
+        let host = SimulatedHost::current()?;
+        DISKS.with_borrow(|disks| disks.get(&host).cloned())
+    }
+
+    /// Closes the files of the last process, before the next one starts.
+    pub(crate) fn begin_process(&self) {
+        self.state().process += 1;
+    }
+
+    /// Turns the machine off at its next sync, which is the worst moment.
+    pub(crate) fn fail_at_next_sync(&self) {
+        self.state().is_failing = true;
+    }
+
+    /// Undoes a random part of what was not synced. The machine is off.
+    pub(crate) fn lose_unsynced(&self) -> io::Result<()> {
+        let mut state = self.state();
+        state.is_failing = false;
+        let percent = [0, 10, 50, 100][random_below(4) as usize];
+        let is_lost = || random_below(100) < percent;
+        for (_, file, undo) in state.unsynced.drain(..).rev() {
+            match undo {
+                Undo::Write { offset, old } => {
+                    let sectors = (offset..)
+                        .step_by(SECTOR_BYTES)
+                        .zip(old.chunks(SECTOR_BYTES));
+                    let length = file.metadata()?.len();
+                    for (offset, sector) in sectors.filter(|it| it.0 < length && is_lost()) {
+                        file.write_all_at(sector, offset)?;
+                    }
+                }
+                Undo::Growth { old_length } if is_lost() => file.set_len(old_length)?,
+                Undo::Growth { .. } => {}
+            }
+        }
+        if is_lost() {
+            link_all(&self.durable_names(), &self.dir)?;
+        } else {
+            link_all(&self.dir, &self.durable_names())?;
+        }
+        make_empty(&self.memory_directory())
+    }
+
+    /// Returns the name and the bytes of each file.
+    pub(crate) fn files(&self) -> io::Result<Vec<(PathBuf, Vec<u8>)>> {
+        let read = |entry: fs::DirEntry| Ok((entry.file_name().into(), fs::read(entry.path())?));
+        fs::read_dir(&self.dir)?.map(|entry| read(entry?)).collect()
+    }
+
+    /// Replaces all files, durably. No process runs.
+    pub(crate) fn replace_files(&self, files: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
+        make_empty(&self.dir)?;
+        for (name, bytes) in files {
+            fs::write(self.dir.join(name), bytes)?;
+        }
+        link_all(&self.dir, &self.durable_names())
+    }
+
+    pub(super) fn open(self, path: &Path) -> io::Result<SimulatedFile> {
+        let mut options = File::options();
+        let file = options
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .open(path)?;
+        let process = self.state().process;
+        Ok(SimulatedFile {
+            disk: self,
+            process,
+            inode: file.metadata()?.ino(),
+            file: Arc::new(file),
+        })
+    }
+
+    pub(super) fn sync_names(&self) -> io::Result<()> {
+        self.begin_sync()?;
+        link_all(&self.dir, &self.durable_names())
+    }
+
+    pub(super) fn memory_directory(&self) -> PathBuf {
+        self.dir.with_added_extension("memory")
+    }
+
+    /// Returns a directory with a hard link for each name that is durable.
+    fn durable_names(&self) -> PathBuf {
+        self.dir.with_added_extension("durable")
+    }
+
+    fn begin_sync(&self) -> io::Result<()> {
+        if self.state().is_failing {
+            self.host.turn_off();
+        }
+        self.host.is_running().then_some(()).ok_or_else(killed)
+    }
+
+    fn state(&self) -> MutexGuard<'_, DiskState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl SimulatedFile {
+    /// Fails after the end of the process, whose destructors would close the file in order.
+    fn check_process(&self) -> io::Result<()> {
+        let is_alive = self.disk.state().process == self.process && self.disk.host.is_running();
+        is_alive.then_some(()).ok_or_else(killed)
+    }
+
+    fn note(&self, undo: Undo) {
+        self.disk
+            .state()
+            .unsynced
+            .push((self.inode, Arc::clone(&self.file), undo));
+    }
+}
+
+impl redb::StorageBackend for SimulatedFile {
+    fn len(&self) -> io::Result<u64> {
+        Ok(self.file.metadata()?.len())
+    }
+
+    fn read(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+        self.file.read_exact_at(bytes, offset)
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        self.check_process()?;
+        let old_length = self.len()?;
+        if length > old_length {
+            self.note(Undo::Growth { old_length });
+        }
+        self.file.set_len(length)
+    }
+
+    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        self.check_process()?;
+        let mut old = vec![0; bytes.len()];
+        self.file.read_exact_at(&mut old, offset)?;
+        self.note(Undo::Write { offset, old });
+        self.file.write_all_at(bytes, offset)
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.check_process()?;
+        self.disk.begin_sync()?;
+        self.disk
+            .state()
+            .unsynced
+            .retain(|(inode, ..)| *inode != self.inode);
+        Ok(())
+    }
+}
+
+fn killed() -> io::Error {
+    io::Error::other("the simulated process has ended")
+}
+
+fn make_empty(dir: &Path) -> io::Result<()> {
+    if dir.exists() {
+        fs::remove_dir_all(dir)?;
+    }
+    fs::create_dir_all(dir)
+}
+
+/// Gives the directory `to` exactly the files of `from`.
+fn link_all(from: &Path, to: &Path) -> io::Result<()> {
+    make_empty(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        fs::hard_link(entry.path(), to.join(entry.file_name()))?;
+    }
+    Ok(())
+}
