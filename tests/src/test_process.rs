@@ -61,9 +61,9 @@ fn wait_for_harness() {
     }
 }
 
-/// Asserts that [`run_alone`] has started this process.
+/// Asserts that [`run_alone`] or a simulation has started this process.
 pub(crate) fn assert_alone() {
-    let is_alone = env::var_os(ALONE_VAR).is_some();
+    let is_alone = env::var_os(ALONE_VAR).is_some() || quorate::__private::is_simulated();
     assert!(is_alone, "this test must call `run_alone` first");
 }
 

@@ -1,23 +1,22 @@
-//! The nodes of a test: writes their files, starts them, and waits until they agree.
+//! The nodes of a test: starts them, and waits until they agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use quorate::__private::world::{is_simulated, note, random_below};
 use rustix::process::{Resource, getrlimit, setrlimit};
-use tempfile::TempDir;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::config::{Config, ConfigBuilder};
+use crate::config::ConfigBuilder;
 use crate::node::ClusterBuilder;
 use crate::report::SingletonStatus;
 
 use super::WAIT_MAX;
 use super::error::TestClusterError;
-use super::network::Network;
-use super::node::{Program, TestNode};
+use super::node::TestNode;
+use super::site::{Site, TestRegions};
 
 /// The time between two looks at a cluster that has not settled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -30,10 +29,9 @@ const OPEN_FILES: u64 = 10_240;
 /// The [module](super) has an example.
 #[derive(Debug)]
 pub struct TestCluster {
-    regions: BTreeMap<String, Vec<TestNode>>,
-    skipped: watch::Sender<Duration>,
-    // Dropped last: the nodes write into it.
-    _folder: TempDir,
+    pub(super) regions: TestRegions,
+    // Dropped last: the nodes write into its folder.
+    pub(super) site: Site,
 }
 
 impl TestCluster {
@@ -83,12 +81,13 @@ impl TestCluster {
         configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
         program: impl Fn(ClusterBuilder) -> ClusterBuilder + Send + Sync + 'static,
     ) -> Result<Self, TestClusterError> {
-        if is_time_paused() {
+        if !is_simulated() && is_time_paused() {
             return Err(TestClusterError::PausedTime);
         }
         raise_open_files_limit();
-        let program: Program = Arc::new(program);
-        let cluster = Self::prepare(regions, configure, &program)?;
+        let mut site = Site::new(Arc::new(program))?;
+        let regions = site.prepare(regions, configure)?;
+        let cluster = Self { regions, site };
         for &(a, b, time) in round_trips {
             cluster.set_round_trip(a, b, time);
         }
@@ -96,46 +95,29 @@ impl TestCluster {
         Ok(cluster)
     }
 
-    fn prepare(
-        sizes: &[(&str, usize)],
-        configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
-        program: &Program,
-    ) -> Result<Self, TestClusterError> {
-        let (folder, network) = (TempDir::new()?, Arc::new(Network::start()?));
-        let (mut common, mut nodes) = (common_config(), Vec::new());
-        for &(region, size) in sizes {
-            let mut addresses = Vec::new();
-            for index in 0..size {
-                let address = network.add(format!("{region}/n{index}"))?;
-                nodes.push((region, format!("n{index}"), address));
-                addresses.push(address);
-            }
-            let voters = if size < 3 { 1 } else { 3 };
-            let names: Vec<_> = (0..voters).map(|index| format!("n{index}")).collect();
-            common = common
-                .region(region, voters, addresses)
-                .set(&format!("regions.{region}.initial_voters"), names);
+    /// Adds the nodes of further regions, and starts none of them. Such a region forms when it is
+    /// [started](Self::restart), and joins when `quorate add-region` is run with the
+    /// [file](TestNode::config_file) of one of its nodes.
+    ///
+    /// # Errors
+    ///
+    /// [`TestClusterError`].
+    ///
+    /// # Panics
+    ///
+    /// When the cluster has one of these regions already.
+    pub fn prepare_regions(&mut self, regions: &[(&str, usize)]) -> Result<(), TestClusterError> {
+        for (name, _) in regions {
+            assert!(
+                !self.regions.contains_key(*name),
+                "the cluster has a region {name} already"
+            );
         }
-        let (common, mut regions) = (configure(common), BTreeMap::<_, Vec<_>>::new());
-        let skipped = watch::Sender::default();
-        for (region, node, address) in nodes {
-            let data = folder.path().join(format!("{region}-{node}"));
-            let file = data.with_extension("toml");
-            let config = (common.clone().node(region, &node))
-                .set("node.advertise", address)
-                .set("node.data_dir", data);
-            config.build().map_err(TestClusterError::Config)?;
-            std::fs::write(&file, config.to_string())?;
-            let name = format!("{region}/{node}");
-            let (network, program) = (Arc::clone(&network), Arc::clone(program));
-            let node = TestNode::new(name, file, network, program, skipped.clone());
-            regions.entry(region.to_owned()).or_default().push(node);
-        }
-        Ok(Self {
-            regions,
-            skipped,
-            _folder: folder,
-        })
+        self.regions.extend(
+            self.site
+                .prepare(regions, |it| it.set("cluster.form", false))?,
+        );
+        Ok(())
     }
 
     /// Returns a node of a region, counted from 0.
@@ -150,7 +132,18 @@ impl TestCluster {
 
     /// Returns all nodes, ordered by the names of their regions.
     pub fn nodes(&self) -> impl Iterator<Item = &TestNode> {
-        self.regions.values().flatten()
+        self.regions.values().flatten().map(Arc::as_ref)
+    }
+
+    /// Returns a random node that runs, as a load balancer would. Waits while there is none.
+    pub async fn any_node(&self) -> &TestNode {
+        loop {
+            let running: Vec<_> = self.nodes().filter(|it| it.is_running()).collect();
+            if let Some(node) = running.get(random_below(running.len() as u64) as usize) {
+                return node;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// [Kills](TestNode::kill) all nodes of a region.
@@ -159,7 +152,7 @@ impl TestCluster {
     ///
     /// When there is no such region.
     pub async fn kill(&self, region: &str) {
-        futures_util::future::join_all(self.region(region).iter().map(TestNode::kill)).await;
+        futures_util::future::join_all(self.region(region).iter().map(|it| it.kill())).await;
     }
 
     /// [Restarts](TestNode::restart) all nodes of a region together.
@@ -172,7 +165,7 @@ impl TestCluster {
     ///
     /// When there is no such region.
     pub async fn restart(&self, region: &str) -> Result<(), TestClusterError> {
-        let restarts = self.region(region).iter().map(TestNode::restart);
+        let restarts = self.region(region).iter().map(|it| it.restart());
         try_join_all(restarts).await.map(drop)
     }
 
@@ -219,7 +212,10 @@ impl TestCluster {
     /// Leases, timeouts and idle times do not. Due reminders run soon after this returns: wait by
     /// [`until`](Self::until).
     pub async fn pass(&self, time: Duration) {
-        self.skipped.send_modify(|it| *it = it.saturating_add(time));
+        note(format_args!("skips {time:?}"));
+        self.site
+            .skipped
+            .send_modify(|it| *it = it.saturating_add(time));
         tokio::task::yield_now().await;
     }
 
@@ -291,20 +287,10 @@ impl TestCluster {
         None
     }
 
-    fn region(&self, name: &str) -> &[TestNode] {
+    fn region(&self, name: &str) -> &[Arc<TestNode>] {
         let nodes = self.regions.get(name);
         nodes.unwrap_or_else(|| panic!("the cluster has no region {name}"))
     }
-}
-
-fn common_config() -> ConfigBuilder {
-    Config::builder("test")
-        .set("node.listen", "127.0.0.1:0")
-        .set("timings.lease", "2s")
-        .set("timings.stop_budget", "200ms")
-        .set("timings.heartbeat", "100ms")
-        .set("timings.election_min", "300ms")
-        .set("timings.election_max", "575ms")
 }
 
 /// Raises the soft limit on open files. It is 256 on macOS, and each connection between two nodes

@@ -52,18 +52,27 @@
 //! - There is no distance between the regions, until [`TestCluster::set_round_trip`] sets one.
 //! - They share the statics of the process, its log and its metrics. They also share its open
 //!   files, so the start of a cluster raises the soft limit on these to 10,240.
+//!
+//! Inside of a [`Simulation`](quorate::testing::Simulation), the same cluster runs in virtual time
+//! and from a seed. [`TestCluster::disturb`] then gives it random [`Faults`].
 
 mod cluster;
 mod delay;
+mod disturbance;
 mod error;
+mod faults;
 // Public for the rigs of this project, whose nodes are processes. It is no part of the API.
 #[doc(hidden)]
 pub mod network;
 mod node;
+mod runtime;
+mod site;
 
 pub use self::cluster::TestCluster;
+pub use self::disturbance::Disturbance;
 pub use self::error::TestClusterError;
-pub use self::node::TestNode;
+pub use self::faults::Faults;
+pub use self::node::{DiskCopy, TestNode};
 
 /// Time limit for a node to join, and for a cluster to settle. It is long, for busy machines.
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_mins(1);

@@ -3,13 +3,17 @@
 //! The proxy keeps the node's address across restarts. It learns from the hello which node
 //! connects. A cut holds the bytes back and closes nothing, as lost packets do. Bytes between
 //! regions take half of the round trip that is set for them.
+//!
+//! A simulation has no proxies. It gets the same cuts and delays as links between its machines.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
+use quorate::__private::world::{LinkQuality, SimulatedHost};
 use quorate::remote::frame::{FrameHeader, HEADER_BYTES};
 use quorate::remote::handshake::Hello;
 use tokio::io::AsyncReadExt;
@@ -46,6 +50,10 @@ pub struct Host {
     pub partition: Option<String>,
     /// A text that only this node sends. It identifies the connections of a program without hellos.
     pub signature: Option<String>,
+    /// The machine of the node in a simulation.
+    pub(super) machine: Option<SimulatedHost>,
+    /// The nodes that hear nothing from this one, in a simulation.
+    pub(super) unreached: BTreeSet<String>,
 }
 
 impl Network {
@@ -59,6 +67,14 @@ impl Network {
 
     /// Starts the proxy of a node, and returns its address.
     pub fn add(&self, node: String) -> io::Result<SocketAddr> {
+        if quorate::__private::is_simulated() {
+            static NEXT_PORT: AtomicU16 = AtomicU16::new(7_000);
+            return Ok((
+                Ipv4Addr::LOCALHOST,
+                NEXT_PORT.fetch_add(1, Ordering::Relaxed),
+            )
+                .into());
+        }
         let listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
         listener.set_nonblocking(true)?;
         let _entered = self.thread.handle().enter();
@@ -82,13 +98,12 @@ impl Network {
 
     /// Changes a node, also for its open connections.
     pub fn change(&self, node: &str, change: impl FnOnce(&mut Host)) {
-        self.topology
-            .send_modify(|it| change(it.hosts.entry(node.to_owned()).or_default()));
+        self.modify(|it| change(it.hosts.entry(node.to_owned()).or_default()));
     }
 
     /// Sets the round trip between two regions.
     pub fn set_round_trip(&self, a: &str, b: &str, time: Duration) {
-        self.topology.send_modify(|it| {
+        self.modify(|it| {
             for (from, to) in [(a, b), (b, a)] {
                 let times = it.round_trips.entry(from.to_owned()).or_default();
                 times.insert(to.to_owned(), time);
@@ -98,11 +113,16 @@ impl Network {
 
     /// Delays each chunk between regions with a round trip by a further random time up to `most`.
     pub fn set_jitter(&self, most: Duration) {
-        self.topology.send_modify(|it| it.jitter = most);
+        self.modify(|it| it.jitter = most);
     }
 
     pub(super) fn is_cut(&self, node: &str) -> bool {
         self.topology.borrow().partition(node).is_some()
+    }
+
+    fn modify(&self, change: impl FnOnce(&mut Topology)) {
+        self.topology.send_modify(change);
+        self.topology.borrow().set_simulated_links();
     }
 }
 
@@ -111,10 +131,38 @@ impl Topology {
         self.hosts.get(node)?.partition.as_deref()
     }
 
+    fn round_trip(&self, from: &str, to: &str) -> Option<Duration> {
+        let (from, to) = (from.split_once('/')?.0, to.split_once('/')?.0);
+        self.round_trips.get(from)?.get(to).copied()
+    }
+
+    /// Sets the links between the simulated machines, including that of the test and its clients.
+    fn set_simulated_links(&self) {
+        let test = Host {
+            machine: Some(SimulatedHost::default()),
+            ..Host::default()
+        };
+        let hosts = self
+            .hosts
+            .iter()
+            .map(|(name, it)| (name.as_str(), it))
+            .chain([("", &test)]);
+        let machines = hosts.filter_map(|(name, it)| Some((name, it, it.machine?)));
+        for (from, sender, source) in machines.clone() {
+            for (to, receiver, target) in machines.clone().filter(|it| it.0 != from) {
+                let link = LinkQuality {
+                    delay: self.round_trip(from, to).unwrap_or_default() / 2,
+                    jitter: self.jitter,
+                    is_cut: sender.partition != receiver.partition || sender.unreached.contains(to),
+                };
+                source.set_link(target, link);
+            }
+        }
+    }
+
     /// Draws the time that a chunk takes between two nodes; `None` if there is no distance.
     fn delay(&self, from: &str, to: &str) -> Option<Duration> {
-        let (from, to) = (from.split_once('/')?.0, to.split_once('/')?.0);
-        let round_trip = *self.round_trips.get(from)?.get(to)?;
+        let round_trip = self.round_trip(from, to)?;
         let share = f64::from(random::u128() as u32) / f64::from(u32::MAX);
         Some(round_trip / 2 + self.jitter.mul_f64(share))
     }

@@ -1,12 +1,13 @@
 //! One node of a cluster in a test: starts it, ends it, and cuts it off.
 
+mod machine;
+
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use quorate::{Actor, ActorRef, Addressable, Message, Name};
-use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::watch;
 
 use crate::config::{Config, Overrun};
@@ -14,12 +15,13 @@ use crate::groups::{Group, GroupName};
 use crate::node::{Cluster, ClusterBuilder, JoinOptions};
 use crate::sharding::{ClusterSupervisor, KeyedActors};
 
+pub use self::machine::DiskCopy;
+use self::machine::Machine;
 use super::WAIT_MAX;
 use super::error::TestClusterError;
 use super::network::Network;
+use super::runtime::AppRuntime;
 
-/// How long the end of a node waits for handlers that block their threads.
-const BLOCKED_MAX: Duration = Duration::from_secs(5);
 /// Nodes on one machine answer soon, so they ask each other often while the cluster forms.
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
 
@@ -33,6 +35,8 @@ pub struct TestNode {
     network: Arc<Network>,
     skipped: watch::Sender<Duration>,
     state: Mutex<NodeState>,
+    /// `None` outside of a simulation.
+    machine: Option<Machine>,
 }
 
 struct NodeState {
@@ -47,15 +51,16 @@ impl TestNode {
         network: Arc<Network>,
         program: Program,
         skipped: watch::Sender<Duration>,
-    ) -> Self {
+    ) -> std::io::Result<Self> {
         let running = None;
-        Self {
+        Ok(Self {
+            machine: Machine::new(&name, file.with_extension(""), &network)?,
             name,
             file,
             network,
             skipped,
             state: Mutex::new(NodeState { program, running }),
-        }
+        })
     }
 
     /// Returns the region and the name of the node, such as `east/n0`.
@@ -67,6 +72,11 @@ impl TestNode {
     /// [`Client`](crate::Client) and the command `quorate`.
     pub fn config_file(&self) -> &Path {
         &self.file
+    }
+
+    /// Returns whether the node has joined, and has not been ended since.
+    pub fn is_running(&self) -> bool {
+        self.state().running.is_some()
     }
 
     /// Returns the handle that `join` has returned. Drop it before the node is ended.
@@ -107,10 +117,24 @@ impl TestNode {
     ///
     /// # Panics
     ///
-    /// When the test still has a handle from [`cluster`](Self::cluster).
+    /// Outside of a simulation, when the test still has a handle from [`cluster`](Self::cluster).
     pub async fn kill(&self) {
+        if self.is_running() {
+            self.note("is killed");
+        }
+        self.end().await;
+    }
+
+    async fn end(&self) {
         self.unplug();
-        if let Some((cluster, runtime)) = self.take() {
+        let running = if let Some(machine) = &self.machine {
+            machine.host.kill();
+            self.state().running.take()
+        } else {
+            self.take()
+                .map(|(cluster, runtime)| (Arc::new(cluster), runtime))
+        };
+        if let Some((cluster, runtime)) = running {
             runtime.run(async move { drop(cluster) }).await;
             runtime.end().await;
         }
@@ -129,10 +153,12 @@ impl TestNode {
         let Some((cluster, runtime)) = self.take() else {
             return Ok(());
         };
+        self.note("begins to leave");
         let left = runtime.run(cluster.leave()).await;
         self.unplug();
         runtime.end().await;
-        left
+        self.note("has left");
+        left.unwrap_or(Ok(()))
     }
 
     /// [Kills](Self::kill) the node if it runs, and starts it with its disk and its address.
@@ -147,7 +173,11 @@ impl TestNode {
         let builder = Cluster::builder(self.config()?);
         let (network, name) = (Arc::clone(&self.network), self.name.clone());
         let listens = move |at| network.change(&name, |host| host.listens_at = Some(at));
-        let runtime = AppRuntime::start(&self.name)?;
+        self.note("starts");
+        let runtime = match &self.machine {
+            Some(machine) => machine.start(),
+            None => AppRuntime::start(&self.name)?,
+        };
         let skipped = self.skipped.clone();
         let joined = runtime.run(async move {
             let joining = program(builder).join_with(JoinOptions {
@@ -160,12 +190,14 @@ impl TestNode {
             tokio::time::timeout(WAIT_MAX, joining).await
         });
         let error = match joined.await {
-            Ok(Ok(cluster)) => {
+            Some(Ok(Ok(cluster))) => {
+                self.note("has joined");
                 self.state().running = Some((Arc::new(cluster), runtime));
                 return Ok(());
             }
-            Ok(Err(error)) => TestClusterError::Join(error),
-            Err(_) => TestClusterError::TimedOut(format!(
+            Some(Ok(Err(error))) => TestClusterError::Join(error),
+            None => TestClusterError::Join(crate::JoinError::Stopped),
+            Some(Err(_)) => TestClusterError::TimedOut(format!(
                 "the node {} has not joined; the log says what it waits for",
                 self.name
             )),
@@ -199,10 +231,19 @@ impl TestNode {
 
     /// Connects the node again with all nodes that are not cut off.
     pub fn heal(&self) {
-        self.network.change(&self.name, |it| it.partition = None);
+        self.network.change(&self.name, |it| {
+            if it.partition.take().is_some() | !std::mem::take(&mut it.unreached).is_empty() {
+                self.note("is connected again");
+            }
+        });
     }
 
     pub(super) fn cut_into(&self, partition: &str) {
+        self.note(if partition == self.name {
+            "is cut off"
+        } else {
+            "is cut off with its region"
+        });
         let partition = Some(partition.to_owned());
         self.plaintext_network()
             .change(&self.name, |it| it.partition = partition);
@@ -224,8 +265,23 @@ impl TestNode {
         Some(Arc::clone(&self.state().running.as_ref()?.0))
     }
 
-    fn config(&self) -> Result<Config, TestClusterError> {
+    pub(super) fn config(&self) -> Result<Config, TestClusterError> {
         Config::load_with_env(&self.file, std::iter::empty()).map_err(TestClusterError::Config)
+    }
+
+    /// Returns whether the test has a handle from [`cluster`](Self::cluster).
+    pub(super) fn is_borrowed(&self) -> bool {
+        self.state()
+            .running
+            .as_ref()
+            .is_some_and(|it| Arc::strong_count(&it.0) > 1)
+    }
+
+    /// Adds a line to the time line of a simulation.
+    pub(super) fn note(&self, text: impl fmt::Display) {
+        if let Some(machine) = &self.machine {
+            machine.host.note(text);
+        }
     }
 
     fn unplug(&self) {
@@ -248,44 +304,5 @@ impl TestNode {
 impl fmt::Debug for TestNode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("TestNode").field(&self.name).finish()
-    }
-}
-
-/// The runtime of a node's actors. Unlike a bare runtime, it may be dropped in async code.
-struct AppRuntime {
-    handle: Handle,
-    runtime: Option<Runtime>,
-}
-
-impl AppRuntime {
-    fn start(name: &str) -> std::io::Result<Self> {
-        let mut builder = Builder::new_multi_thread();
-        let builder = builder.worker_threads(2).thread_name(name);
-        let runtime = builder.enable_all().build()?;
-        Ok(Self {
-            handle: runtime.handle().clone(),
-            runtime: Some(runtime),
-        })
-    }
-
-    /// Runs a task there, and passes its panic on to the test.
-    async fn run<T: Send + 'static>(&self, task: impl Future<Output = T> + Send + 'static) -> T {
-        let ended = self.handle.spawn(task).await;
-        ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
-    }
-
-    /// Returns when all tasks are dropped.
-    async fn end(mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            drop(tokio::task::spawn_blocking(|| runtime.shutdown_timeout(BLOCKED_MAX)).await);
-        }
-    }
-}
-
-impl Drop for AppRuntime {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.runtime.take() {
-            runtime.shutdown_background();
-        }
     }
 }

@@ -1,0 +1,233 @@
+//! Gives a simulated cluster random faults, and ends each of them again.
+//!
+//! Two series of faults run side by side, so that one fault can fall into the repair of another.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::__private::world::{is_simulated, note, random_below, random_time};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use crate::node::JoinError;
+
+use super::cluster::TestCluster;
+use super::error::TestClusterError;
+use super::faults::Faults;
+use super::network::Network;
+use super::node::TestNode;
+
+/// The longest pause between two faults of a series.
+const PAUSE_MAX: Duration = Duration::from_secs(10);
+
+/// The longest times of faults, each as likely as the others. The first is shorter than an election
+/// of a test cluster, the second is about a lease term, and the third outlasts a session.
+const LENGTHS_MAX: [Duration; 3] = [
+    Duration::from_millis(300),
+    Duration::from_secs(3),
+    Duration::from_secs(10),
+];
+
+const JITTER_MAX: Duration = Duration::from_millis(300);
+
+/// The faults of a cluster that go on. Dropping this value stops them, and repairs nothing.
+#[derive(Debug)]
+#[must_use = "the faults stop when this is dropped"]
+pub struct Disturbance<'a> {
+    cluster: &'a TestCluster,
+    is_ending: Arc<AtomicBool>,
+    series: JoinSet<Result<(), TestClusterError>>,
+}
+
+/// The cluster, as the tasks of the faults share it.
+struct Targets {
+    regions: Vec<Vec<Target>>,
+    network: Arc<Network>,
+    /// The regions that have lost a disk. A second loss could take their majority.
+    weakened: Mutex<BTreeSet<String>>,
+}
+
+struct Target {
+    node: Arc<TestNode>,
+    /// Held from the end of the node until it has joined again.
+    restarting: tokio::sync::Mutex<()>,
+}
+
+impl TestCluster {
+    /// Begins to give the running nodes random faults, every few seconds and up to two at a time.
+    ///
+    /// Any node may be down at any moment, and its refs end with it. So take a ref from
+    /// [`any_node`](Self::any_node) for each call, or use a [`Client`](crate::Client).
+    ///
+    /// # Panics
+    ///
+    /// Outside of a [`Simulation`](quorate::testing::Simulation).
+    pub fn disturb(&self, faults: Faults) -> Disturbance<'_> {
+        assert!(
+            is_simulated(),
+            "`disturb` needs a cluster that runs in a `Simulation`"
+        );
+        let target = |node: &Arc<TestNode>| Target {
+            node: Arc::clone(node),
+            restarting: tokio::sync::Mutex::default(),
+        };
+        let targets = Arc::new(Targets {
+            regions: self
+                .regions
+                .values()
+                .map(|it| it.iter().map(target).collect())
+                .collect(),
+            network: Arc::clone(&self.site.network),
+            weakened: Mutex::default(),
+        });
+        let (is_ending, mut series) = (Arc::<AtomicBool>::default(), JoinSet::new());
+        for _ in 0..2 {
+            let (targets, is_ending) = (Arc::clone(&targets), Arc::clone(&is_ending));
+            series.spawn(async move {
+                let kinds = faults.kinds();
+                loop {
+                    sleep(random_time(PAUSE_MAX)).await;
+                    if is_ending.load(Ordering::Relaxed) || kinds.is_empty() {
+                        return Ok(());
+                    }
+                    targets.suffer(*one_of(&kinds)).await?;
+                }
+            });
+        }
+        Disturbance {
+            cluster: self,
+            is_ending,
+            series,
+        }
+    }
+}
+
+impl Disturbance<'_> {
+    /// Begins no further fault, waits for the end of those that go on, and lets the cluster
+    /// [settle](TestCluster::settle).
+    ///
+    /// # Errors
+    ///
+    /// [`TestClusterError`], if a node has not come back or the cluster does not settle.
+    pub async fn end(mut self) -> Result<(), TestClusterError> {
+        self.is_ending.store(true, Ordering::Relaxed);
+        while let Some(ended) = self.series.join_next().await {
+            ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
+        }
+        note("the faults have ended");
+        self.cluster.settle().await
+    }
+}
+
+impl Targets {
+    /// Causes one fault, and returns when it is over.
+    async fn suffer(&self, kind: Faults) -> Result<(), TestClusterError> {
+        let (region, length) = (one_of(&self.regions), random_time(*one_of(&LENGTHS_MAX)));
+        let (one, all) = (one_of(region), self.regions.iter().flatten());
+        let some: Vec<_> = match random_below(10) {
+            0 => all.clone().collect(),
+            1..4 => region.iter().collect(),
+            _ => vec![one],
+        };
+        match kind {
+            Faults::KILLS | Faults::POWER_LOSSES => {
+                try_join_all(some.iter().map(|it| it.restart_after(kind, length))).await?;
+            }
+            Faults::PLANNED_STOPS => one.restart_after(kind, length).await?,
+            Faults::LOST_DISKS if region.len() >= 3 && self.weaken(one.region()) => {
+                one.restart_after(kind, length).await?;
+            }
+            Faults::FREEZES => {
+                some.iter().for_each(|it| it.node.freeze(length));
+                sleep(length).await;
+            }
+            Faults::CUTS => {
+                let is_one_way = random_below(2) == 0;
+                for Target { node, .. } in &some {
+                    if is_one_way {
+                        let others = all.clone().filter(|it| it.node.name() != node.name());
+                        others
+                            .filter(|_| random_below(2) == 0)
+                            .for_each(|it| node.cut_towards(&it.node));
+                    } else if some.len() == region.len() {
+                        node.cut_into(one.region());
+                    } else {
+                        node.cut();
+                    }
+                }
+                sleep(length).await;
+                some.iter().for_each(|it| it.node.heal());
+            }
+            Faults::JITTER => {
+                let jitter = random_time(JITTER_MAX);
+                note(format_args!(
+                    "messages take up to {jitter:.0?} longer for {length:.1?}"
+                ));
+                self.network.set_jitter(jitter);
+                sleep(length).await;
+                self.network.set_jitter(Duration::ZERO);
+            }
+            Faults::CLOCK_RATES => {
+                let drift = one.node.config()?.timings.clock_drift_ppm.cast_signed();
+                some.iter()
+                    .for_each(|it| it.node.set_clock_rate(*one_of(&[drift, -drift])));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn weaken(&self, region: &str) -> bool {
+        self.weakened
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(region.to_owned())
+    }
+}
+
+impl Target {
+    fn region(&self) -> &str {
+        self.node.name().split('/').next().unwrap_or_default()
+    }
+
+    /// Ends the node by a fault of this kind, and starts it after `pause`.
+    async fn restart_after(&self, kind: Faults, pause: Duration) -> Result<(), TestClusterError> {
+        let node = &self.node;
+        let Some(_restarting) = self
+            .restarting
+            .try_lock()
+            .ok()
+            .filter(|_| node.is_running())
+        else {
+            return Ok(());
+        };
+        match kind {
+            Faults::KILLS => node.kill().await,
+            Faults::POWER_LOSSES => node.lose_power().await,
+            Faults::LOST_DISKS => node.lose_disk().await,
+            _ if node.is_borrowed() => return Ok(()),
+            // A stop may fail because of the other fault. The node has ended nevertheless.
+            _ => drop(node.leave().await),
+        }
+        sleep(pause).await;
+        if kind == Faults::KILLS
+            && random_below(4) == 0
+            && timeout(random_time(LENGTHS_MAX[0]), node.restart())
+                .await
+                .is_err()
+        {
+            node.note("is killed");
+        }
+        match node.restart().await {
+            Err(TestClusterError::Join(JoinError::Removed(..))) => Ok(()),
+            joined => joined,
+        }
+    }
+}
+
+fn one_of<T>(items: &[T]) -> &T {
+    &items[random_below(items.len() as u64) as usize]
+}

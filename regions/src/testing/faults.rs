@@ -1,0 +1,58 @@
+//! The kinds of faults that a simulated cluster gets at random.
+
+use std::ops::{BitOr, Sub};
+
+/// A set of kinds of faults, for [`TestCluster::disturb`](super::TestCluster::disturb). Combine sets
+/// with `|`, and take one from another with `-`.
+///
+/// All guarantees of Quorate hold under all of them. Calls may fail meanwhile.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Faults(u8);
+
+impl Faults {
+    /// A node, a region or all nodes are killed, and start again. A node may be killed once more
+    /// while it starts.
+    pub const KILLS: Self = Self(1);
+    /// A node, a region or all nodes [lose power](super::TestNode::lose_power), and start again.
+    pub const POWER_LOSSES: Self = Self(1 << 1);
+    /// A node [leaves](super::TestNode::leave) in order, and starts again.
+    pub const PLANNED_STOPS: Self = Self(1 << 2);
+    /// A node starts again with an empty disk. This happens at most once in a region, and only in
+    /// regions of three nodes or more.
+    pub const LOST_DISKS: Self = Self(1 << 3);
+    /// A node, a region or all nodes [freeze](super::TestNode::freeze).
+    pub const FREEZES: Self = Self(1 << 4);
+    /// A node or a region is cut off, or some nodes no longer hear it.
+    pub const CUTS: Self = Self(1 << 5);
+    /// All messages take longer, each by a random time of up to 300 ms.
+    pub const JITTER: Self = Self(1 << 6);
+    /// A clock runs as fast or as slow as `timings.clock_drift_ppm` allows.
+    pub const CLOCK_RATES: Self = Self(1 << 7);
+
+    /// Returns all kinds. Later versions may add more.
+    pub const fn all() -> Self {
+        Self(u8::MAX)
+    }
+
+    /// Returns each kind of this set alone.
+    pub(super) fn kinds(self) -> Vec<Self> {
+        let bits = (0..u8::BITS).map(|bit| self.0 & 1 << bit);
+        bits.filter(|it| *it != 0).map(Self).collect()
+    }
+}
+
+impl BitOr for Faults {
+    type Output = Self;
+
+    fn bitor(self, other: Self) -> Self {
+        Self(self.0 | other.0)
+    }
+}
+
+impl Sub for Faults {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        Self(self.0 & !other.0)
+    }
+}

@@ -1,0 +1,95 @@
+//! The parts that all nodes of a test share, and the files that are written from them.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tempfile::TempDir;
+use tokio::sync::watch;
+
+use crate::config::{Config, ConfigBuilder};
+
+use super::error::TestClusterError;
+use super::network::Network;
+use super::node::{Program, TestNode};
+
+/// The nodes of each region.
+pub(super) type TestRegions = BTreeMap<String, Vec<Arc<TestNode>>>;
+
+pub(super) struct Site {
+    pub(super) network: Arc<Network>,
+    pub(super) skipped: watch::Sender<Duration>,
+    common: ConfigBuilder,
+    program: Program,
+    folder: TempDir,
+}
+
+impl Site {
+    pub(super) fn new(program: Program) -> std::io::Result<Self> {
+        let common = Config::builder("test")
+            .set("node.listen", "127.0.0.1:0")
+            .set("timings.lease", "2s")
+            .set("timings.stop_budget", "200ms")
+            .set("timings.heartbeat", "100ms")
+            .set("timings.election_min", "300ms")
+            .set("timings.election_max", "575ms");
+        Ok(Self {
+            network: Arc::new(Network::start()?),
+            skipped: watch::Sender::default(),
+            common,
+            program,
+            folder: TempDir::new()?,
+        })
+    }
+
+    /// Writes the files of new regions, which also list all earlier regions. Starts no node.
+    pub(super) fn prepare(
+        &mut self,
+        sizes: &[(&str, usize)],
+        configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
+    ) -> Result<TestRegions, TestClusterError> {
+        let (mut common, mut nodes) = (self.common.clone(), Vec::new());
+        for &(region, size) in sizes {
+            let mut addresses = Vec::new();
+            for index in 0..size {
+                let address = self.network.add(format!("{region}/n{index}"))?;
+                nodes.push((region, format!("n{index}"), address));
+                addresses.push(address);
+            }
+            let voters = if size < 3 { 1 } else { 3 };
+            let names: Vec<_> = (0..voters).map(|index| format!("n{index}")).collect();
+            common = common
+                .region(region, voters, addresses)
+                .set(&format!("regions.{region}.initial_voters"), names);
+        }
+        let (common, mut regions) = (configure(common), TestRegions::new());
+        for (region, node, address) in nodes {
+            let data = self.folder.path().join(format!("{region}-{node}"));
+            let file = data.with_added_extension("toml");
+            let mut config = (common.clone().node(region, &node))
+                .set("node.advertise", address)
+                .set("node.data_dir", data);
+            if quorate::__private::is_simulated() {
+                config = config.set("node.listen", address);
+            }
+            config.build().map_err(TestClusterError::Config)?;
+            std::fs::write(&file, config.to_string())?;
+            let name = format!("{region}/{node}");
+            let (network, program) = (Arc::clone(&self.network), Arc::clone(&self.program));
+            let node = TestNode::new(name, file, network, program, self.skipped.clone())?;
+            regions
+                .entry(region.to_owned())
+                .or_default()
+                .push(Arc::new(node));
+        }
+        self.common = common;
+        Ok(regions)
+    }
+}
+
+impl fmt::Debug for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Site").field(&self.folder).finish()
+    }
+}
