@@ -9,8 +9,10 @@
 //! distance        three regions that are far apart: times, rates, moves and faults
 //! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
+//! cluster_file    the keys that the files of the nodes share
 //! ```
 
+pub mod cluster_file;
 pub mod cut_regions;
 pub mod distance;
 pub mod dns;

@@ -3,7 +3,6 @@
 //!
 //! For comparison it measures a bare server, which only echoes as many requests as a leader gets.
 
-use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,6 +16,7 @@ use tokio::process::{Child, Command};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
+use crate::cluster_file;
 use crate::records::Outcome;
 use crate::three_regions::layout::Ports;
 use crate::three_regions::process::die_with_the_parent;
@@ -137,27 +137,18 @@ async fn echo_time(clients: usize) -> Outcome<Duration> {
 }
 
 fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
-    let data = dir.join(format!("n{node}"));
-    let mut text = format!(
-        "cluster.name = 'many'\n\
-         node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n",
-        REGIONS[node % REGIONS.len()],
-        addresses[node],
-        data.display(),
-    );
+    let (name, region) = (format!("n{node}"), REGIONS[node % REGIONS.len()]);
+    let mut config = cluster_file::node("many", region, &name, addresses[node], dir);
     for (first, region) in REGIONS.iter().enumerate() {
         let voters = (first..VOTERS).step_by(REGIONS.len());
-        let named = voters.map(|it| (format!("n{it}"), addresses[it].to_string()));
+        let named = voters.map(|it| (format!("n{it}"), addresses[it]));
         let (names, contacts): (Vec<_>, Vec<_>) = named.unzip();
-        writeln!(
-            text,
-            "[regions.{region}]\nvoters = {}\ninitial_voters = {names:?}\n\
-             discovery = {{ method = 'fixed', nodes = {contacts:?} }}",
-            names.len(),
-        )?;
+        config = config.region(region, names.len() as u8, contacts);
+        config = config.set(&format!("regions.{region}.initial_voters"), names);
     }
+    let data = dir.join(name);
     let file = data.with_extension("toml");
-    fs::write(&file, text)?;
+    fs::write(&file, config.to_string())?;
     Ok(Command::new(std::env::current_exe()?)
         .arg("node")
         .arg(file)

@@ -13,9 +13,9 @@ use std::time::Instant;
 
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
-use rigs::many_nodes;
 use rigs::three_regions::layout::Ports;
 use rigs::three_regions::stdio::log_to_stderr;
+use rigs::{cluster_file, many_nodes};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
@@ -126,24 +126,14 @@ impl Nodes {
 }
 
 fn config(node: usize, addresses: &[SocketAddr], dir: &TempDir) -> Result<Config, Box<dyn Error>> {
-    let region = |(name, addr): (&&str, &SocketAddr)| {
-        format!(
-            "{name} = {{ voters = 1, discovery = {{ method = 'fixed', nodes = ['{addr}'] }} }}\n"
-        )
-    };
-    let regions: String = REGIONS.iter().zip(addresses).map(region).collect();
-    let text = format!(
-        "cluster.name = 'placement'\n\
-         node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n\
-         formation.stable_margin = '200ms'\n\
-         timings.lease = '{}s'\n\
-         [regions]\n{regions}",
-        REGIONS[node],
-        addresses[node],
-        dir.path().join(format!("n{node}")).display(),
-        TERM.as_secs(),
-    );
-    Ok(Config::parse(&text, "regions.toml")?)
+    let (name, listen) = (format!("n{node}"), addresses[node]);
+    let mut file = cluster_file::node("placement", REGIONS[node], &name, listen, dir.path())
+        .set("formation.stable_margin", "200ms")
+        .set("timings.lease", TERM);
+    for (region, address) in REGIONS.iter().zip(addresses) {
+        file = file.region(region, 1, [*address]);
+    }
+    Ok(file.build()?)
 }
 
 /// Returns the bytes that this process writes to disk in a second.

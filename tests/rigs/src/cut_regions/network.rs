@@ -257,7 +257,7 @@ mod tests {
     #[test]
     fn a_side_is_a_prefix() {
         let dir = tempfile::tempdir().unwrap();
-        let layout = Layout::of(dir.path(), nodes().unwrap(), (LEDGER, LEDGER, ADMIN), "").unwrap();
+        let layout = Layout::of(dir.path(), nodes().unwrap(), (LEDGER, LEDGER, ADMIN)).unwrap();
         assert_eq!(prefix(&layout, Side::Region("us-west")), "10.1.2.0/24");
         assert_eq!(prefix(&layout, Side::Node("us-west-3")), "10.1.2.3/32");
     }

@@ -12,9 +12,8 @@ use super::network::{self, ADMIN, LEDGER};
 use super::scenarios;
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::driver::{results, scenario};
-use crate::three_regions::layout::{HOMES, Layout, NodePlan};
+use crate::three_regions::layout::{Layout, NodePlan};
 use crate::three_regions::promises::{BrokenPromise, broken_promises};
-use crate::three_regions::till::TILL;
 use crate::three_regions::timeline::Timeline;
 
 /// The promises of `three_regions` that hold in every scenario.
@@ -37,12 +36,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
         }
         let dir = tempfile::Builder::new().prefix("cut-regions-").tempdir()?;
         let dns = DnsServers::start(dir.path(), &nodes)?;
-        let layout = Layout::of(
-            dir.path(),
-            nodes,
-            (LEDGER, DnsServers::ADDR, ADMIN),
-            &tills(),
-        )?;
+        let layout = Layout::of(dir.path(), nodes, (LEDGER, DnsServers::ADDR, ADMIN))?;
         io::Result::Ok(Ok((dir, dns, layout)))
     };
     let (dir, mut dns, layout) = match set.await {
@@ -98,14 +92,6 @@ fn applies(broken: &BrokenPromise) -> bool {
         || (broken.promise == "stale-writes-are-refused" && !broken.is_missing)
 }
 
-/// The configuration of the tills.
-fn tills() -> String {
-    format!(
-        "\n[singletons.{}]\nscope = \"region\"\nhome = {HOMES:?}\n",
-        TILL.as_str()
-    )
-}
-
 /// Checks each node that calls a till: no other region's till may have answered.
 fn foreign_till_answers(testbed: &Testbed) -> Vec<BrokenPromise> {
     let ringing = testbed.layout.nodes.iter().filter(|node| node.till);
@@ -123,17 +109,13 @@ mod tests {
     use quorate_regions::config::{Config, SingletonScope};
 
     use super::*;
+    use crate::three_regions::till::TILL;
 
     #[test]
     fn every_node_can_read_its_configuration() {
         let dir = tempfile::tempdir().unwrap();
-        let layout = Layout::of(
-            dir.path(),
-            network::nodes().unwrap(),
-            (LEDGER, LEDGER, ADMIN),
-            &tills(),
-        )
-        .unwrap();
+        let nodes = network::nodes().unwrap();
+        let layout = Layout::of(dir.path(), nodes, (LEDGER, LEDGER, ADMIN)).unwrap();
         for node in &layout.nodes {
             let config = Config::load(layout.config_file(node)).unwrap();
             assert_eq!(config.node.listen, node.listen);

@@ -1,6 +1,5 @@
 //! The process that starts the nodes and pauses one of them.
 
-use std::fmt::Write as _;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -17,6 +16,7 @@ use tokio::time::timeout;
 
 use super::report::{Report, Step};
 use super::{CALLER, DatabaseError, NODES, SALES};
+use crate::cluster_file;
 use crate::three_regions::layout::Ports;
 
 /// The longest time that a run may take. Most take 7 s.
@@ -160,32 +160,21 @@ impl Nodes {
 
 /// Returns the `regions.toml` of a node. Its times are short, so that the example is.
 fn config(name: &str, listen: SocketAddr, dir: &Path, addresses: &[SocketAddr]) -> String {
-    let mut text = format!(
-        "cluster.name = 'shop'
-         node = {{ name = '{name}', region = '{name}', listen = '{listen}', data_dir = '{}' }}
-         [timings]
-         lease = '2s'
-         lease_max = '2s'
-         stop_budget = '100ms'
-         call_timeout = '500ms'
-         heartbeat = '50ms'
-         election_min = '200ms'
-         election_max = '400ms'
-         [singletons.stock]
-         overrun = 'alarm' # else the old process may abort before its write is answered\n",
-        dir.join(name).display()
-    );
-    for (region, address) in NODES.iter().zip(addresses) {
-        // Writing to a string never fails.
-        let _written = write!(
-            text,
-            "[regions.{region}]
-             voters = 1
-             initial_voters = ['{region}']
-             witness = {}
-             discovery = {{ method = 'fixed', nodes = ['{address}'] }}\n",
-            *region == CALLER
-        );
+    let mut file = cluster_file::node("shop", name, name, listen, dir)
+        .set("timings.lease", "2s")
+        .set("timings.lease_max", "2s")
+        .set("timings.stop_budget", "100ms")
+        .set("timings.call_timeout", "500ms")
+        .set("timings.heartbeat", "50ms")
+        .set("timings.election_min", "200ms")
+        .set("timings.election_max", "400ms")
+        // Otherwise the old process may abort before its write is answered.
+        .set("singletons.stock.overrun", "alarm");
+    for (region, address) in NODES.into_iter().zip(addresses) {
+        file = file
+            .region(region, 1, [*address])
+            .set(&format!("regions.{region}.initial_voters"), [region])
+            .set(&format!("regions.{region}.witness"), region == CALLER);
     }
-    text
+    file.to_string()
 }

@@ -5,7 +5,6 @@
 //! two instances act, or a change does not end. It only prints times.
 
 use std::ffi::OsString;
-use std::fmt::Write as _;
 use std::fs;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::Write as _;
@@ -21,6 +20,7 @@ use tokio::time::sleep;
 use super::Outcome;
 use super::protocol::{Calls, Order};
 use super::testbed::Testbed;
+use crate::cluster_file;
 use crate::dns::{DnsServer, Record};
 use crate::three_regions::layout::Ports;
 
@@ -316,26 +316,15 @@ impl Growth {
     }
 
     fn config(&self, node: usize, regions: &[&str], may_form: bool) -> String {
-        let mut text = format!(
-            "cluster = {{ name = 'grow', form = {may_form} }}\n\
-             node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n\
-             tls.secret_file = '{}'\n\
-             timings.lease_max = '4s'\n\
-             formation.stable_margin = '200ms'\n",
-            NODES[node],
-            self.testbed.addresses[node],
-            self.testbed.data(node).display(),
-            self.dir.join("secret").display(),
-        );
+        let mut file = (self.testbed.base_config("grow", node))
+            .set("cluster.form", may_form)
+            .set("tls.secret_file", self.dir.join("secret"))
+            .set("timings.lease_max", "4s");
         for region in regions {
-            let (voters, name, dns) = (nodes_of(region).len(), service(region), self.dns.addr());
-            let _ = writeln!(
-                text,
-                "[regions.{region}]\nvoters = {voters}\n\
-                 discovery = {{ method = 'dns-srv', name = '{name}', resolvers = ['{dns}'] }}"
-            );
+            let (voters, dns) = (nodes_of(region).len() as u8, self.dns.addr());
+            file = cluster_file::dns_region(file, region, voters, &service(region), dns);
         }
-        text
+        file.to_string()
     }
 
     /// Returns a number below `count` that follows from the seed.

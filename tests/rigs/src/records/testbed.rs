@@ -1,7 +1,6 @@
 //! The processes of one cluster, and the saves that their callers have seen confirmed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
@@ -10,12 +9,14 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate_regions::config::ConfigBuilder;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdout, Command};
 use tokio::sync::mpsc;
 
 use super::Outcome;
 use super::protocol::{Order, Report};
+use crate::cluster_file;
 use crate::three_regions::layout::Ports;
 
 /// The node with the callers.
@@ -232,32 +233,24 @@ impl Testbed {
             .unwrap_or(0)
     }
 
+    /// Begins the file of a node, without any regions.
+    pub(super) fn base_config(&self, cluster: &str, node: usize) -> ConfigBuilder {
+        let (region, address) = (self.regions[node], self.addresses[node]);
+        cluster_file::node(cluster, region, &format!("n{node}"), address, &self.dir)
+            .set("formation.stable_margin", "200ms")
+    }
+
     fn config(&self, node: usize) -> String {
-        let mut text = format!(
-            "cluster.name = 'records'\n\
-             node = {{ name = 'n{node}', region = '{}', listen = '{}', data_dir = '{}' }}\n\
-             formation.stable_margin = '200ms'\n",
-            self.regions[node],
-            self.addresses[node],
-            self.data(node).display(),
-        );
+        let mut file = self.base_config("records", node);
         for region in self.regions.iter().copied().collect::<BTreeSet<_>>() {
-            let nodes = self
-                .regions
-                .iter()
-                .zip(&self.addresses[..self.listed])
-                .filter(|it| *it.0 == region);
-            let nodes: Vec<_> = nodes.map(|(_, address)| address.to_string()).collect();
-            let (voters, discovery) = (nodes.len(), format!("method = 'fixed', nodes = {nodes:?}"));
-            let _ = writeln!(
-                text,
-                "[regions.{region}]\nvoters = {voters}\ndiscovery = {{ {discovery} }}"
-            );
-            if let Some(group) = self.lost_group.as_ref().filter(|_| region == "west") {
-                let _ = writeln!(text, "lost_group = '{group}'");
-            }
+            let nodes = (0..self.listed).filter(|it| self.regions[*it] == region);
+            let nodes: Vec<_> = nodes.map(|it| self.addresses[it]).collect();
+            file = file.region(region, nodes.len() as u8, nodes);
         }
-        text
+        if let Some(group) = &self.lost_group {
+            file = file.set("regions.west.lost_group", group.as_str());
+        }
+        file.to_string()
     }
 }
 

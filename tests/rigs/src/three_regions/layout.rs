@@ -1,15 +1,17 @@
 //! The processes of a run, their addresses, and the `regions.toml` of each node.
 
-use std::fmt::Write as _;
 use std::fs;
 use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use quorate_regions::config::ConfigBuilder;
 use quorate_regions::generate_secret;
 
 use super::promises::NODES;
+use super::till::TILL;
+use crate::cluster_file;
 
 /// The regions. The first is the singleton's home; the last hosts no singleton, and only calls it.
 pub const REGIONS: [&str; 3] = ["us-east", "us-west", "eu-central"];
@@ -68,8 +70,6 @@ pub struct Layout {
     pub dns: SocketAddr,
     /// The address of the live page, at the node [`OPERATOR`].
     pub admin: SocketAddr,
-    /// The end of each configuration.
-    more: String,
 }
 
 impl Layout {
@@ -86,11 +86,10 @@ impl Layout {
         let mut ports = Ports::new();
         let nodes = nodes(|_, _| ports.take())?;
         let (ledger, admin) = (ports.take()?, ports.take()?);
-        Self::of(dir, nodes, (ledger, dns, admin), "")
+        Self::of(dir, nodes, (ledger, dns, admin))
     }
 
-    /// Uses these nodes and addresses, and writes the configurations below `dir`, each with `more`
-    /// at its end.
+    /// Uses these nodes and addresses, and writes the configurations below `dir`.
     ///
     /// # Errors
     ///
@@ -99,7 +98,6 @@ impl Layout {
         dir: &Path,
         nodes: Vec<NodePlan>,
         (ledger, dns, admin): (SocketAddr, SocketAddr, SocketAddr),
-        more: &str,
     ) -> io::Result<Self> {
         let layout = Self {
             dir: dir.to_owned(),
@@ -107,7 +105,6 @@ impl Layout {
             ledger,
             dns,
             admin,
-            more: more.to_owned(),
         };
         for folder in ["config", "data", "records", "logs"] {
             fs::create_dir_all(dir.join(folder))?;
@@ -137,8 +134,7 @@ impl Layout {
     }
 
     fn write_config(&self, node: &NodePlan) -> io::Result<()> {
-        let text = self.config(node) + &self.more;
-        fs::write(self.config_file(node), text)
+        fs::write(self.config_file(node), self.config(node).to_string())
     }
 
     /// The nodes of this region.
@@ -198,40 +194,27 @@ impl Layout {
         self.dir.join("logs").join(format!("{process}.log"))
     }
 
-    fn config(&self, node: &NodePlan) -> String {
-        let data_dir = self.data_dir(&node.name);
-        let data_dir = data_dir.to_string_lossy();
-        let mut text = format!(
-            "[cluster]\nname = \"{CLUSTER}\"\n\n\
-             [node]\nname = \"{}\"\nregion = \"{}\"\nlisten = \"{}\"\ndata_dir = {:?}\n\n\
-             [tls]\nsecret_file = {:?}\n\n\
-             [timings]\nlease = \"{LEASE_SECS}s\"\n\n\
-             [formation]\nstable_margin = \"1s\"\nreplace_after = \"{REPLACE_AFTER_SECS}s\"\n\n",
-            node.name,
-            node.region,
-            node.listen,
-            data_dir,
-            self.secret_file().to_string_lossy()
-        );
+    fn config(&self, node: &NodePlan) -> ConfigBuilder {
+        let data = self.dir.join("data");
+        let mut file = cluster_file::node(CLUSTER, node.region, &node.name, node.listen, &data)
+            .set("tls.secret_file", self.secret_file())
+            .set("timings.lease", format!("{LEASE_SECS}s"))
+            .set("formation.stable_margin", "1s")
+            .set("formation.replace_after", format!("{REPLACE_AFTER_SECS}s"))
+            .set(&format!("singletons.{SINGLETON}.home"), HOMES)
+            .set(&format!("singletons.{SINGLETON}.failback"), "manual");
         if node.name == OPERATOR {
-            let _written = write!(text, "[admin]\nlisten = \"{}\"\n\n", self.admin);
+            file = file.set("admin.listen", self.admin);
+        }
+        if self.nodes.iter().any(|it| it.till) {
+            file = file.set(&format!("singletons.{}.scope", TILL.as_str()), "region");
+            file = file.set(&format!("singletons.{}.home", TILL.as_str()), HOMES);
         }
         for region in REGIONS {
-            let srv = srv_name(region);
-            // Writing to a string never fails.
-            let _written = write!(
-                text,
-                "[regions.{region}]\nvoters = {NODES_PER_REGION}\n\
-                 discovery = {{ method = \"dns-srv\", name = \"{srv}\", resolvers = [\"{}\"] }}\n\n",
-                self.dns
-            );
+            let (voters, service) = (NODES_PER_REGION as u8, srv_name(region));
+            file = cluster_file::dns_region(file, region, voters, &service, self.dns);
         }
-        let [home, second] = HOMES;
-        let _written = write!(
-            text,
-            "[singletons.{SINGLETON}]\nhome = [\"{home}\", \"{second}\"]\nfailback = \"manual\"\n"
-        );
-        text
+        file
     }
 }
 
