@@ -11,6 +11,8 @@
 //! dns             a DNS server with faults, also for the tests of discovery
 //! cluster_file    the keys that the files of the nodes share
 //! ```
+//!
+//! All rigs start their nodes as a [`three_regions::process::Process`].
 
 pub mod cluster_file;
 pub mod cut_regions;

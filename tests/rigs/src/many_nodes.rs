@@ -3,23 +3,21 @@
 //!
 //! For comparison it measures a bare server, which only echoes as many requests as a leader gets.
 
-use std::fs::{self, File};
+use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::process::Stdio;
 use std::time::Instant;
 
 use quorate_regions::prelude::*;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::process::{Child, Command};
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
 use crate::cluster_file;
 use crate::records::Outcome;
 use crate::three_regions::layout::Ports;
-use crate::three_regions::process::die_with_the_parent;
+use crate::three_regions::process::{Process, die_with_the_parent, kill_all, node_command};
 
 /// The voters of all regions, which are the first nodes.
 pub const VOTERS: usize = 9;
@@ -93,9 +91,7 @@ pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
             "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.1} MB (at most {memory_max:.1}), {resident:.0} MB with all of the shared code"
         );
     }
-    for child in &mut children {
-        child.kill().await?;
-    }
+    kill_all(&mut children).await;
     let cpu = 100.0 * echo_time(nodes).await?.div_duration_f64(ECHOED);
     println!("a server that echoes one request a second of each node: {cpu:.2} % of a core");
     Ok(())
@@ -136,7 +132,7 @@ async fn echo_time(clients: usize) -> Outcome<Duration> {
     Ok(tokio::task::spawn_blocking(serve).await??)
 }
 
-fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
+fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Process> {
     let (name, region) = (format!("n{node}"), REGIONS[node % REGIONS.len()]);
     let mut config = cluster_file::node("many", region, &name, addresses[node], dir);
     for (first, region) in REGIONS.iter().enumerate() {
@@ -146,23 +142,13 @@ fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Child> {
         config = config.region(region, names.len() as u8, contacts);
         config = config.set(&format!("regions.{region}.initial_voters"), names);
     }
-    let data = dir.join(name);
-    let file = data.with_extension("toml");
-    fs::write(&file, config.to_string())?;
-    Ok(Command::new(std::env::current_exe()?)
-        .arg("node")
-        .arg(file)
-        .arg(addresses.len().to_string())
-        .stdout(Stdio::piped())
-        .stderr(File::create(data.with_extension("log"))?)
-        .kill_on_drop(true)
-        .spawn()?)
+    let mut command = node_command(&dir.join(name), &config.to_string())?;
+    Ok(Process::spawn(command.arg(addresses.len().to_string()))?)
 }
 
 /// Returns the time for which the present threads of a node have run.
-fn busy_time(child: &Child) -> Outcome<Duration> {
-    let id = child.id().ok_or("a node has ended")?;
-    let threads = fs::read_dir(format!("/proc/{id}/task"))?.flatten();
+fn busy_time(child: &Process) -> Outcome<Duration> {
+    let threads = fs::read_dir(format!("/proc/{}/task", child.node()))?.flatten();
     let times = threads.filter_map(|it| run_time(&it.path()));
     let sum = times.reduce(|sum, it| sum + it);
     Ok(sum.ok_or("the kernel has no schedstat")?)
@@ -177,12 +163,9 @@ fn run_time(thread: &Path) -> Option<Duration> {
 
 /// Returns the resident memory of a node. `Rss:` counts the code that all nodes share for each of
 /// them, and `Pss:` divides it among them.
-fn megabytes(child: &Child, field: &str) -> Outcome<f64> {
-    let id = child.id().ok_or("a node has ended")?;
-    let sums = fs::read_to_string(format!("/proc/{id}/smaps_rollup"))?;
-    let line = sums.lines().find_map(|it| it.strip_prefix(field));
-    let kibibytes = line.and_then(|it| it.split_whitespace().next());
-    Ok(kibibytes.ok_or("a node has ended")?.parse::<f64>()? * 1024.0 / 1e6)
+fn megabytes(child: &Process, field: &str) -> Outcome<f64> {
+    let bytes = child.memory("smaps_rollup", field);
+    Ok(bytes.ok_or("a node has ended")? as f64 / 1e6)
 }
 
 fn mean_and_max(values: impl ExactSizeIterator<Item = f64> + Clone) -> (f64, f64) {

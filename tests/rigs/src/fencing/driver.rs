@@ -6,18 +6,17 @@ use std::path::Path;
 use std::time::Duration;
 
 use quorate_regions::MainError;
-use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::net::unix::pipe;
 use tokio::process::Command;
-use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::report::{Report, Step};
 use super::{CALLER, DatabaseError, NODES, SALES};
 use crate::cluster_file;
 use crate::three_regions::layout::Ports;
+use crate::three_regions::process::{Process, kill_all};
 
 /// The longest time that a run may take. Most take 7 s.
 const RUN_MAX: Duration = Duration::from_secs(20);
@@ -64,7 +63,7 @@ impl Driver {
             Ok(())
         };
         let ended = timeout(RUN_MAX, steps).await;
-        nodes.kill().await;
+        kill_all(&mut nodes.processes).await;
         ended.map_err(|_| format!("the example did not end within {RUN_MAX:?}"))?
     }
 }
@@ -72,7 +71,9 @@ impl Driver {
 /// Returns the last number that the new instance has written.
 async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> {
     let old = nodes.next_report().await?;
-    nodes.signal(&old.node, Signal::STOP)?;
+    let paused = NODES.iter().position(|it| *it == old.node);
+    let paused = paused.ok_or("an unknown node has reported")?;
+    nodes.processes[paused].pause();
     let (mut written, mut sales) = (old.items, 0);
     loop {
         let report = nodes.next_report().await?;
@@ -81,7 +82,7 @@ async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> 
                 (written, sales) = (report.items, sales + 1);
                 if sales == SALES {
                     println!("{} goes on, and its write reaches the database", old.node);
-                    nodes.signal(&old.node, Signal::CONT)?;
+                    nodes.processes[paused].resume();
                 }
             }
             Step::Refused if report.node == old.node => return Ok(written),
@@ -90,10 +91,9 @@ async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> 
     }
 }
 
-/// The processes of the nodes. Dropping this kills them.
+/// The processes of the nodes, in the order of [`NODES`]. Dropping this kills them.
 struct Nodes {
-    processes: Vec<(&'static str, Pid)>,
-    ends: JoinSet<()>,
+    processes: [Process; 3],
     reports: Lines<BufReader<pipe::Receiver>>,
 }
 
@@ -101,35 +101,28 @@ impl Nodes {
     fn start(dir: &Path) -> Result<Self, MainError> {
         let (sender, reports) = pipe::pipe()?;
         let sender = sender.into_blocking_fd()?;
-        let mut nodes = Self {
-            processes: Vec::new(),
-            ends: JoinSet::new(),
-            reports: BufReader::new(reports).lines(),
-        };
         let mut ports = Ports::new();
         let addresses = [ports.take()?, ports.take()?, ports.take()?];
-        for (name, listen) in NODES.into_iter().zip(addresses) {
-            let config = config(name, listen, dir, &addresses);
-            let mut process = Command::new(std::env::current_exe()?)
-                .args([name, &dir.to_string_lossy(), &config])
-                .stdout(sender.try_clone()?)
-                .kill_on_drop(true)
-                .spawn()?;
-            let id = process
-                .id()
-                .and_then(|id| Pid::from_raw(id.try_into().ok()?));
-            let id = id.ok_or("a node ended at once")?;
-            nodes.processes.push((name, id));
-            nodes.ends.spawn(async move { drop(process.wait().await) });
-        }
-        Ok(nodes)
+        let start = |node: usize| -> io::Result<Process> {
+            let config = config(NODES[node], addresses[node], dir, &addresses);
+            let mut command = Command::new(std::env::current_exe()?);
+            command.args([NODES[node], &dir.to_string_lossy(), &config]);
+            Process::spawn(command.stdout(sender.try_clone()?))
+        };
+        Ok(Self {
+            processes: [start(0)?, start(1)?, start(2)?],
+            reports: BufReader::new(reports).lines(),
+        })
     }
 
     /// Waits for the next report of any node, and prints it.
     async fn next_report(&mut self) -> Result<Report, MainError> {
+        let [east, west, south] = &mut self.processes;
         let line = tokio::select! {
             line = self.reports.next_line() => line?.ok_or("all nodes have ended")?,
-            _ = self.ends.join_next() => return Err("a node has ended".into()),
+            _ = east.gone() => return Err("a node has ended".into()),
+            _ = west.gone() => return Err("a node has ended".into()),
+            _ = south.gone() => return Err("a node has ended".into()),
         };
         let report: Report = serde_json::from_str(&line)?;
         println!("{report}");
@@ -137,24 +130,6 @@ impl Nodes {
             Step::Failed(_) => Err("a write has failed".into()),
             _ => Ok(report),
         }
-    }
-
-    fn signal(&self, node: &str, signal: Signal) -> io::Result<()> {
-        for (name, id) in &self.processes {
-            if *name == node {
-                kill_process(*id, signal)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Kills the nodes, and waits until none is left.
-    async fn kill(mut self) {
-        for (_, id) in &self.processes {
-            // Fails for a node that has ended already.
-            let _gone = kill_process(*id, Signal::KILL);
-        }
-        while self.ends.join_next().await.is_some() {}
     }
 }
 

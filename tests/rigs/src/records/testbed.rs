@@ -1,7 +1,7 @@
 //! The processes of one cluster, and the saves that their callers have seen confirmed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs;
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
@@ -10,14 +10,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use quorate_regions::config::ConfigBuilder;
-use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
-use tokio::process::{Child, ChildStdout, Command};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::ChildStdout;
 use tokio::sync::mpsc;
 
 use super::Outcome;
 use super::protocol::{Order, Report};
 use crate::cluster_file;
 use crate::three_regions::layout::Ports;
+use crate::three_regions::process::{Process, node_command};
 
 /// The node with the callers.
 pub(super) const CALLER: usize = 1;
@@ -39,7 +40,7 @@ pub(super) struct Testbed {
 }
 
 struct Node {
-    child: Child,
+    process: Process,
     done: mpsc::Receiver<()>,
 }
 
@@ -106,37 +107,24 @@ impl Testbed {
 
     /// Starts a node with this file, and these further arguments.
     pub(super) fn spawn_with(&mut self, node: usize, config: &str, arguments: &[&str]) -> Outcome {
-        let file = self.data(node).with_extension("toml");
-        fs::write(&file, config)?;
-        let log = File::options()
-            .create(true)
-            .append(true)
-            .open(self.log(node))?;
-        let mut child = Command::new(std::env::current_exe()?)
-            .arg("node")
-            .arg(file)
-            .args(arguments)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(log)
-            .kill_on_drop(true)
-            .spawn()?;
+        let mut command = node_command(&self.data(node), config)?;
+        let mut process = Process::spawn(command.args(arguments).stdin(Stdio::piped()))?;
         let (sender, done) = mpsc::channel(1);
-        let stdout = child.stdout.take().ok_or("a node has no stdout")?;
+        let stdout = process.stdout.take().ok_or("a node has no stdout")?;
         tokio::spawn(listen(stdout, Arc::clone(&self.seen), sender));
-        self.nodes[node] = Some(Node { child, done });
+        self.nodes[node] = Some(Node { process, done });
         Ok(())
     }
 
     /// Sends SIGKILL to all of these nodes, and waits for their ends.
     pub(super) async fn kill(&mut self, nodes: &[usize]) -> Outcome {
-        let mut killed: Vec<_> = nodes
-            .iter()
-            .filter_map(|it| self.nodes[*it].take())
-            .collect();
-        killed.iter_mut().try_for_each(|it| it.child.start_kill())?;
+        let killed = nodes.iter().filter_map(|it| self.nodes[*it].take());
+        let killed: Vec<_> = killed.collect();
+        for node in &killed {
+            node.process.kill();
+        }
         for mut node in killed {
-            node.child.wait().await?;
+            node.process.gone().await?;
             while node.done.recv().await.is_some() {}
         }
         Ok(())
@@ -152,15 +140,8 @@ impl Testbed {
 
     /// Gives a node an order, and does not wait for it.
     pub(super) async fn send(&mut self, node: usize, order: Order) -> Outcome {
-        let stdin = self.nodes[node]
-            .as_mut()
-            .and_then(|it| it.child.stdin.as_mut());
-        let line = serde_json::to_string(&order)? + "\n";
-        stdin
-            .ok_or("the node is down")?
-            .write_all(line.as_bytes())
-            .await?;
-        Ok(())
+        let running = self.nodes[node].as_mut().ok_or("the node is down")?;
+        Ok(running.process.order(&order).await?)
     }
 
     /// Waits until a node has ended by itself.
@@ -168,7 +149,7 @@ impl Testbed {
         let mut ending = self.nodes[node].take().ok_or("the node is down")?;
         let ended = async { while ending.done.recv().await.is_some() {} };
         tokio::time::timeout(PATIENCE, ended).await?;
-        Ok(ending.child.wait().await.map(drop)?)
+        Ok(ending.process.gone().await.map(drop)?)
     }
 
     /// Waits until a node has joined, or has carried out its order.
@@ -209,18 +190,9 @@ impl Testbed {
 
     /// Returns the most memory that any running node has ever had, in bytes.
     pub(super) fn peak_memory(&self) -> u64 {
-        let peak = |node: &Node| {
-            let status = fs::read_to_string(format!("/proc/{}/status", node.child.id()?)).ok()?;
-            let line = status.lines().find_map(|it| it.strip_prefix("VmHWM:"))?;
-            line.split_whitespace().next()?.parse::<u64>().ok()
-        };
-        1024 * self
-            .nodes
-            .iter()
-            .flatten()
-            .filter_map(peak)
-            .max()
-            .unwrap_or(0)
+        let running = self.nodes.iter().flatten();
+        let peaks = running.filter_map(|it| it.process.memory("status", "VmHWM:"));
+        peaks.max().unwrap_or(0)
     }
 
     /// Returns the most disk that this file takes at any node, in bytes.

@@ -1,10 +1,10 @@
-//! A process of the run: a node or the ledger, started by the driver.
+//! A process that the driver of any rig has started, such as a node or the ledger.
 //!
 //! The driver gets the lines that the process writes to stdout, and its end. The log of the process
 //! goes to a file. Real signals kill and pause it. The kernel kills it when the driver ends, for
 //! whatever reason, so that no process is left behind.
 
-use std::fs::{File, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
@@ -48,22 +48,33 @@ pub struct Event<L = Line> {
     pub line: Option<L>,
 }
 
-/// A running process.
+/// A running process. Dropping this value kills the process.
 #[derive(Debug)]
 pub struct Process {
-    name: String,
-    run: u32,
     child: Child,
     pid: Pid,
-    stdin: ChildStdin,
+    stdin: Option<ChildStdin>,
+    /// The output, if it is piped and no task reads it yet.
+    pub(crate) stdout: Option<ChildStdout>,
 }
 
 impl Process {
+    /// Starts a command. Call this on the thread that lives as long as the driver: the kernel kills
+    /// the process when the thread that started it ends.
+    pub(crate) fn spawn(command: &mut Command) -> io::Result<Self> {
+        let mut child = command.kill_on_drop(true).spawn()?;
+        let pid = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
+        Ok(Self {
+            pid: pid.ok_or_else(|| io::Error::other("the process ended at once"))?,
+            stdin: child.stdin.take(),
+            stdout: child.stdout.take(),
+            child,
+        })
+    }
+
     /// Starts this program with `arguments`, and appends its log to `log`. When `via` is not empty,
     /// its program starts this one in its own process, as `nsenter` does.
-    ///
-    /// Call it on the thread that lives as long as the driver: the kernel kills the process when
-    /// the thread that started it ends.
+    /// The lines of the process go to `events`. See `spawn` for the thread that may call this.
     ///
     /// # Errors
     ///
@@ -85,54 +96,29 @@ impl Process {
                 command
             }
         };
-        let mut child = command
+        command
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log_end(log)?)
             // Takes the process out of the terminal's foreground. So ctrl-c reaches only the
             // driver, which then stops the others.
-            .process_group(0)
-            .kill_on_drop(true)
-            .spawn()?;
-        let gone = || io::Error::other("the process ended at once");
-        let id = child.id().ok_or_else(gone)?;
-        let pid = i32::try_from(id)
-            .ok()
-            .and_then(Pid::from_raw)
-            .ok_or_else(gone)?;
-        let stdin = child.stdin.take().ok_or_else(gone)?;
-        let stdout = child.stdout.take().ok_or_else(gone)?;
+            .process_group(0);
+        let mut process = Self::spawn(&mut command)?;
+        let stdout = process.stdout.take().expect("stdout is piped");
         tokio::spawn(forward(name.to_owned(), run, stdout, events));
-        Ok(Self {
-            name: name.to_owned(),
-            run,
-            child,
-            pid,
-            stdin,
-        })
-    }
-
-    /// The name of the process.
-    pub fn name(&self) -> &str {
-        &self.name
-    }
-
-    /// The number of this run of the process, from 1.
-    pub fn run(&self) -> u32 {
-        self.run
+        Ok(process)
     }
 
     /// Sends an order.
     ///
     /// # Errors
     ///
-    /// The process is gone.
+    /// The process is gone, or its stdin is not piped.
     pub async fn order(&mut self, order: &impl Serialize) -> io::Result<()> {
-        self.stdin
-            .write_all(protocol::encode(order).as_bytes())
-            .await?;
-        self.stdin.flush().await
+        let stdin = self.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+        stdin.write_all(protocol::encode(order).as_bytes()).await?;
+        stdin.flush().await
     }
 
     /// Sends SIGKILL, as the loss of the machine would. A guard dies first, so it releases nothing.
@@ -159,12 +145,19 @@ impl Process {
     /// Returns the id of the node: that of the guard's child, if the process has a guard.
     pub fn node(&self) -> Pid {
         let threads = format!("/proc/{}/task", self.pid);
-        let threads = std::fs::read_dir(threads).into_iter().flatten().flatten();
+        let threads = fs::read_dir(threads).into_iter().flatten().flatten();
         let children = threads.filter_map(|thread| {
-            let children = std::fs::read_to_string(thread.path().join("children")).ok()?;
+            let children = fs::read_to_string(thread.path().join("children")).ok()?;
             Pid::from_raw(children.split_whitespace().next()?.parse().ok()?)
         });
         { children }.next().unwrap_or(self.pid)
+    }
+
+    /// Returns a size in bytes from a file of the process in `/proc`, such as `VmHWM:` in `status`.
+    pub(crate) fn memory(&self, file: &str, field: &str) -> Option<u64> {
+        let sizes = fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
+        let line = sizes.lines().find_map(|it| it.strip_prefix(field))?;
+        Some(1024 * line.split_whitespace().next()?.parse::<u64>().ok()?)
     }
 
     /// Waits until the process is gone.
@@ -175,6 +168,29 @@ impl Process {
     pub async fn gone(&mut self) -> io::Result<ExitStatus> {
         self.child.wait().await
     }
+}
+
+/// Writes `config` beside the folder `data`, and returns the command `node FILE` of this program.
+/// The node's stdout is piped, and its log is appended to a file beside `data`.
+pub(crate) fn node_command(data: &Path, config: &str) -> io::Result<Command> {
+    let file = data.with_extension("toml");
+    fs::write(&file, config)?;
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("node").arg(file).stdout(Stdio::piped());
+    command.stderr(log_end(&data.with_extension("log"))?);
+    Ok(command)
+}
+
+/// Sends SIGKILL to all processes, and then waits until they are gone. Returns the time of the
+/// first signal, or 0 if none was sent.
+pub(crate) async fn kill_all(processes: &mut [Process]) -> u64 {
+    // The id of a process that has been waited for may belong to another process by now.
+    let running = processes.iter().filter(|it| it.child.id().is_some());
+    let signals: Vec<u64> = running.map(Process::kill).collect();
+    for process in processes {
+        let _status = process.gone().await;
+    }
+    signals.first().copied().unwrap_or_default()
 }
 
 fn signal(process: Pid, signal: Signal) -> u64 {

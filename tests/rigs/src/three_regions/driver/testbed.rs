@@ -12,7 +12,7 @@ use super::patience::Patience;
 use super::reported::Reported;
 use crate::three_regions::args::NodeArgs;
 use crate::three_regions::layout::Layout;
-use crate::three_regions::process::{EVENTS_MAX, Event, Process};
+use crate::three_regions::process::{EVENTS_MAX, Event, Process, kill_all};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Order;
 use crate::three_regions::report::{FailOver, HandOff};
@@ -147,30 +147,24 @@ impl Testbed {
     /// Sends SIGKILL to these processes and waits until they are gone. Returns the time of the
     /// first signal.
     pub(crate) async fn kill(&mut self, names: &[String]) -> u64 {
-        let mut killed: Vec<Process> = names
-            .iter()
-            .filter_map(|name| self.processes.remove(name))
-            .collect();
-        for process in &killed {
-            self.reported
-                .may_end
-                .insert((process.name().to_owned(), process.run()));
-        }
-        let signals: Vec<u64> = killed.iter().map(Process::kill).collect();
-        for process in &mut killed {
-            let _status = process.gone().await;
-        }
-        signals.first().copied().unwrap_or_default()
+        let mut killed: Vec<_> = names.iter().filter_map(|it| self.remove(it)).collect();
+        kill_all(&mut killed).await
+    }
+
+    /// Takes a process out of the testbed, so that its end is no failure.
+    fn remove(&mut self, name: &str) -> Option<Process> {
+        let process = self.processes.remove(name)?;
+        let run = (name.to_owned(), self.runs[name]);
+        self.reported.may_end.insert(run);
+        Some(process)
     }
 
     /// Kills the process of a guarded node, and waits until its guard has ended. Returns the time
     /// of the signal.
     pub(crate) async fn crash(&mut self, name: &str) -> u64 {
-        let Some(mut process) = self.processes.remove(name) else {
+        let Some(mut process) = self.remove(name) else {
             return 0;
         };
-        let crashed = (name.to_owned(), process.run());
-        self.reported.may_end.insert(crashed);
         let signal_ns = process.crash();
         let _status = process.gone().await;
         signal_ns
@@ -280,7 +274,8 @@ impl Testbed {
         let end = Instant::now() + limit;
         let ledger = self.processes.remove_entry(LEDGER);
         for (name, process) in &mut self.processes {
-            self.reported.may_end.insert((name.clone(), process.run()));
+            let run = (name.clone(), self.runs[name]);
+            self.reported.may_end.insert(run);
             // A process that takes no orders is killed below.
             let _deaf = process.order(&Order::Leave).await;
         }
