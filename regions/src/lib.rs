@@ -77,6 +77,7 @@
 //! ```text
 //! id           names and numbers that all modules share
 //! format       the version in front of every value on disk and between nodes
+//! backoff      pauses that double up to a maximum                                     pure
 //! lease        acceptor, candidate and holder: the whole lease protocol               pure
 //! records      one record for each key: region, holder and import                     pure
 //! config       regions.toml and the environment; reports all mistakes at once
@@ -123,6 +124,7 @@
 
 #[cfg(feature = "admin")]
 mod admin;
+mod backoff;
 mod certificates;
 #[cfg(feature = "cli")]
 #[doc(hidden)]

@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 29] = [
+const PURE: [&str; 30] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
@@ -39,6 +39,7 @@ const PURE: [&str; 29] = [
     "framework/src/remote/series",
     "framework/src/remote/session",
     "framework/src/message/shape",
+    "regions/src/backoff",
     "regions/src/config/check",
     "regions/src/config/schema",
     "regions/src/config/values",

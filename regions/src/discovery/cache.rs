@@ -25,6 +25,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crate::backoff::Backoff;
 use crate::config::HostPort;
 
 use super::contact::{Contact, Contacts};
@@ -96,8 +97,8 @@ pub(super) struct Cache {
     entries: BTreeMap<HostPort, Entry>,
     answered: bool,
     last_error: Option<Arc<DiscoveryError>>,
-    /// Number of consecutive failures.
-    failures: u32,
+    /// The waits after consecutive failures.
+    backoff: Backoff,
     asked: Option<Instant>,
     next: Instant,
 }
@@ -116,7 +117,7 @@ impl Cache {
             entries: BTreeMap::new(),
             answered: false,
             last_error: None,
-            failures: 0,
+            backoff: Backoff::new(RETRY_MIN, RETRY_MAX),
             asked: None,
             next: now,
         }
@@ -167,8 +168,7 @@ impl Cache {
                 (ttl.clamp(REFRESH_MIN, EMPTY_REFRESH_MAX), Some(error))
             }
             Lookup::Failed(error) => {
-                self.failures = self.failures.saturating_add(1);
-                self.next = now + back_off(self.failures);
+                self.next = now + self.backoff.next_pause();
                 self.note(Some(error), &mut events);
                 return events;
             }
@@ -178,7 +178,7 @@ impl Cache {
             UNLIST_AFTER_MIN.max(wait * UNLIST_REFRESHES),
             &mut events,
         );
-        self.failures = 0;
+        self.backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
         self.answered = true;
         self.next = now + wait;
         self.note(error, &mut events);
@@ -271,11 +271,6 @@ fn problem(targets: &BTreeMap<HostPort, BTreeSet<SocketAddr>>) -> Option<Discove
         target,
         more: bare.count(),
     })
-}
-
-fn back_off(failures: u32) -> Duration {
-    // The shift is limited so that it cannot overflow; its largest value is far above `RETRY_MAX`.
-    (RETRY_MIN * (1 << failures.saturating_sub(1).min(16))).min(RETRY_MAX)
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ use quorate::remote::ConnectError;
 use tokio::sync::{Mutex as AsyncMutex, Semaphore, watch};
 use tokio::time::Instant;
 
+use crate::backoff::Backoff;
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::format::{self, FormatVersion};
@@ -38,9 +39,8 @@ use super::voter::{LeaseReply, Voter};
 /// these bounds, and the time that the bytes of the requests may take.
 const PATIENCE_MIN: Duration = Duration::from_millis(500);
 const PATIENCE_MAX: Duration = Duration::from_millis(1_500);
-/// The shortest and the longest pause after no voter could answer. The pause doubles each time.
-const PAUSE_MIN: Duration = Duration::from_millis(10);
-const PAUSE_MAX: Duration = Duration::from_millis(160);
+/// The pauses after no voter could answer.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(160));
 /// How long the leader must be silent before another voter passes requests on to it.
 const SILENT_MIN: Duration = Duration::from_millis(1_500);
 /// How long a voter passes requests on before the leader is tried again.
@@ -243,7 +243,7 @@ impl RemoteRegion {
         deadline: Instant,
         patience: Duration,
     ) -> Option<E::Answer> {
-        let (mut pause, is_urgent) = (PAUSE_MIN, requests.is_urgent());
+        let (mut backoff, is_urgent) = (BACKOFF, requests.is_urgent());
         let mut late: BTreeMap<HostPort, VoterCall<'_, E::Answer>> = BTreeMap::new();
         loop {
             let mut finding = None;
@@ -354,9 +354,8 @@ impl RemoteRegion {
             if astray.is_some() {
                 return astray;
             }
-            tokio::time::sleep(pause).await;
+            tokio::time::sleep(backoff.next_pause()).await;
             drop(finding);
-            pause = (pause * 2).min(PAUSE_MAX);
         }
     }
 

@@ -3,24 +3,26 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::backoff::Backoff;
 use crate::id::ResourceId;
 use crate::lease::Time;
 
-const PAUSE_MIN: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), PAUSE_MAX);
 /// The longest pause. A shard without a failure for so long after its pause begins anew.
 const PAUSE_MAX: Duration = Duration::from_mins(10);
 
-/// The last pause of each shard, and its end.
+/// The further pauses of each shard, and the end of its last pause.
 #[derive(Default)]
-pub(super) struct Pauses(BTreeMap<ResourceId, (Duration, Time)>);
+pub(super) struct Pauses(BTreeMap<ResourceId, (Backoff, Time)>);
 
 impl Pauses {
     /// Begins the next pause of a shard. Returns whether it is the first in a row.
     pub(super) fn begin(&mut self, now: Time, shard: &ResourceId) -> bool {
         let last = self.0.remove(shard);
         let last = last.filter(|(_, end)| now < end.after(PAUSE_MAX));
-        let pause = last.map_or(PAUSE_MIN, |(pause, _)| PAUSE_MAX.min(2 * pause));
-        self.0.insert(shard.clone(), (pause, now.after(pause)));
+        let mut backoff = last.map_or(BACKOFF, |(backoff, _)| backoff);
+        let end = now.after(backoff.next_pause());
+        self.0.insert(shard.clone(), (backoff, end));
         last.is_none()
     }
 

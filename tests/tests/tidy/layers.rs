@@ -6,6 +6,7 @@ use crate::sources::{Rule, allows, keeps, read};
 const REGION_LAYERS: &[&str] = &[
     "id",
     "format",
+    "backoff",
     "lease",
     "records",
     "config",

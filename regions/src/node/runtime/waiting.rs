@@ -6,16 +6,15 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+use crate::backoff::Backoff;
 use crate::config::Config;
 use crate::controller::RaftGroupEvent;
 use crate::id::ConfigVersion;
 
 use super::NodeRuntime;
 
-/// Time before the first warning. It doubles with each further one.
-const PAUSE_MIN: Duration = Duration::from_secs(10);
-/// The longest time between two warnings.
-const PAUSE_MAX: Duration = Duration::from_hours(1);
+/// The time before each warning.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_hours(1));
 
 /// Waits for `joining`, and logs what is missing meanwhile.
 pub(in crate::node) async fn with_warnings<T>(
@@ -23,9 +22,9 @@ pub(in crate::node) async fn with_warnings<T>(
     node: &NodeRuntime,
 ) -> T {
     let (mut joining, started) = (pin!(joining), Instant::now());
-    let mut pause = PAUSE_MIN;
+    let mut backoff = BACKOFF;
     loop {
-        if let Ok(joined) = tokio::time::timeout(pause, &mut joining).await {
+        if let Ok(joined) = tokio::time::timeout(backoff.next_pause(), &mut joining).await {
             return joined;
         }
         let (reply, missing) = oneshot::channel();
@@ -36,7 +35,6 @@ pub(in crate::node) async fn with_warnings<T>(
             let seconds = started.elapsed().as_secs();
             tracing::warn!("this node has waited for {seconds} s to join its cluster: {missing}");
         }
-        pause = (pause * 2).min(PAUSE_MAX);
     }
 }
 

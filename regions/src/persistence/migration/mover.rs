@@ -10,6 +10,7 @@ use futures_util::future::try_join_all;
 use quorate::{SaveError, StateStore};
 use tokio::sync::{mpsc, oneshot};
 
+use crate::backoff::Backoff;
 use crate::config::StoreKind;
 use crate::persistence::shard_records::{ShardRecords, StoreAccess};
 use crate::persistence::{ShardStore, StoreIdentity};
@@ -20,7 +21,7 @@ use super::layout::{BLANK_EXPIRY, StoreLayout, is_blank};
 use super::marker::{Marker, MoveStage};
 
 /// The pause after a failed step. It doubles up to the maximum.
-const PAUSE_MIN: Duration = Duration::from_millis(100);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), PAUSE_MAX);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 /// The time for which an empty shard waits for format 2, so that a new cluster needs no map.
 const READY_WAIT: Duration = Duration::from_millis(500);
@@ -55,7 +56,7 @@ impl Mover {
     }
 
     pub(in crate::persistence) async fn run(mut self) {
-        let mut pause = PAUSE_MIN;
+        let mut backoff = BACKOFF;
         loop {
             let result = match self.records.access() {
                 StoreAccess::Opening | StoreAccess::Failed(_) => {
@@ -67,17 +68,16 @@ impl Mover {
             };
             let Err(error) = result else {
                 self.records.set_failure(None);
-                pause = PAUSE_MIN;
+                backoff = BACKOFF;
                 continue;
             };
             match error {
                 SaveError::Failed(why) => self.records.set_failure(Some(why)),
                 // A few saves in doubt belong to each end of a lease.
-                SaveError::InDoubt if pause < PAUSE_MAX => {}
+                SaveError::InDoubt if backoff.peek() < PAUSE_MAX => {}
                 error => self.records.set_failure(Some(error.to_string())),
             }
-            tokio::time::sleep(pause).await;
-            pause = PAUSE_MAX.min(pause * 2);
+            tokio::time::sleep(backoff.next_pause()).await;
         }
     }
 

@@ -8,19 +8,18 @@ use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::Row;
 
+use crate::backoff::Backoff;
 use crate::config::PostgresConfig;
 
 use super::connection::{DatabaseConnection, SqlValues};
 use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
 
-/// The pause after a request's first failure. Each later pause is twice as long.
-const PAUSE_MIN: Duration = Duration::from_millis(20);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+/// The pauses between the attempts of a request.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 /// The time after a failure in which requests share its error instead of connecting. It doubles
 /// with each failure in a row.
-const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(200);
-const RECONNECT_DELAY_MAX: Duration = Duration::from_secs(1);
+const RECONNECT_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(1));
 /// The idle time after which a connection is tested before it is used.
 const PING_AFTER: Duration = Duration::from_secs(1);
 
@@ -48,13 +47,15 @@ struct ServerFailure {
     error: DatabaseError,
     at: Instant,
     delay: Duration,
+    /// The delays after further failures.
+    backoff: Backoff,
 }
 
 /// The attempts of one request, which end at its deadline.
 #[derive(Clone)]
 pub(super) struct Retries {
     deadline: Instant,
-    pause: Duration,
+    backoff: Backoff,
     /// The error to return at the deadline: the last known cause says more than the lack of time.
     cause: DatabaseError,
 }
@@ -76,7 +77,7 @@ impl ConnectionPool {
         let failure = state.failure.as_ref().filter(|it| it.at.elapsed() < limit);
         Retries {
             deadline: Instant::now() + limit,
-            pause: PAUSE_MIN,
+            backoff: BACKOFF,
             cause: failure.map_or_else(DatabaseError::timeout, |it| it.error.clone()),
         }
     }
@@ -165,11 +166,14 @@ impl ConnectionPool {
 
 impl PoolState {
     fn fail(&mut self, error: &DatabaseError) {
-        let delay = self.failure.take().map(|it| 2 * it.delay);
+        let last = self.failure.take();
+        let mut backoff = last.map_or(RECONNECT_BACKOFF, |it| it.backoff);
+        let delay = backoff.next_pause();
         self.failure = Some(ServerFailure {
             error: error.clone(),
             at: Instant::now(),
-            delay: RECONNECT_DELAY_MAX.min(delay.unwrap_or(RECONNECT_DELAY_MIN)),
+            delay,
+            backoff,
         });
     }
 }
@@ -183,14 +187,13 @@ impl Retries {
         let result = timeout_at(self.deadline, attempt).await;
         let result = result.unwrap_or_else(|_| Err(self.cause.clone()));
         // An attempt needs time too. One that is cut short would leave its write in doubt.
-        let has_time = Instant::now() + 2 * self.pause < self.deadline;
+        let has_time = Instant::now() + 2 * self.backoff.peek() < self.deadline;
         match result {
             Err(DatabaseError::Mismatch) if has_time => {}
             Err(error) if has_time && error.is_outage() => self.cause = error,
             result => return Some(result),
         }
-        sleep(self.pause).await;
-        self.pause = PAUSE_MAX.min(2 * self.pause);
+        sleep(self.backoff.next_pause()).await;
         None
     }
 

@@ -7,6 +7,7 @@ use futures_util::future::try_join_all;
 use quorate::{Actor, SaveError};
 use tokio::sync::watch;
 
+use crate::backoff::Backoff;
 use crate::persistence::{LoadedRecord, ShapedBytes, record_of, stored};
 use crate::records::{Agenda, Record};
 use crate::sharding::shard::{HeldShard as _, RELIST_INTERVAL, Refused};
@@ -14,8 +15,7 @@ use crate::sharding::shard::{HeldShard as _, RELIST_INTERVAL, Refused};
 use super::{Origin, ShardChildren};
 
 /// The pause before another attempt to read or save the list. It doubles up to the maximum.
-const RETRY_MIN: Duration = Duration::from_millis(100);
-const RETRY_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
 /// The children that a shard loads at once.
 const PAGE_KEYS: u16 = 32;
 
@@ -36,16 +36,16 @@ impl<A: Actor> ShardChildren<A> {
         if self.data().records.refusal().await.is_some() {
             return;
         }
-        let mut pause = RETRY_MIN;
+        let mut backoff = BACKOFF;
         while let Err(error) = self.adopt_all().await {
             if self.actors.is_closed().await {
                 return;
             }
+            let pause = backoff.next_pause();
             let message = "the list of children could not be read; trying again after the pause";
             self.warn(message, None, &error, pause);
             listed.send_replace(Some(Err(error)));
             tokio::time::sleep(pause).await;
-            pause = RETRY_MAX.min(pause * 2);
         }
         self.data().arguments().is_complete = true;
         listed.send_replace(Some(Ok(())));
@@ -125,15 +125,15 @@ impl<A: Actor> ShardChildren<A> {
     /// Removes a child that does not run any more. Tries until this is saved.
     /// Returns false when the shard was closed before.
     pub(super) async fn remove(&self, id: &str, removal: Removal) -> bool {
-        let mut pause = RETRY_MIN;
+        let mut backoff = BACKOFF;
         while let Err(error) = self.save_removal(id, removal).await {
             if self.actors.is_closed().await {
                 return false;
             }
+            let pause = backoff.next_pause();
             let message = "the end of a child was not saved; trying again after the pause";
             self.warn(message, Some(id), &error, pause);
             tokio::time::sleep(pause).await;
-            pause = RETRY_MAX.min(pause * 2);
         }
         self.data().store.problems.table().note_deletion(id);
         if let Some(child) = self.children().remove(id) {

@@ -34,6 +34,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use crate::backoff::Backoff;
 use crate::hosting::{Obstacle, Shapes, Task};
 use crate::persistence::{KeyLocks, ShapedBytes, stored};
 use crate::records::Record;
@@ -48,7 +49,7 @@ use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), PAUSE_MAX);
 const PAUSE_MAX: Duration = Duration::from_mins(1);
 /// The pause before another look whether the shard has begun to move.
 const MOVE_RETRY: Duration = Duration::from_millis(100);
@@ -200,7 +201,7 @@ impl<A: Actor> ShardChildren<A> {
 
     /// Runs a child until it has ended for good, or the shard is closed.
     async fn run(self: Arc<Self>, id: String, arguments: ShapedBytes, origin: Origin) {
-        let (mut pause, mut starter, mut refusal) = (PAUSE_MIN, None, Removal::WithState);
+        let (mut backoff, mut starter, mut refusal) = (BACKOFF, None, Removal::WithState);
         if let Origin::Started(caller, kept) = origin {
             starter = Some(caller);
             if kept.is_some() {
@@ -275,11 +276,10 @@ impl<A: Actor> ShardChildren<A> {
                 return;
             }
             if begun.elapsed() > PAUSE_MAX {
-                pause = PAUSE_MIN;
+                backoff = BACKOFF;
             }
-            self.pause_after_failure(&id, reason.to_string(), pause)
+            self.pause_after_failure(&id, reason.to_string(), backoff.next_pause())
                 .await;
-            pause = PAUSE_MAX.min(pause * 2);
         }
         self.remove_in_turn(&id, Removal::WithState).await;
     }

@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::backoff::Backoff;
 use crate::records::{DuePage, WallTime};
 
 /// The pause before another attempt for a key. It doubles up to the maximum.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_mins(10);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(10));
 /// The most failing keys with a pause of their own. The others wait for the next full list.
 const FAILING_MAX: usize = 256;
 
@@ -24,8 +24,8 @@ pub(super) struct AgendaSchedule {
     next: Option<WallTime>,
     /// The last entry of a page after which more entries may be due.
     unfinished: Cursor,
-    /// The time of the next attempt, and the pause before it.
-    failing: BTreeMap<String, (WallTime, Duration)>,
+    /// The time of the next attempt, and the pauses after further failures.
+    failing: BTreeMap<String, (WallTime, Backoff)>,
     /// The keys whose attempts have not ended, with the time under which a list has had them since.
     /// The node's limits bound their number.
     acting: BTreeMap<String, Option<WallTime>>,
@@ -114,9 +114,10 @@ impl AgendaSchedule {
     pub(super) fn handle_failure(&mut self, now: WallTime, key: String) {
         self.acting.remove(&key);
         let last = self.failing.remove(&key);
-        let pause = last.map_or(PAUSE_MIN, |(_, pause)| PAUSE_MAX.min(2 * pause));
+        let mut backoff = last.map_or(BACKOFF, |(_, backoff)| backoff);
+        let pause = backoff.next_pause();
         if self.failing.len() < FAILING_MAX {
-            self.failing.insert(key, (now.after(pause), pause));
+            self.failing.insert(key, (now.after(pause), backoff));
         }
     }
 
