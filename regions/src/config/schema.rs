@@ -141,7 +141,7 @@ section! {
         /// How long discovery must show the same `voters` contacts before a region without
         /// `initial_voters` forms.
         stable_margin: Duration = { duration in "100ms"..="24h", default "5s" },
-        /// How long a voter may be silent before another node of its region takes its seat.
+        /// How long a voter may be silent before another node of its region replaces it.
         replace_after: Duration = { duration in "5s"..="24h", default "10m" },
     }
 }

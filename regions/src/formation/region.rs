@@ -287,8 +287,8 @@ impl Formation {
             .promised
             .as_ref()
             .is_some_and(|promise| promise.group == formed.group);
-        let seated = formed.id_of(&self.identity) == Some(formed.id);
-        if self.state.formed.is_none() && self.attempt.is_none() && promised && seated {
+        let is_voter = formed.id_of(&self.identity) == Some(formed.id);
+        if self.state.formed.is_none() && self.attempt.is_none() && promised && is_voter {
             self.set_formed(formed);
         }
     }

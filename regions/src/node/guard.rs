@@ -180,7 +180,7 @@ async fn execute_at_death(path: &Path, death: oneshot::Receiver<Will>) {
     }
 }
 
-/// A will, with the parent's handles of its regions.
+/// A will, with the parent's connections to the regions that it names.
 struct Executor {
     will: Will,
     process: ProcessId,

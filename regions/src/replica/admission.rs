@@ -1,5 +1,5 @@
-//! The voters of a region's group: new replicas, seats of silent voters, and planned changes of the
-//! leader.
+//! The voters of a region's Raft group: new replicas, the replacement of silent voters, and planned
+//! changes of the leader.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError};
@@ -90,8 +90,8 @@ impl Replica {
             };
             let named = |id: &RaftId| Some((*id, group.membership().get_node(id)?.name.clone()));
             let voters = voters.iter().filter_map(named).collect();
-            let seats = (self.keep_their_seats(), voters_max);
-            let change = voters::admit(&voters, &self.answering(), seats, id, &node.name);
+            let limits = (self.replicas_to_keep(), voters_max);
+            let change = voters::admit(&voters, &self.answering(), limits, id, &node.name);
             Ok((change, *group.log_id()))
         };
         match decide()?.0 {
@@ -160,8 +160,8 @@ impl Replica {
         heard.map(|(id, _)| *id).chain([self.inner.id]).collect()
     }
 
-    /// Returns whether this replica leads, or has heard of a leader lately. A replica that has lost
-    /// its seat does not, whatever its own log says.
+    /// Returns whether this replica leads, or has heard of a leader lately. A replica that has been
+    /// replaced does not, whatever its own log says.
     pub(crate) fn is_led(&self) -> bool {
         let timeouts = match self.role() {
             Role::Leader => return true,
@@ -173,9 +173,9 @@ impl Replica {
         self.inner.rpc_server.has_heard_within(recent)
     }
 
-    /// Returns the replicas whose silence does not cost them their seat yet; `None` while this
-    /// replica has led for a shorter time than that.
-    fn keep_their_seats(&self) -> Option<BTreeSet<RaftId>> {
+    /// Returns the replicas that have not been silent for long enough to be replaced; `None` while
+    /// this replica has led for a shorter time than that.
+    fn replicas_to_keep(&self) -> Option<BTreeSet<RaftId>> {
         let (term, now) = (self.status().term, std::time::Instant::now());
         let mut leads_since = self
             .inner

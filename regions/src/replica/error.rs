@@ -1,4 +1,4 @@
-//! The errors of a region's store. Each says what happened to the state.
+//! The errors of a region's replica. Each says what happened to the state.
 
 use std::fmt;
 use std::io;

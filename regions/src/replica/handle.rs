@@ -38,7 +38,7 @@ const LOST_TERMS_MAX: u64 = 1 << 20;
 
 /// Reads the region's clock: the *smaller* elapsed time of `CLOCK_MONOTONIC` and
 /// `CLOCK_MONOTONIC_RAW` ([L16](crate::docs::lease_protocol)). The caller provides it, because the
-/// store reads no clock itself.
+/// replica reads no clock itself.
 pub type ReplicaClock = Arc<dyn Fn() -> Time + Send + Sync>;
 
 /// A running replica of the region's group. Clones share the same replica.
@@ -60,7 +60,7 @@ pub(super) struct ReplicaInner {
     pub(super) timing: RaftTiming,
     pub(super) writer: Writer,
     doubts: Arc<Doubts>,
-    /// The term in which this replica was last asked for a seat as the leader, and since when.
+    /// The term in which this leader was last asked to admit a voter, and since when.
     pub(super) leads_since: Mutex<Option<(u64, std::time::Instant)>>,
     /// Held while a learner is added. The engine refuses a second change meanwhile.
     pub(super) adding: tokio::sync::Mutex<()>,

@@ -20,7 +20,7 @@ pub struct MemoryNetwork {
 
 #[derive(Default)]
 struct NetworkState {
-    stores: BTreeMap<NodeName, Replica>,
+    replicas: BTreeMap<NodeName, Replica>,
     cut: BTreeSet<(NodeName, NodeName)>,
     delay: Duration,
 }
@@ -39,15 +39,15 @@ impl MemoryNetwork {
         })
     }
 
-    /// Delivers calls for `name` to `store` from now on.
-    pub fn attach(&self, name: NodeName, store: Replica) {
-        self.state().stores.insert(name, store);
+    /// Delivers calls for `name` to `replica` from now on.
+    pub fn attach(&self, name: NodeName, replica: Replica) {
+        self.state().replicas.insert(name, replica);
     }
 
     /// Makes `name` unreachable from now on.
     pub fn detach(&self, name: &NodeName) {
-        let store = self.state().stores.remove(name);
-        drop(store);
+        let replica = self.state().replicas.remove(name);
+        drop(replica);
     }
 
     /// Loses all messages from `from` to `to`, in this direction only.
@@ -59,7 +59,7 @@ impl MemoryNetwork {
     pub fn isolate(&self, name: &NodeName) {
         let mut state = self.state();
         let others: Vec<_> = state
-            .stores
+            .replicas
             .keys()
             .filter(|other| *other != name)
             .cloned()
@@ -87,8 +87,8 @@ impl MemoryNetwork {
         }
     }
 
-    fn store(&self, name: &NodeName) -> Option<Replica> {
-        self.state().stores.get(name).cloned()
+    fn replica(&self, name: &NodeName) -> Option<Replica> {
+        self.state().replicas.get(name).cloned()
     }
 
     fn state(&self) -> MutexGuard<'_, NetworkState> {
@@ -115,10 +115,10 @@ impl RaftTransport for MemoryTransport {
             let delay = network.state().delay;
             tokio::time::sleep(delay).await;
             network.cross(&from, &to).await;
-            let Some(store) = network.store(&to) else {
+            let Some(replica) = network.replica(&to) else {
                 return Err(TransportError::Unreachable);
             };
-            let answer = store.handle_rpc(kind, &body).await;
+            let answer = replica.handle_rpc(kind, &body).await;
             tokio::time::sleep(delay).await;
             network.cross(&to, &from).await;
             Ok(answer)

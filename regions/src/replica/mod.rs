@@ -1,4 +1,4 @@
-//! A node's replica of its region: the acceptor of the lease protocol and the records, replicated by Raft.
+//! A node's replica of its region: the lease acceptor and the records, replicated by Raft.
 //!
 //! [`DataDir`] is a node's data directory, and [`Replica`] is its running replica. The engine
 //! (openraft, with its log and snapshots in redb) is private to this module, so that it can be
@@ -8,6 +8,10 @@
 //! - `requests`: the way of a request into the log.
 //! - `raft`: the log, the applied state, and calls between replicas.
 //! - `disk`: the files `quorate.redb` and `records.redb`.
+//! - `region_state`: the state to which entries apply; `formats` chooses the version to write.
+//! - `heartbeats`: the engine's clock; `doubts` tracks the replicas that may have lost entries.
+//! - `transport`, `memory_network`: the interface for calls, and its implementation for tests.
+//! - `settings`, `error`: the timing of the Raft group, and the errors.
 //!
 //! A replica keeps these rules of the [lease protocol](crate::docs::lease_protocol):
 //!

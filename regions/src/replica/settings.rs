@@ -33,7 +33,7 @@ pub struct RaftTiming {
     pub election_min: Duration,
     /// The longest election timeout. Default: 1150 ms.
     pub election_max: Duration,
-    /// How long a voter may be silent before another replica may take its seat. Default: 10 min.
+    /// How long a voter may be silent before another replica may replace it. Default: 10 min.
     pub replace_after: Duration,
     /// The number of log entries between two snapshots. Default: [`SNAPSHOT_EVERY`]. A log of
     /// 64 MiB is shortened earlier. With records, ten times as many entries lie between them.

@@ -1,4 +1,4 @@
-//! Tests of failed disks and damaged files, which need access below the public types of the store.
+//! Tests of failed disks and damaged files, which need access below the replica's public types.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -131,29 +131,29 @@ async fn start_single_replica(faults: &Faults) -> Replica {
     .await
     .expect("the disk works");
     let transport = MemoryNetwork::new().transport(name.clone());
-    let store = Replica::start(dir, RaftTiming::default(), transport, Arc::new(|| Time(1)))
+    let replica = Replica::start(dir, RaftTiming::default(), transport, Arc::new(|| Time(1)))
         .await
         .expect("the disk works");
     let address = "a:1".into();
-    store
+    replica
         .bootstrap(BTreeMap::from([(id, RaftNode { name, address })]))
         .await
         .expect("it begins");
-    let mut status = store.watch_status();
+    let mut status = replica.watch_status();
     let leads = status.wait_for(super::ReplicaStatus::is_leader);
     tokio::time::timeout(TIMEOUT, leads)
         .await
         .expect("a group of one is led")
         .expect("it runs");
-    store
+    replica
         .propose(vec![op()], TIMEOUT)
         .await
         .expect("the disk works");
-    store
+    replica
 }
 
-async fn assert_stops_for_good(store: &Replica, faults: &Faults) {
-    let failed = store.propose(vec![op()], TIMEOUT).await;
+async fn assert_stops_for_good(replica: &Replica, faults: &Faults) {
+    let failed = replica.propose(vec![op()], TIMEOUT).await;
     assert!(
         matches!(
             failed,
@@ -161,7 +161,7 @@ async fn assert_stops_for_good(store: &Replica, faults: &Faults) {
         ),
         "{failed:?}"
     );
-    let mut status = store.watch_status();
+    let mut status = replica.watch_status();
     let stopped = status.wait_for(|status| matches!(status.role, Role::Stopped(_)));
     let role = tokio::time::timeout(TIMEOUT, stopped)
         .await
@@ -177,7 +177,7 @@ async fn assert_stops_for_good(store: &Replica, faults: &Faults) {
     // A later write that succeeds says nothing about the earlier ones.
     faults.sync.store(false, Ordering::SeqCst);
     faults.space.store(false, Ordering::SeqCst);
-    let after = store.propose(vec![op()], TIMEOUT).await;
+    let after = replica.propose(vec![op()], TIMEOUT).await;
     assert!(
         matches!(after, Err(ProposeError::Stopped(StopCause::Disk(_)))),
         "{after:?}"
@@ -187,17 +187,17 @@ async fn assert_stops_for_good(store: &Replica, faults: &Faults) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failed_sync_stops_the_voter_for_good() {
     let faults = Faults::default();
-    let store = start_single_replica(&faults).await;
+    let replica = start_single_replica(&faults).await;
     faults.sync.store(true, Ordering::SeqCst);
-    assert_stops_for_good(&store, &faults).await;
+    assert_stops_for_good(&replica, &faults).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_full_disk_stops_the_voter_for_good() {
     let faults = Faults::default();
-    let store = start_single_replica(&faults).await;
+    let replica = start_single_replica(&faults).await;
     faults.space.store(true, Ordering::SeqCst);
-    assert_stops_for_good(&store, &faults).await;
+    assert_stops_for_good(&replica, &faults).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -267,8 +267,8 @@ async fn a_log_with_a_hole_is_refused() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_in_format_1_gets_no_promise_of_a_marked_shard() {
-    let store = start_single_replica(&Faults::default()).await;
-    let propose = |kind| store.propose(vec![Op { kind, ..op() }], TIMEOUT);
+    let replica = start_single_replica(&Faults::default()).await;
+    let propose = |kind| replica.propose(vec![Op { kind, ..op() }], TIMEOUT);
     let (region, term) = (owner().region, Duration::from_secs(4));
     let resource = ResourceId::membership(region.clone(), &owner().node);
     let config = RegionSet::local(region.clone(), RaftGroupId(1), Drift::DEFAULT, term);
@@ -315,7 +315,7 @@ async fn a_message_in_format_1_gets_no_promise_of_a_marked_shard() {
         };
         propose(save).await.expect("it leads");
         for format in [FormatVersion::OLDEST, FormatVersion::RECORDS] {
-            let answers = store.handle_requests(format, &prepare, TIMEOUT).await;
+            let answers = replica.handle_requests(format, &prepare, TIMEOUT).await;
             let is_barred = shape == MARKER_SHAPE && format == FormatVersion::OLDEST;
             let error = answers.expect("it leads").remove(0).err();
             assert_eq!(error, is_barred.then_some(ProposeError::OldFormat));

@@ -1,6 +1,6 @@
 //! The interface through which the replicas of a group call each other.
 //!
-//! The store encodes and decodes the calls; a transport only carries the bytes. Lost, late and
+//! The replica encodes and decodes the calls; a transport only carries the bytes. Lost, late and
 //! repeated calls are harmless. The transport must protect the bytes against corruption, by TLS or
 //! a checksum.
 

@@ -23,8 +23,8 @@ pub(super) enum VoterChange {
 ///
 /// If a voter with the same name does not answer, the new replica replaces it: that voter is the
 /// same node before its disk was emptied. If the group has all its voters, the new replica replaces
-/// one that is not among those that `keep` their seats, but only while a majority of the voters
-/// answers, before and after the change.
+/// a voter that is not in `keep`, but only while a majority of the voters answers, before and after
+/// the change.
 pub(super) fn admit(
     voters: &BTreeMap<RaftId, NodeName>,
     answering: &BTreeSet<RaftId>,
@@ -120,10 +120,10 @@ mod tests {
     }
 
     #[test]
-    fn an_additional_node_takes_the_seat_of_a_voter_that_was_silent_for_long() {
+    fn an_additional_node_replaces_a_voter_that_was_silent_for_long() {
         let admit = |answering: &[u64], keep: &[u64]| {
-            let seats = (Some(ids(keep)), 3);
-            admit(&voters(), &ids(answering), seats, RaftId(9), &name("d"))
+            let limits = (Some(ids(keep)), 3);
+            admit(&voters(), &ids(answering), limits, RaftId(9), &name("d"))
         };
         assert_eq!(admit(&[1, 3], &[1, 2, 3]), VoterChange::NoVacancy);
         assert_eq!(

@@ -1,4 +1,4 @@
-//! The kinds of messages that a handle sends to a region: about leases, records and changes.
+//! The kinds of messages that a node sends to a region: about leases, records and changes.
 
 use std::time::Duration;
 

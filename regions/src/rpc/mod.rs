@@ -3,7 +3,7 @@
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
 //! - `all_regions`: requests that go to all regions at once.
-//! - `region_book`: the regions that this node knows, with their discoveries and handles.
+//! - `region_book`: the regions that this node knows, each with a discovery and a `RemoteRegion`.
 //! - `transport`: carries the Raft messages of a region's replicas.
 //! - `remote_actors`: refs to the actor that has the same name on each node, looked up on first
 //!   use.

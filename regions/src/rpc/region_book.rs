@@ -122,7 +122,7 @@ impl RegionList {
     }
 }
 
-/// A handle of each known region, over one set of sessions.
+/// A [`RemoteRegion`] for each known region, over one set of sessions.
 pub(crate) struct RemoteRegions {
     regions: KnownRegions,
     actors: Arc<RemoteActors<Voter>>,
@@ -142,7 +142,7 @@ impl RemoteRegions {
         &self.regions
     }
 
-    /// Returns the handle of a region; `None` if this node does not know how to find the region.
+    /// Returns the region with this name; `None` if this node does not know how to find it.
     pub(crate) fn get(&self, region: &RegionName) -> Option<Arc<RemoteRegion>> {
         let (list, mut remotes) = (self.regions.borrow(), lock(&self.remotes));
         let contacts = &list.get(region)?.contacts;

@@ -1,11 +1,11 @@
 //! Sends requests about leases, records and changes to the leader of one region.
 //!
 //! It tries the node that answered last, then the leader that this node names, then all contacts
-//! that discovery knows. Every request may be repeated, so the handle goes on
-//! until one succeeds or the time is up. A leader that is only slow gets only renewals twice: while
-//! the handle asks others who leads, its request stays under way. If the leader cannot be reached
-//! or stays silent, another voter passes the request on. Requests of one kind that are made at the
-//! same time travel in one message.
+//! that discovery knows. Every request may be repeated, so a [`RemoteRegion`] goes on until an
+//! attempt succeeds or the time is up. A leader that is only slow gets only renewals twice: its
+//! request stays under way while other voters are asked for the leader. If the leader cannot be
+//! reached or stays silent, another voter passes the request on. Requests of one kind that are made
+//! at the same time travel in one message.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -35,7 +35,7 @@ use super::remote_actors::RemoteActors;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
 
-/// How long the handle waits for one voter before it asks the next, too: three round trips, within
+/// How long to wait for one voter before the next is asked, too: three round trips, within
 /// these bounds, and the time that the bytes of the requests may take.
 const PATIENCE_MIN: Duration = Duration::from_millis(500);
 const PATIENCE_MAX: Duration = Duration::from_millis(1_500);
@@ -63,7 +63,7 @@ pub(crate) enum RegionError {
     NoAnswer,
 }
 
-/// A handle of one region.
+/// The calling end for one region: finds its leader, and sends requests there.
 pub(crate) struct RemoteRegion {
     region: RegionName,
     contacts: watch::Receiver<Contacts>,
@@ -75,7 +75,7 @@ pub(crate) struct RemoteRegion {
     finding: AsyncMutex<()>,
     /// Nodes that did not answer when they were asked last. They are asked after the others.
     silent: Mutex<BTreeSet<HostPort>>,
-    /// When the region answered last, or when this handle was made.
+    /// When the region answered last, or when this value was created.
     heard_at: Mutex<Instant>,
     /// The mean time in which the last voters have answered.
     round_trip: Mutex<Duration>,

@@ -23,7 +23,7 @@ use crate::replica::{Admission, ProposeError, RaftGroupError, RaftId, RaftNode, 
 /// The most requests that are under way, for leases, for records and for Raft messages each.
 const IN_FLIGHT_MAX: usize = 1_024;
 
-/// The most formation requests that wait for the group's task.
+/// The most formation requests that wait for the controller.
 pub(crate) const FORMATION_CALLS_MAX: usize = 256;
 /// Time limit for the log entries that admit a node to the group.
 const ADMIT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -93,7 +93,7 @@ pub(crate) struct TimeReply {
     pub(crate) voters: Vec<(String, String)>,
 }
 
-/// A formation request from another node, for the group's task.
+/// A formation request from another node, for the controller.
 pub(crate) struct FormationCall {
     pub(crate) request: FormationRequest,
     pub(crate) reply: ReplyPort<Vec<u8>>,
@@ -209,7 +209,7 @@ impl Voter {
         if self.is_from_own_region(&reply)
             && let Ok((_, request)) = format::decode::<FormationRequest>(&request)
         {
-            // If the group's task is overloaded, the request is dropped. The dropped reply port
+            // If the controller is overloaded, the request is dropped. The dropped reply port
             // reports that to the caller.
             drop(
                 self.config

@@ -28,7 +28,7 @@ pub(in crate::node) async fn follow_regions(
         tokio::select! {
             () = following => {}
             changed = replica.changed() => if changed.is_err() {
-                // Clients still need the discoveries, which end with the book.
+                // Each `RemoteRegion` still needs its discovery, which ends with the book.
                 return std::future::pending().await;
             }
         }

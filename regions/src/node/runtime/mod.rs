@@ -76,7 +76,7 @@ pub(crate) struct NodeRuntime {
     /// Sessions to the systems of other nodes in which the users' actors run.
     pub(super) app_sessions: Arc<Sessions>,
     voter: ActorRef<Voter>,
-    /// The handles of the group's task, and of operators.
+    /// The regions, for the requests of the controller and of operators.
     pub(crate) regions: Arc<RemoteRegions>,
     /// The version that has removed this node's region, once the node should end.
     pub(super) removed: watch::Receiver<Option<ConfigVersion>>,
@@ -447,12 +447,12 @@ async fn config_of(mut replica: OwnReplica) -> RegionSet {
 async fn report_freed(mut replica: OwnReplica, manager: mpsc::Sender<Event>) {
     loop {
         let found = replica.wait_for(Option::is_some).await;
-        let Ok(Some(store)) = found.map(|found| found.clone()) else {
+        let Ok(Some(current)) = found.map(|found| found.clone()) else {
             return;
         };
-        let mut freed = store.watch_freed();
+        let mut freed = current.watch_freed();
         while freed.changed().await.is_ok() {
-            let Freed { resources, dead } = store.take_freed();
+            let Freed { resources, dead } = current.take_freed();
             let event = Event::Input(ManagerInput::Freed(resources, dead));
             if manager.send(event).await.is_err() {
                 return;

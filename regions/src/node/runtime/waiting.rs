@@ -29,7 +29,7 @@ pub(in crate::node) async fn with_warnings<T>(
         }
         let (reply, missing) = oneshot::channel();
         let asked = node.group_events.send(RaftGroupEvent::Missing(reply)).await;
-        // If the group's task has ended, joining fails, and its error says why.
+        // If the controller has ended, joining fails, and its error says why.
         if let (Ok(()), Ok(missing)) = (asked, missing.await) {
             let missing = node.rejection.borrow().clone().unwrap_or(missing);
             let seconds = started.elapsed().as_secs();

@@ -38,7 +38,7 @@ struct Shared {
     clock: HostClock,
     runtime: Handle,
     config: watch::Sender<Option<RegionSet>>,
-    /// The handles for small operations, then those for large ones.
+    /// The connections for small operations, then those for large ones.
     remotes: [Arc<RemoteRegions>; 2],
     /// The links to each region that has ever voted, by whether they carry large operations.
     links: Mutex<BTreeMap<(RegionName, bool), Arc<RegionLink>>>,
@@ -66,7 +66,7 @@ impl QuorumStore {
         }))
     }
 
-    /// Returns the handles that the first operations of a shard use.
+    /// Returns the connections that the first operations of a shard use.
     pub(crate) fn remotes(&self) -> Arc<RemoteRegions> {
         Arc::clone(&self.0.remotes[0])
     }

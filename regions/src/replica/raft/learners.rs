@@ -23,7 +23,7 @@ use super::Types;
 /// The longest time between two rounds.
 const ROUND_MAX: Duration = Duration::from_secs(2);
 
-/// Decides for all handles of a replica which messages wait.
+/// Decides which of this replica's messages to the other replicas wait.
 pub(in super::super) struct LearnerPace {
     /// The start of the first round. All learners share the rounds, so that the leader wakes once.
     origin: Instant,
@@ -33,7 +33,7 @@ pub(in super::super) struct LearnerPace {
     status: OnceLock<watch::Receiver<ReplicaStatus>>,
 }
 
-/// The last message that a replica has accepted from one handle.
+/// The last message that a replica has accepted from one `RemoteReplica`.
 #[derive(Clone, Copy)]
 pub(super) struct Delivery {
     sent_at: Instant,

@@ -1,4 +1,4 @@
-//! The region's Raft group on openraft. Only this folder and the store's own types know that crate.
+//! The region's Raft group on openraft. Only this folder and the replica's types know that crate.
 //!
 //! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
 //! - `erasure`: removes the bytes of deleted keys from the files.

@@ -50,7 +50,7 @@ const ENTRIES_TIMEOUT_MIN: Duration = Duration::from_secs(1);
 /// The longest time limit for a message, before the time for its bytes.
 const ENTRIES_TIMEOUT_MAX: Duration = Duration::from_secs(8);
 
-/// Creates a client for each replica of the group.
+/// Creates a [`RemoteReplica`] for each replica of the Raft group.
 #[derive(Clone)]
 pub(in super::super) struct RpcNetwork {
     pub(in super::super) group: RaftGroupId,
@@ -66,7 +66,7 @@ pub(in super::super) struct RpcNetwork {
 }
 
 impl RpcNetwork {
-    pub(in super::super) fn client(&self, target: RaftId, node: &RaftNode) -> RemoteReplica {
+    pub(in super::super) fn remote(&self, target: RaftId, node: &RaftNode) -> RemoteReplica {
         RemoteReplica {
             network: self.clone(),
             target,
@@ -82,7 +82,7 @@ impl RaftNetworkFactory<Types> for RpcNetwork {
 
     async fn new_client(&mut self, target: RaftId, node: &RaftNode) -> RemoteReplica {
         self.formats.forget(target);
-        self.client(target, node)
+        self.remote(target, node)
     }
 }
 

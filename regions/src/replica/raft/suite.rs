@@ -1,4 +1,4 @@
-//! Runs openraft's own test suite for storage on this store.
+//! Runs openraft's own test suite for storage on the replica's log and state.
 
 use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
@@ -43,6 +43,6 @@ impl StoreBuilder<Types, Log, StateMachine, TempDir> for EmptyStore {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_store_does_what_the_engine_asks_of_one() {
+async fn the_log_and_the_state_do_what_the_engine_asks() {
     Suite::test_all(EmptyStore).await.expect("the suite passes");
 }

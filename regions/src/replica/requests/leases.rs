@@ -180,7 +180,7 @@ impl Replica {
         }
     }
 
-    /// Returns a client of the leader that this replica follows.
+    /// Returns the calling end for the leader that this replica follows.
     fn leader(&self) -> Option<RemoteReplica> {
         let status = self.status();
         let (Role::Follower { leader } | Role::Learner { leader }) = status.role else {
@@ -188,7 +188,7 @@ impl Replica {
         };
         let leader = leader?;
         let (id, _) = status.voters.iter().find(|(_, node)| **node == leader)?;
-        Some(self.inner.network.client(*id, &leader))
+        Some(self.inner.network.remote(*id, &leader))
     }
 }
 

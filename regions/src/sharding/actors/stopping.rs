@@ -2,8 +2,8 @@
 //!
 //! A handler that is finishing may call another key of its shard, directly or through other actors.
 //! If that call waited for the next holder, the next holder would wait for the handler. So the
-//! shard stops its actors in *rounds*, and its [gate](crate::sharding::gate) lets actors start again
-//! when a round lasts. The next round stops those. Most moves end after one short round.
+//! shard stops its actors in *rounds*, and its [gate](crate::sharding::gate) lets actors start
+//! again when a round lasts. The next round stops those. Most moves end after one short round.
 //!
 //! An actor *blocks* when it has survived its kill, or has `shutdown = infinity` and has not ended
 //! within [`STOP_PATIENCE`]. Its key gets no other actor until it has ended.

@@ -31,15 +31,15 @@ pub(crate) const MOVE_TIMEOUT: Duration = Duration::from_hours(24);
 /// Time limit for the connection to a member that is notified.
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(1);
 
-type Clients = Arc<RemoteRegions>;
+type Remotes = Arc<RemoteRegions>;
 type Endpoints = Arc<RemoteActors<ManagerEndpoint>>;
 
 pub(crate) struct NodeCalls {
-    remotes: Clients,
+    remotes: Remotes,
     /// Saved states have connections of their own, so that they delay no renewal.
-    state_remotes: Clients,
+    state_remotes: Remotes,
     /// Large states have others again, so that they delay no small one.
-    large_remotes: Clients,
+    large_remotes: Remotes,
     /// Time limit for one call of a region.
     timeout: Duration,
     endpoints: Endpoints,
@@ -54,7 +54,7 @@ pub(super) struct Searcher {
 
 impl NodeCalls {
     pub(crate) fn new(
-        [remotes, state_remotes, large_remotes]: [Clients; 3],
+        [remotes, state_remotes, large_remotes]: [Remotes; 3],
         timeout: Duration,
         endpoints: Endpoints,
         manager: mpsc::Sender<Event>,
