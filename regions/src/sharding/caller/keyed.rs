@@ -20,7 +20,7 @@ use super::known_keys::KnownKeys;
 use super::places::{PlacedName, Places};
 use super::ref_names::RefNames;
 
-/// The actors of one type, one for each key. [`Cluster::keyed`](super::Cluster::keyed) returns it.
+/// The actors of one type, one for each key. [`Cluster::keyed`](crate::Cluster::keyed) returns it.
 /// A clone costs one reference count.
 pub struct KeyedActors<A: Actor> {
     /// The error is the reason why all requests fail.

@@ -14,7 +14,7 @@ use crate::sharding::shard::{Refused, Shard};
 use super::keyed::{KeyedActors, KeyedName};
 
 /// A supervisor whose children run somewhere in the cluster, each until it is stopped.
-/// [`Cluster::supervisor`](super::Cluster::supervisor) returns it. `T` is the type of a child's
+/// [`Cluster::supervisor`](crate::Cluster::supervisor) returns it. `T` is the type of a child's
 /// arguments. A clone costs one reference count.
 ///
 /// - The regions keep the list of children with their arguments. When a node is lost or leaves, its
@@ -146,7 +146,7 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     /// Stops a child by its shutdown policy, wherever it runs. Waits until it has ended, for
     /// up to 30 s. The child is removed from the list, and its saved state is deleted.
     ///
-    /// A child whose [arguments have an unknown type](super::ClusterBuilder::arguments_from) keeps
+    /// A child whose [arguments have an unknown type](crate::ClusterBuilder::arguments_from) keeps
     /// its saved state, for the next child with this id. This also holds while a node with an
     /// older program runs the child, unless that node has the first release of Quorate.
     ///
@@ -271,7 +271,7 @@ pub enum StartChildError<A: Actor> {
     /// may have started it while its shard moved.
     AlreadyStarted(ActorRef<A>),
     /// The child did not start, for this reason. The list is as before: it has this id only if that
-    /// child's [arguments have an unknown type](super::ClusterBuilder::arguments_from).
+    /// child's [arguments have an unknown type](crate::ClusterBuilder::arguments_from).
     Failed(String),
     /// The list of children was not saved. The child is not in the list.
     NotSaved(SaveError),
