@@ -15,7 +15,7 @@ use tokio::net::TcpListener;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{Semaphore, watch};
 
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::wire::hostile::raw_peer::RawPeer;
 
 const LOOPBACK: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 /// A heartbeat that lets a session outlast a link that the test holds.

@@ -13,7 +13,7 @@ use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::filter_fn;
 use tracing_subscriber::layer::SubscriberExt as _;
 
-#[path = "../../../framework/src/trace/opentelemetry.rs"]
+#[path = "../../../../framework/src/trace/opentelemetry.rs"]
 mod opentelemetry_tracer;
 
 static STOCK: Name<Stock> = Name::new("stock");

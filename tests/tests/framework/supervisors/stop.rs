@@ -4,7 +4,7 @@
 //!
 //! | Case | Difference |
 //! |-|-|
-//! | `sup_stop_manual`, `_manual_timeout`, `child_unlink` | not applicable: a supervisor has no links that a child could remove; exits that it did not request are in `supervisor_restart` |
+//! | `sup_stop_manual`, `_manual_timeout`, `child_unlink` | not applicable: a supervisor has no links that a child could remove; exits that it did not request are in `restart.rs` |
 //! | `tree`, the pids of the middle | compared by status: an actor keeps its id over its incarnations |
 
 use std::time::Duration;

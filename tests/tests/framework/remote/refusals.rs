@@ -8,7 +8,7 @@ use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tracing::Level;
 
-use crate::remote_flow::nodes::{Link, NEW, RELEASED, Server};
+use crate::remote::flow::nodes::{Link, NEW, RELEASED, Server};
 
 const CASTS: u32 = 20_000;
 

@@ -12,7 +12,7 @@ use tests::frames::{cast_head, feed, outcome};
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpListener;
 
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::wire::hostile::raw_peer::RawPeer;
 
 const LOOPBACK: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 const NAMES: [Name<Diary>; 2] = [Name::new("first"), Name::new("second")];

@@ -5,7 +5,7 @@
 //! | Case | Difference |
 //! |-|-|
 //! | `significant_upgrade_*` | not applicable: flags are constants of a type, and code is not changed while it runs |
-//! | `nonsignificant_*` with `auto_shutdown = never` | refused: see `sup_start_map_faulty_specs` in `supervisor_start` |
+//! | `nonsignificant_*` with `auto_shutdown = never` | refused: see `sup_start_map_faulty_specs` in `start.rs` |
 
 use quorate::StartError;
 use quorate::prelude::*;

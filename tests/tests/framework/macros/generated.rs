@@ -8,7 +8,7 @@ use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing;
 use tokio::sync::mpsc;
 
-pub mod entry;
+use super::entry::{Entry, entry};
 
 mod counter {
     //! An actor whose messages are visible to the parent module only.
@@ -46,7 +46,6 @@ mod counter {
 }
 
 use counter::{Counter, CounterMessage};
-use entry::{Entry, entry};
 
 #[test]
 fn the_methods_of_an_actor_are_requests_of_its_ref() {

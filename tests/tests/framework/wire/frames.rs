@@ -98,7 +98,7 @@ fn decode(bytes: &[u8], step: usize) -> (Vec<Frame>, Result<(), FrameError>) {
 
 #[test]
 fn the_bytes_of_each_frame_are_fixed() {
-    let golden = include_str!("../golden/frames.txt");
+    let golden = include_str!("../../golden/frames.txt");
     let lines: Vec<String> = one_frame_of_each_kind()
         .iter()
         .map(|frame| hex(&encode(std::slice::from_ref(frame))))

@@ -8,7 +8,7 @@
 //! | `child_specs`, the shapes of a map | not applicable: a spec is typed; invalid ids and policies are refused when the tree is built |
 //! | `get_childspec` | not applicable: the spec holds a closure, which cannot be compared with another |
 //! | `child_adm_simple`, restart and delete | not applicable: the handle of a [`DynamicSupervisor`] has neither |
-//! | `count_children_memory` | `do_not_save_start_parameters_for_temporary_children` in `supervisor_dynamic` |
+//! | `count_children_memory` | `do_not_save_start_parameters_for_temporary_children` in `dynamic.rs` |
 
 use std::time::Duration;
 

@@ -11,7 +11,7 @@
 //! | Elixir: code change | not applicable |
 //! | `do_not_save_start_parameters_for_temporary_children` | a spec lives as long as its child: the test asserts that it is dropped then |
 //!
-//! Stops of dynamic supervisors are in `supervisor_stop`, and many children in `supervisor_scale`.
+//! Stops of dynamic supervisors are in `stop.rs`, and many children in `scale.rs`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};

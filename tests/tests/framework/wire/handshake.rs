@@ -102,6 +102,6 @@ proptest! {
 fn the_bytes_of_the_greeting_are_fixed() {
     assert_eq!(
         hex(&hello("shop", "a").to_bytes()),
-        include_str!("../golden/hello.txt").trim()
+        include_str!("../../golden/hello.txt").trim()
     );
 }

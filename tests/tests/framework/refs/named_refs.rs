@@ -8,7 +8,7 @@ use quorate::remote::handshake::Hello;
 use quorate::remote::{ActorAddress, ConnectOptions, Listener, NodeFinder, RefName};
 use tokio::net::TcpListener;
 
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::wire::hostile::raw_peer::RawPeer;
 
 const KEEPER: Name<Keeper> = Name::new("keeper");
 

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use quorate::prelude::*;
 use quorate::testing;
 
-use super::macros::entry::{Entry, Kind, entry};
+use super::entry::{Entry, Kind, entry};
 
 static UNDELIVERED: Mutex<Vec<u64>> = Mutex::new(Vec::new());
 

@@ -1,7 +1,7 @@
 //! Many children: started, stopped, and crashing at random. Nothing of them is left afterwards.
 //!
 //! The ignored test prints times:
-//! `cargo test --release -p tests --test framework supervisor_scale -- --ignored --nocapture`.
+//! `cargo test --release -p tests --test framework supervisors::scale -- --ignored --nocapture`.
 
 use std::time::{Duration, Instant};
 

@@ -2,7 +2,7 @@
 //! `supervisor_SUITE`.
 //!
 //! The rules R1 to R42 are in `quorate::supervision::rules`. Restarts that fail are in
-//! `supervisor_restart_loop`.
+//! `restart_loop.rs`.
 //!
 //! | Case | Difference |
 //! |-|-|

@@ -13,8 +13,8 @@ use tests::test_process::run_alone;
 use tokio::sync::oneshot;
 use tracing::Level;
 
-use crate::remote_flow::nodes::{Client, Desk, Link, NEW, Server, Work};
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::remote::flow::nodes::{Client, Desk, Link, NEW, Server, Work};
+use crate::wire::hostile::raw_peer::RawPeer;
 
 /// Runs a program on a runtime that ends with it, as that of a process does.
 fn run_program(main: impl Future<Output = ()> + Send + 'static) -> tokio::task::JoinHandle<()> {

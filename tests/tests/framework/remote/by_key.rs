@@ -12,7 +12,7 @@ use tests::PATIENCE;
 use tokio::io::copy_bidirectional;
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::wire::hostile::raw_peer::RawPeer;
 
 const OWNER: Name<Owner> = Name::new("owner");
 

@@ -6,7 +6,7 @@ use quorate::remote::frame::RequestHead;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, shape};
 use tests::PATIENCE;
 
-use crate::remote_hostile::raw_peer::RawPeer;
+use crate::wire::hostile::raw_peer::RawPeer;
 
 const RELAY: Name<Relay> = Name::new("relay");
 

@@ -212,7 +212,7 @@ fn a_test_lease_expires_for_all_its_actors() {
 fn wait_for_panics_with_the_place_of_the_caller() {
     testing::run(async { assert_eq!(testing::wait_for(std::future::ready(7)).await, 7) });
     let text = panic_message(async { testing::wait_for(std::future::pending()).await });
-    let place = "the future awaited at tests/tests/framework/testing.rs:";
+    let place = "the future awaited at tests/tests/framework/observability/testing.rs:";
     assert!(
         text.starts_with(place) && text.ends_with(" was not ready within 60s"),
         "{text}"

@@ -1,0 +1,10 @@
+//! Finding other actors, and hearing of their end.
+//!
+//! - `registry`, `named_refs`, `redirector`: refs by key or name, and refs that follow an actor.
+//! - `links`, `monitors`: exit signals and `Down`.
+
+pub mod links;
+pub mod monitors;
+pub mod named_refs;
+pub mod redirector;
+pub mod registry;

@@ -1,0 +1,14 @@
+//! Saved state, and the features that build on it.
+//!
+//! - `state`, `refs`, `pipelined`: saves and loads.
+//! - `once`: calls with an idempotency key.
+//! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
+
+pub mod once;
+pub mod pipelined;
+pub mod refs;
+mod reminder_attempts;
+mod reminder_periods;
+mod reminder_retries;
+pub mod reminders;
+pub mod state;
