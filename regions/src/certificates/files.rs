@@ -9,8 +9,9 @@ use std::time::Duration;
 use quorate::remote::{Pem, Tls, TlsError};
 use tokio::task::AbortHandle;
 
-use super::secret::Secrets;
 use crate::config::TlsConfig;
+
+use super::secret::Secrets;
 
 /// Time between two looks at the files.
 const INTERVAL: Duration = Duration::from_secs(5);

@@ -2,10 +2,11 @@
 
 use quorate::remote::PeerInfo;
 
-use super::secret;
 use crate::config::TlsConfig;
 use crate::id::{ClusterName, MemberName};
 use crate::rpc::{APP, KnownRegions};
+
+use super::secret;
 
 /// The names that the certificates of nodes may have.
 pub(super) struct Peers {

@@ -5,8 +5,9 @@ use std::os::unix::fs::PermissionsExt;
 use quorate::remote::{ConnectError, Listener, Peer};
 use quorate::{NodeId, System};
 
-use super::*;
 use crate::rpc::APP;
+
+use super::*;
 
 /// The secrets in the file of each node.
 struct Files(tempfile::TempDir);

@@ -58,7 +58,7 @@ impl ClockTable {
 
     /// Notes the answer of a node, which names the voters of its region. Returns whether the answer
     /// is news: it does not follow from the node's earlier ones.
-    pub(crate) fn handle_answer(
+    pub(super) fn handle_answer(
         &mut self,
         region: &RegionName,
         node: &str,
@@ -108,7 +108,7 @@ impl ClockTable {
     }
 
     /// Returns whether further answers would hardly change the time.
-    pub(crate) fn is_settled(&self, now: Duration, scope: Option<&RegionName>) -> bool {
+    pub(super) fn is_settled(&self, now: Duration, scope: Option<&RegionName>) -> bool {
         let interval = self.interval(now, scope);
         interval.latest - interval.earliest <= TOLERANCE
     }

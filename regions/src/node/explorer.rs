@@ -7,12 +7,13 @@ use quorate::System;
 use quorate::remote::ConnectOptions;
 use tokio::sync::watch;
 
-use super::connections::load_credentials;
 use crate::certificates::{CertificatesError, Credentials};
 use crate::config::Config;
 use crate::discovery::Contacts;
 use crate::id::RegionName;
 use crate::rpc::{APP, AddressBook, RegionBook, Sessions};
+
+use super::connections::load_credentials;
 
 /// Time limit for a node to answer.
 pub(super) const NODE_TIMEOUT: Duration = Duration::from_secs(2);

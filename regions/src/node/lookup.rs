@@ -11,7 +11,7 @@ use crate::rpc::Sessions;
 
 use super::error::FindError;
 
-pub(crate) async fn lookup<A: Actor>(
+pub(super) async fn lookup<A: Actor>(
     sessions: &Arc<Sessions>,
     members: Vec<MemberStatus>,
     (region, node): (&str, &str),

@@ -6,9 +6,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::settings::RaftTimingError;
 use crate::format::FormatVersion;
 use crate::id::{RaftId, RaftNode};
+
+use super::settings::RaftTimingError;
 
 /// Reasons why a data directory cannot be opened. An existing data file was not changed.
 #[derive(Debug)]

@@ -8,10 +8,11 @@ use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{RaftMetrics, ServerState};
 use tokio::sync::watch;
 
+use crate::id::{RaftId, RaftNode};
+
 use super::error::StopCause;
 use super::handle::stop_cause;
 use super::raft::Types;
-use crate::id::{RaftId, RaftNode};
 
 /// The role of a replica in its group.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -36,7 +36,7 @@ type Asleep = Arc<dyn Fn(DueTimes) + Send + Sync>;
 pub(super) struct ShardActors<A: Actor> {
     pub(super) system: System,
     lease: ShardLease,
-    pub(crate) data: Arc<ShardData>,
+    pub(super) data: Arc<ShardData>,
     /// `None` for children, which always run.
     asleep: Option<Asleep>,
     known: Mutex<Known<A>>,
@@ -112,7 +112,7 @@ impl<A: Actor> Clone for Running<A> {
 }
 
 impl<A: Actor> ShardActors<A> {
-    pub(crate) fn new(
+    pub(super) fn new(
         system: System,
         lease: ShardLease,
         data: Arc<ShardData>,
@@ -136,7 +136,7 @@ impl<A: Actor> ShardActors<A> {
 
     /// Returns whether no actor will ever start again. When the lease has run out, waits until the
     /// manager has ended or renewed it.
-    pub(crate) async fn is_closed(&self) -> bool {
+    pub(super) async fn is_closed(&self) -> bool {
         self.lease.is_over(|| self.is_closed_now()).await
     }
 
@@ -145,11 +145,11 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Returns whether a key has an actor. The end of that actor will be noted.
-    pub(crate) fn has(&self, key: &str) -> bool {
+    pub(super) fn has(&self, key: &str) -> bool {
         self.known().actors.contains_key(key)
     }
 
-    pub(crate) fn note_asleep(&self, due: DueTimes) {
+    pub(super) fn note_asleep(&self, due: DueTimes) {
         if let Some(asleep) = &self.asleep {
             asleep(due);
         }
@@ -172,7 +172,7 @@ impl<A: Actor> ShardActors<A> {
     ///
     /// [`StartError::LeaseExpired`] when the shard is closed, or its gate is. Other errors come
     /// from the system.
-    pub(crate) fn start(
+    pub(super) fn start(
         self: &Arc<Self>,
         key: &str,
         mut spec: ChildSpec<A>,
@@ -248,7 +248,7 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Returns the address of an actor for its callers, unless the actor was told to stop.
-    pub(crate) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
+    pub(super) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
         match begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
             Some(refusal) => refusal,
             None => self.start_result(begun).await,
@@ -289,7 +289,7 @@ impl<A: Actor> ShardActors<A> {
     ///
     /// The manager calls this on the thread that renews leases, so the time must not grow with the
     /// number of actors. One task drops the actors afterwards.
-    pub(crate) fn expire_lease(self: &Arc<Self>) {
+    pub(super) fn expire_lease(self: &Arc<Self>) {
         self.lease.end();
         self.data.records.close();
         let actors = Arc::clone(self);
@@ -298,7 +298,7 @@ impl<A: Actor> ShardActors<A> {
 
     /// Stops all actors, and waits until they have ended. Their shutdown policies apply while the
     /// lease lasts.
-    pub(crate) async fn shut_down(&self) {
+    pub(super) async fn shut_down(&self) {
         let actors = self.close();
         if self.lease.is_valid() {
             for actor in &actors {

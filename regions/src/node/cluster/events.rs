@@ -20,7 +20,7 @@ pub struct ClusterEvents {
 }
 
 impl ClusterEvents {
-    pub(crate) fn new(mut view: watch::Receiver<ClusterView>) -> Self {
+    pub(super) fn new(mut view: watch::Receiver<ClusterView>) -> Self {
         view.mark_changed();
         let (seen, unread) = (ClusterView::default(), VecDeque::new());
         Self { view, seen, unread }

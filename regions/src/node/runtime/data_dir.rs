@@ -1,7 +1,6 @@
 //! Opens the data directory of a node, without blocking the caller's runtime.
 
 use std::fs;
-
 use std::sync::Arc;
 
 use quorate::__private::spawn_disk_work;
@@ -18,7 +17,7 @@ use super::options::JoinOptions;
 
 const PANICKED: JoinError = JoinError::Config("opening the data directory panicked");
 
-pub(crate) async fn open(
+pub(super) async fn open(
     config: &Config,
     process: ProcessId,
     options: &JoinOptions,
@@ -48,7 +47,7 @@ pub(crate) async fn open(
 }
 
 /// Reads the notes that the last process has left in a directory which this process has opened.
-pub(in crate::node) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
+pub(super) async fn start_notes(config: &Config) -> Result<Arc<StartNotes>, JoinError> {
     let path = config.node.data_dir.clone();
     let notes = spawn_disk_work(move || StartNotes::open(&path)).await;
     notes.map(Arc::new).map_err(|_| PANICKED)

@@ -12,10 +12,11 @@ use std::sync::Arc;
 use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;
 
+use crate::replica::disk::RecordsFile;
+
 use super::Raft;
 use super::followers::Followers;
 use super::log::Log;
-use crate::replica::disk::RecordsFile;
 
 /// The size at which the log is shortened.
 const LOG_BYTES_MAX: u64 = 64 << 20;

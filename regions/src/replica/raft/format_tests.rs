@@ -9,11 +9,6 @@ use openraft::raft::{
 use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Named, Samples, Tracer, TracerConfig};
 
-use super::super::disk::DataDirOwner;
-use super::followers::DiskLoad;
-use super::incoming::{SnapshotChunk, SnapshotPart};
-use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
-use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 use crate::config::{RegionSection, StoredMethod};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
 use crate::id::{ConfigVersion, RaftGroupId, RaftId, RaftNode, Scope, SingletonScope};
@@ -25,6 +20,12 @@ use crate::records::{
     Agenda, Order, RecordAnswer, RecordOp, RecordReply, ShardOp, ShardRead, ShardRows,
 };
 use crate::replica::disk::{CheckpointHeader, Fullness};
+
+use super::super::disk::DataDirOwner;
+use super::followers::DiskLoad;
+use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
+use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 
 fn trace<'a, T: Deserialize<'a>>(tracer: &mut Tracer, samples: &'a Samples) {
     tracer

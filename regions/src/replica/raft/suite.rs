@@ -4,12 +4,13 @@ use openraft::StorageError;
 use openraft::testing::log::{StoreBuilder, Suite};
 use tempfile::TempDir;
 
+use crate::id::{NodeName, RegionName};
+use crate::lease::Time;
+
 use super::super::disk::{DataDir, DataDirOwner};
 use super::Types;
 use super::log::Log;
 use super::state::StateMachine;
-use crate::id::{NodeName, RegionName};
-use crate::lease::Time;
 
 struct EmptyStore;
 

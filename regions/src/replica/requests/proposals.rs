@@ -29,7 +29,7 @@ use crate::lease::{OPS_MAX, Op, OpKind, Outcome, STATE_BYTES_MAX};
 use crate::replica::error::{ProposeError, StopCause};
 use crate::replica::formats::Formats;
 use crate::replica::handle::stop_cause;
-use crate::replica::raft::{Batch, Raft, quietly};
+use crate::replica::raft::{Batch, Raft, Types, quietly};
 use crate::replica::settings::RaftTiming;
 
 /// The most proposals that wait for the log.
@@ -254,7 +254,7 @@ async fn submit(raft: Raft, batch: Vec<Proposal>) {
 }
 
 pub(in crate::replica) fn propose_error(
-    error: RaftError<crate::replica::raft::Types, ClientWriteError<crate::replica::raft::Types>>,
+    error: RaftError<Types, ClientWriteError<Types>>,
 ) -> ProposeError {
     match error {
         RaftError::APIError(ClientWriteError::ForwardToLeader(to)) => {
