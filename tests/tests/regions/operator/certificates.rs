@@ -12,8 +12,8 @@ use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
+use super::admin::get;
 use super::until_it_says;
-use crate::admin::get;
 
 fn write_private(file: &Path, text: &str) {
     fs::write(file, text).unwrap();

@@ -10,8 +10,8 @@ use tests::counter::Counter;
 use tests::three_regions::{ONE_NODE_EACH, until};
 use tokio::sync::Notify;
 
+use super::admin::get;
 use super::{COUNTER, COUNTERS, ask, holders, quorate_at, start, until_it_says};
-use crate::admin::get;
 
 /// Only the first node of `east` can run the singleton. `west` does not know it.
 fn only_in_east(node: ClusterBuilder) -> ClusterBuilder {

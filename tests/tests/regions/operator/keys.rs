@@ -10,8 +10,8 @@ use tests::PATIENCE;
 use tests::test_process::TestProcess;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
+use super::admin::get;
 use super::{ask, quorate, start, until_it_says};
-use crate::admin::get;
 
 static LAMPS: Name<Lamp> = Name::new("lamps");
 static BEACON: Name<Lamp> = Name::new("beacon");

@@ -6,8 +6,8 @@ use quorate_regions::testing::TestCluster;
 use serde_json::{Value, json};
 use tests::three_regions::{ONE_NODE_EACH, until};
 
+use super::admin::get;
 use super::{ask, until_it_says};
-use crate::admin::get;
 
 static NOTES: Name<Note> = Name::new("notes");
 const HOUR: Duration = Duration::from_hours(1);

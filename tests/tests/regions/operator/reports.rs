@@ -10,8 +10,8 @@ use tests::log_capture::LogCapture;
 use tests::test_process::run_alone;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
+use super::admin::get;
 use super::{COUNTER, COUNTERS, ask, program, start, until_it_says};
-use crate::admin::get;
 
 #[tokio::test]
 async fn plan_and_history_know_the_singletons_of_other_programs() {

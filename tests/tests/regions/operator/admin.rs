@@ -41,8 +41,8 @@ const FIELDS: [&str; 26] = [
     "survives",
     "voters",
 ];
-const HTTP_PAGE: &str = include_str!("../../../docs/reference/http.md");
-const METRICS_PAGE: &str = include_str!("../../../docs/reference/metrics.md");
+const HTTP_PAGE: &str = include_str!("../../../../docs/reference/http.md");
+const METRICS_PAGE: &str = include_str!("../../../../docs/reference/metrics.md");
 
 /// Sends a request. Returns the status code and the body.
 pub(crate) async fn get(at: SocketAddr, path: &str, token: Option<&str>) -> Option<(u16, String)> {
@@ -208,8 +208,8 @@ async fn each_metric_is_described_and_those_of_alerts_and_dashboard_exist() {
         assert!(metrics.contains(&format!("# HELP {metric} ")), "{metric}");
     }
     for file in [
-        include_str!("../../../examples/operating/alerts.yml"),
-        include_str!("../../../examples/operating/dashboard.json"),
+        include_str!("../../../../examples/operating/alerts.yml"),
+        include_str!("../../../../examples/operating/dashboard.json"),
     ] {
         let used = metrics_in(file);
         assert!(used.len() > 3);

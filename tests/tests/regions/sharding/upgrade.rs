@@ -6,7 +6,7 @@ use quorate_regions::{ClusterBuilder, HandOffError, HandOffTarget, HolderStatus,
 use tests::PATIENCE;
 use tests::three_regions::until;
 
-use crate::admin::get;
+use crate::operator::admin::get;
 
 const REGIONS: [(&str, usize); 3] = [("east", 1), ("south", 1), ("west", 1)];
 

@@ -1,4 +1,4 @@
-//! Tests of a region's store, with three replicas in one process. Each replica has its own disk,
+//! Tests of a region's replicas, three of them in one process. Each replica has its own disk,
 //! and the links between them can be cut.
 //!
 //! No test waits for a fixed time. Each waits for a state, with a timeout that is reached only when

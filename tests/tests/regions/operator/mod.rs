@@ -1,5 +1,6 @@
-//! The command `quorate`, with which operators ask and change a running cluster.
+//! The command `quorate` and the HTTP port, with which operators ask and change a running cluster.
 
+pub mod admin;
 mod certificates;
 mod changes;
 mod keys;

@@ -1,0 +1,9 @@
+//! Nodes as processes: signals, the guard, aborts, upgrades, and a lack of processor time.
+
+mod fatal_work;
+pub mod guard;
+pub mod overrun;
+pub mod serve;
+pub mod signals;
+pub mod slow_machine;
+pub mod upgrade;

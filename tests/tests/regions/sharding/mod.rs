@@ -1,0 +1,7 @@
+//! Shards of keyed actors and of supervised children: their places, moves, failures and upgrades.
+
+pub mod failures;
+pub mod places;
+pub mod planned_moves;
+pub mod supervisor;
+pub mod upgrade;

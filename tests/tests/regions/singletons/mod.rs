@@ -1,0 +1,6 @@
+//! Singletons: the nodes on which they run, their saved states, and their reminders.
+
+pub mod invoices;
+pub mod placement;
+pub mod reminders;
+pub mod saved_state;
