@@ -2,6 +2,9 @@
 //!
 //! They are one program, because linking costs more than compiling them. They run side by side:
 //! a test that needs the whole process calls [`run_alone`](tests::test_process::run_alone).
+//!
+//! A test of a cluster runs in virtual time, by [`simulate`](tests::simulate), unless it needs the
+//! kernel, processes, threads, the command `quorate`, HTTP or a database.
 
 pub mod cluster;
 pub mod disks;
@@ -17,3 +20,5 @@ pub mod refs;
 pub mod replica;
 pub mod sharding;
 pub mod singletons;
+
+quorate::testing::simulation_hooks!();

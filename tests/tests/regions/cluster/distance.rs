@@ -1,6 +1,6 @@
 //! The round trips that calls and saves take between regions.
 //!
-//! A slow machine only adds time. So each test repeats its step until it has once been faster than
+//! A slow disk only adds time. So each test repeats its step until it has once been faster than
 //! it could be with one more round trip.
 
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use quorate::ExitReason;
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
+use tests::{PATIENCE, simulate};
 use tokio::time::{Instant, sleep};
 
 static LISTS: Name<List> = Name::new("lists");
@@ -76,80 +76,86 @@ async fn round_trips<T>(call: impl IntoFuture<Output = Result<T, CallError>>) ->
     began.elapsed().div_duration_f64(ROUND_TRIP)
 }
 
-#[tokio::test]
-async fn the_first_calls_of_a_far_key_take_one_round_trip_and_keep_their_order() {
-    let cluster = cluster().await;
-    let (lists, mut keys) = (cluster.node("west", 0).keyed(LISTS), 0..);
-    let new_key = async || {
-        let list = lists.get(&keys.next().unwrap().to_string());
-        let calls = join_all((0..3).map(|_| round_trips(list.items().timeout(PATIENCE)))).await;
+#[test]
+fn the_first_calls_of_a_far_key_take_one_round_trip_and_keep_their_order() {
+    simulate(async || {
+        let cluster = cluster().await;
+        let (lists, mut keys) = (cluster.node("west", 0).keyed(LISTS), 0..);
+        let new_key = async || {
+            let list = lists.get(&keys.next().unwrap().to_string());
+            let calls = join_all((0..3).map(|_| round_trips(list.items().timeout(PATIENCE)))).await;
+            assert!(
+                ActorRef::is_alive(&list),
+                "the address is known with the reply"
+            );
+            calls.iter().all(|it| *it < 2.0)
+        };
+        cluster.until(new_key).await.unwrap();
+
+        let idle = lists.get("idle");
+        idle.items().timeout(PATIENCE).await.unwrap();
+        let after_idle_end = async || {
+            ActorRef::exited(&idle).await;
+            round_trips(idle.items().timeout(PATIENCE)).await < 2.0
+        };
+        cluster.until(after_idle_end).await.unwrap();
+
+        // These are more than the mailbox holds, and the address arrives while they are being sent.
+        let (list, mut calls) = (lists.get("ordered"), tokio::task::JoinSet::new());
+        let probe = list.clone();
+        calls.spawn(async move { probe.items().timeout(PATIENCE).await.map(drop) });
+        sleep(ROUND_TRIP / 4).await;
+        for item in 0..100 {
+            let list = list.clone();
+            calls.spawn(async move { list.push(item).timeout(PATIENCE).await.map(drop) });
+            sleep(ROUND_TRIP / 50).await;
+        }
+        assert!(calls.join_all().await.iter().all(Result::is_ok));
+        assert_eq!(list.items().timeout(PATIENCE).await, Ok((0..100).collect()));
+
+        let broken = lists.get("broken");
+        let plain = broken.items().timeout(PATIENCE).await;
+        assert_eq!(BROKEN_STARTS.load(Ordering::Relaxed), 1);
+        for failed in [plain, broken.items().once("a").timeout(PATIENCE).await] {
+            let Err(CallError::Exited(ExitReason::Error(why))) = &failed else {
+                panic!("{failed:?}");
+            };
+            assert!(why.contains("no such list"), "{failed:?}");
+        }
         assert!(
-            ActorRef::is_alive(&list),
-            "the address is known with the reply"
+            BROKEN_STARTS.load(Ordering::Relaxed) < 10,
+            "`once` gives up"
         );
-        calls.iter().all(|it| *it < 2.0)
-    };
-    cluster.until(new_key).await.unwrap();
-
-    let idle = lists.get("idle");
-    idle.items().timeout(PATIENCE).await.unwrap();
-    let after_idle_end = async || {
-        ActorRef::exited(&idle).await;
-        round_trips(idle.items().timeout(PATIENCE)).await < 2.0
-    };
-    cluster.until(after_idle_end).await.unwrap();
-
-    // These are more than the mailbox holds, and the address arrives while they are being sent.
-    let (list, mut calls) = (lists.get("ordered"), tokio::task::JoinSet::new());
-    let probe = list.clone();
-    calls.spawn(async move { probe.items().timeout(PATIENCE).await.map(drop) });
-    sleep(ROUND_TRIP / 4).await;
-    for item in 0..100 {
-        let list = list.clone();
-        calls.spawn(async move { list.push(item).timeout(PATIENCE).await.map(drop) });
-        sleep(ROUND_TRIP / 50).await;
-    }
-    assert!(calls.join_all().await.iter().all(Result::is_ok));
-    assert_eq!(list.items().timeout(PATIENCE).await, Ok((0..100).collect()));
-
-    let broken = lists.get("broken");
-    let plain = broken.items().timeout(PATIENCE).await;
-    assert_eq!(BROKEN_STARTS.load(Ordering::Relaxed), 1);
-    for failed in [plain, broken.items().once("a").timeout(PATIENCE).await] {
-        let has_reason = matches!(&failed, Err(CallError::Exited(ExitReason::Error(why))) if why.contains("no such list"));
-        assert!(has_reason, "{failed:?}");
-    }
-    assert!(
-        BROKEN_STARTS.load(Ordering::Relaxed) < 10,
-        "`once` gives up"
-    );
+    });
 }
 
-#[tokio::test]
-async fn a_pipelined_save_does_not_wait_for_the_writes_before_it_and_outlives_its_node() {
-    let cluster = cluster().await;
-    let east = cluster.node("east", 0);
-    let lists = || [east.singleton(LIST), east.keyed(LISTS).get("busy")];
-    let mut saved = Vec::new();
-    for list in lists() {
-        let push = async |item| {
-            sleep(ROUND_TRIP / 25 * item).await;
-            round_trips(list.push(item).timeout(PATIENCE)).await
-        };
-        let overlapping = async || {
-            let calls = join_all((0..8).map(&push)).await;
-            assert!(
-                calls.iter().all(|it| *it >= 1.0),
-                "a reply waits for its write: {calls:?}"
-            );
-            calls.iter().all(|it| *it < 1.6)
-        };
-        cluster.until(overlapping).await.unwrap();
-        saved.push(list.items().timeout(PATIENCE).await.unwrap());
-    }
-    east.kill().await;
-    east.restart().await.unwrap();
-    for (list, saved) in lists().into_iter().zip(saved) {
-        assert_eq!(list.items().timeout(PATIENCE).await, Ok(saved));
-    }
+#[test]
+fn a_pipelined_save_does_not_wait_for_the_writes_before_it_and_outlives_its_node() {
+    simulate(async || {
+        let cluster = cluster().await;
+        let east = cluster.node("east", 0);
+        let lists = || [east.singleton(LIST), east.keyed(LISTS).get("busy")];
+        let mut saved = Vec::new();
+        for list in lists() {
+            let push = async |item| {
+                sleep(ROUND_TRIP / 25 * item).await;
+                round_trips(list.push(item).timeout(PATIENCE)).await
+            };
+            let overlapping = async || {
+                let calls = join_all((0..8).map(&push)).await;
+                assert!(
+                    calls.iter().all(|it| *it >= 1.0),
+                    "a reply waits for its write: {calls:?}"
+                );
+                calls.iter().all(|it| *it < 1.6)
+            };
+            cluster.until(overlapping).await.unwrap();
+            saved.push(list.items().timeout(PATIENCE).await.unwrap());
+        }
+        east.kill().await;
+        east.restart().await.unwrap();
+        for (list, saved) in lists().into_iter().zip(saved) {
+            assert_eq!(list.items().timeout(PATIENCE).await, Ok(saved));
+        }
+    });
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeSet, HashSet};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{GroupEvent, GroupEvents};
-use tests::PATIENCE;
 use tests::three_regions::{ONE_NODE_EACH, until};
+use tests::{PATIENCE, simulate};
 
 static WORKERS: GroupName<Worker> = GroupName::new("workers");
 
@@ -75,123 +75,131 @@ async fn follow(
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_come_and_go_with_their_actors_their_nodes_and_the_network() {
-    let site = TestCluster::start(&ONE_NODE_EACH, |node| node)
-        .await
-        .unwrap();
-    let [east, south, west] = ["east", "south", "west"].map(|it| site.node(it, 0));
-    let group = east.group(WORKERS);
-    let own = hire(east, "east").await;
-    let (mut events, mut known) = (group.events(), HashSet::new());
-    let (brief, crashing) = (hire(south, "brief").await, hire(south, "south").await);
-    hire(west, "west").await;
-    let system = south.cluster().system().clone();
-    let stranger = Stranger::spec().group(GroupName::new("workers"));
-    system.spawn(stranger).await.unwrap();
-    follow(&mut events, &mut known, 4).await;
-    assert!(known.contains(&own));
+#[test]
+fn members_come_and_go_with_their_actors_their_nodes_and_the_network() {
+    simulate(async || {
+        let site = TestCluster::start(&ONE_NODE_EACH, |node| node)
+            .await
+            .unwrap();
+        let [east, south, west] = ["east", "south", "west"].map(|it| site.node(it, 0));
+        let group = east.group(WORKERS);
+        let own = hire(east, "east").await;
+        let (mut events, mut known) = (group.events(), HashSet::new());
+        let (brief, crashing) = (hire(south, "brief").await, hire(south, "south").await);
+        hire(west, "west").await;
+        let system = south.cluster().system().clone();
+        let stranger = Stranger::spec().group(GroupName::new("workers"));
+        system.spawn(stranger).await.unwrap();
+        follow(&mut events, &mut known, 4).await;
+        assert!(known.contains(&own));
 
-    ActorRef::kill(&crashing);
-    system.terminate(&brief).await;
-    until_names(&group, &["east", "south", "west"]).await;
-    assert_eq!(group.cast_all(|it| it.hear()), 3);
-    for member in group.each() {
-        assert_eq!(member.hear().await, Ok(2));
-    }
-
-    site.cut("west");
-    follow(&mut events, &mut known, 2).await;
-    hire(west, "west too").await;
-    site.heal();
-    until_names(&group, &["east", "south", "west", "west too"]).await;
-    follow(&mut events, &mut known, 4).await;
-
-    drop(system);
-    south.restart().await.unwrap();
-    until_names(&south.group(WORKERS), &["east", "west", "west too"]).await;
-    follow(&mut events, &mut known, 3).await;
-    east.leave().await.unwrap();
-    assert!(events.next().await.is_none());
-    until_names(&west.group(WORKERS), &["west", "west too"]).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn any_member_is_of_the_nearest_region_and_a_call_waits_for_one() {
-    let regions = [("east", 2), ("south", 1), ("west", 1)];
-    let site = TestCluster::start(&regions, |node| node).await.unwrap();
-    let [caller, neighbour] = [0, 1].map(|it| site.node("east", it));
-    let group = caller.group(WORKERS);
-    let any = group.any();
-    assert!(group.is_empty() && any.hear().cast().is_err());
-    let (name, _) = tokio::join!(
-        any.name().timeout(PATIENCE),
-        hire(site.node("west", 0), "far")
-    );
-    assert_eq!(name.as_deref(), Ok("far"));
-
-    let own = hire(caller, "own").await;
-    hire(neighbour, "near").await;
-    until_names(&group, &["far", "near", "own"]).await;
-    let mut chosen = BTreeSet::new();
-    for _ in 0..64 {
-        chosen.insert(group.any().name().timeout(PATIENCE).await.unwrap());
-    }
-    assert_eq!(Vec::from_iter(chosen), ["near", "own"]);
-
-    let kept: Vec<_> = (0..16).map(|_| group.any()).collect();
-    let system = caller.cluster().system().clone();
-    system.terminate(&own).await;
-    neighbour.leave().await.unwrap();
-    until_names(&group, &["far"]).await;
-    for any in kept {
-        assert_eq!(
-            until("a member", async || any.name().await.ok()).await,
-            "far"
-        );
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn thousands_of_members_that_come_and_go_leave_the_right_view() {
-    let site = TestCluster::start(&[("solo", 2)], |node| node)
-        .await
-        .unwrap();
-    let [near, far] = [0, 1].map(|it| site.node("solo", it));
-    let (group, system) = (near.group(WORKERS), far.cluster().system().clone());
-    let (mut slow, mut known) = (group.events(), HashSet::new());
-    let mut staying = Vec::new();
-    for number in 0..4_500 {
-        let name = format!("{number:04}");
-        let worker = hire(far, &name).await;
-        if number % 3 == 0 {
-            staying.push(name);
-        } else {
-            system.terminate(&worker).await;
+        ActorRef::kill(&crashing);
+        system.terminate(&brief).await;
+        until_names(&group, &["east", "south", "west"]).await;
+        assert_eq!(group.cast_all(|it| it.hear()), 3);
+        for member in group.each() {
+            assert_eq!(member.hear().await, Ok(2));
         }
-    }
-    until_names(
-        &group,
-        &staying.iter().map(String::as_str).collect::<Vec<_>>(),
-    )
-    .await;
-    follow(&mut slow, &mut known, staying.len()).await;
-    assert_eq!(known, HashSet::from_iter(group.each()));
+
+        site.cut("west");
+        follow(&mut events, &mut known, 2).await;
+        hire(west, "west too").await;
+        site.heal();
+        until_names(&group, &["east", "south", "west", "west too"]).await;
+        follow(&mut events, &mut known, 4).await;
+
+        drop(system);
+        south.restart().await.unwrap();
+        until_names(&south.group(WORKERS), &["east", "west", "west too"]).await;
+        follow(&mut events, &mut known, 3).await;
+        east.leave().await.unwrap();
+        assert!(events.next().await.is_none());
+        until_names(&west.group(WORKERS), &["west", "west too"]).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_program_of_a_node_spawns_its_members_at_each_start() {
-    static FIRST: Name<Worker> = Name::new("first");
-    let spec = || Worker::spec("own".to_owned()).group(WORKERS);
-    let program = move |node: ClusterBuilder| node.spawn(spec().name(FIRST)).spawn(spec());
-    let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
-    let node = site.node("solo", 0);
-    let twice = move |node| program(node).spawn(spec().name(FIRST));
-    let error = node.restart_with(twice).await.unwrap_err().to_string();
-    assert!(
-        error.contains("an actor of the program did not start"),
-        "{error}"
-    );
-    node.restart_with(program).await.unwrap();
-    assert_eq!(node.group(WORKERS).len(), 2);
+#[test]
+fn any_member_is_of_the_nearest_region_and_a_call_waits_for_one() {
+    simulate(async || {
+        let regions = [("east", 2), ("south", 1), ("west", 1)];
+        let site = TestCluster::start(&regions, |node| node).await.unwrap();
+        let [caller, neighbour] = [0, 1].map(|it| site.node("east", it));
+        let group = caller.group(WORKERS);
+        let any = group.any();
+        assert!(group.is_empty() && any.hear().cast().is_err());
+        let (name, _) = tokio::join!(
+            any.name().timeout(PATIENCE),
+            hire(site.node("west", 0), "far")
+        );
+        assert_eq!(name.as_deref(), Ok("far"));
+
+        let own = hire(caller, "own").await;
+        hire(neighbour, "near").await;
+        until_names(&group, &["far", "near", "own"]).await;
+        let mut chosen = BTreeSet::new();
+        for _ in 0..64 {
+            chosen.insert(group.any().name().timeout(PATIENCE).await.unwrap());
+        }
+        assert_eq!(Vec::from_iter(chosen), ["near", "own"]);
+
+        let kept: Vec<_> = (0..16).map(|_| group.any()).collect();
+        let system = caller.cluster().system().clone();
+        system.terminate(&own).await;
+        neighbour.leave().await.unwrap();
+        until_names(&group, &["far"]).await;
+        for any in kept {
+            assert_eq!(
+                until("a member", async || any.name().await.ok()).await,
+                "far"
+            );
+        }
+    });
+}
+
+#[test]
+fn thousands_of_members_that_come_and_go_leave_the_right_view() {
+    simulate(async || {
+        let site = TestCluster::start(&[("solo", 2)], |node| node)
+            .await
+            .unwrap();
+        let [near, far] = [0, 1].map(|it| site.node("solo", it));
+        let (group, system) = (near.group(WORKERS), far.cluster().system().clone());
+        let (mut slow, mut known) = (group.events(), HashSet::new());
+        let mut staying = Vec::new();
+        for number in 0..4_500 {
+            let name = format!("{number:04}");
+            let worker = hire(far, &name).await;
+            if number % 3 == 0 {
+                staying.push(name);
+            } else {
+                system.terminate(&worker).await;
+            }
+        }
+        until_names(
+            &group,
+            &staying.iter().map(String::as_str).collect::<Vec<_>>(),
+        )
+        .await;
+        follow(&mut slow, &mut known, staying.len()).await;
+        assert_eq!(known, HashSet::from_iter(group.each()));
+    });
+}
+
+#[test]
+fn the_program_of_a_node_spawns_its_members_at_each_start() {
+    simulate(async || {
+        static FIRST: Name<Worker> = Name::new("first");
+        let spec = || Worker::spec("own".to_owned()).group(WORKERS);
+        let program = move |node: ClusterBuilder| node.spawn(spec().name(FIRST)).spawn(spec());
+        let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
+        let node = site.node("solo", 0);
+        let twice = move |node| program(node).spawn(spec().name(FIRST));
+        let error = node.restart_with(twice).await.unwrap_err().to_string();
+        assert!(
+            error.contains("an actor of the program did not start"),
+            "{error}"
+        );
+        node.restart_with(program).await.unwrap();
+        assert_eq!(node.group(WORKERS).len(), 2);
+    });
 }

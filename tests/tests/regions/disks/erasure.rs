@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::{TestCluster, TestNode};
+use tests::simulate;
 use tests::three_regions::until;
 
 static NOTES: Name<Note> = Name::new("notes");
@@ -40,9 +41,8 @@ async fn start(nodes: usize) -> TestCluster {
         "n0" => node.keyed(NOTES, |_| Note::spec()),
         _ => node.follow_keyed(NOTES),
     };
-    let regions = [("solo", nodes)];
-    let site = TestCluster::start_with(&regions, |it| it.set("timings.lease", "8s"), program);
-    site.await.expect("it starts")
+    let site = TestCluster::start(&[("solo", nodes)], program).await;
+    site.expect("it starts")
 }
 
 async fn write(node: &TestNode, key: &str, text: &str) {
@@ -77,66 +77,70 @@ async fn until_erased(site: &TestCluster, node: &TestNode) {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_deleted_key_leaves_the_files_of_voters_learners_and_a_node_that_was_away() {
-    let site = start(4).await;
-    let [first, second, away, learner] = [0, 1, 2, 3].map(|it| site.node("solo", it));
-    let large = SECRET.repeat(2_000);
-    for (key, text) in [("secret-1", SECRET), ("secret-2", &large), ("ann", "tea")] {
-        write(first, key, text).await;
-    }
-    // The erasure of another key brings the secrets into `records.redb`.
-    forget(first, "nobody").await;
-    until("all nodes have a checkpoint", async || {
-        site.pass(PAUSE).await;
-        let has_file = |node| data_dir(node).join("records.redb").exists();
-        site.nodes().all(has_file).then_some(())
-    })
-    .await;
-    write(first, "secret-1", "an overwritten state is deleted too").await;
-    assert!(site.nodes().all(has_secret));
+#[test]
+fn a_deleted_key_leaves_the_files_of_voters_learners_and_a_node_that_was_away() {
+    simulate(async || {
+        let site = start(4).await;
+        let [first, second, away, learner] = [0, 1, 2, 3].map(|it| site.node("solo", it));
+        let large = SECRET.repeat(2_000);
+        for (key, text) in [("secret-1", SECRET), ("secret-2", &large), ("ann", "tea")] {
+            write(first, key, text).await;
+        }
+        // The erasure of another key brings the secrets into `records.redb`.
+        forget(first, "nobody").await;
+        until("all nodes have a checkpoint", async || {
+            site.pass(PAUSE).await;
+            let has_file = |node| data_dir(node).join("records.redb").exists();
+            site.nodes().all(has_file).then_some(())
+        })
+        .await;
+        write(first, "secret-1", "an overwritten state is deleted too").await;
+        assert!(site.nodes().all(has_secret));
 
-    away.leave().await.expect("it leaves");
-    forget(first, "secret-1").await;
-    forget(first, "secret-2").await;
-    for node in [first, second, learner] {
-        until_erased(&site, node).await;
-    }
-    away.restart().await.expect("it joins");
-    until_erased(&site, away).await;
+        away.leave().await.expect("it leaves");
+        forget(first, "secret-1").await;
+        forget(first, "secret-2").await;
+        for node in [first, second, learner] {
+            until_erased(&site, node).await;
+        }
+        away.restart().await.expect("it joins");
+        until_erased(&site, away).await;
 
-    write(first, "bob", "milk").await;
-    site.kill("solo").await;
-    site.restart("solo").await.expect("they join");
-    for (key, text) in [
-        ("ann", Some("tea")),
-        ("bob", Some("milk")),
-        ("secret-1", None),
-    ] {
-        let read = async || first.keyed(NOTES).saved::<String>(key).await.ok();
-        assert_eq!(until("a read", read).await.as_deref(), text);
-    }
+        write(first, "bob", "milk").await;
+        site.kill("solo").await;
+        site.restart("solo").await.expect("they join");
+        for (key, text) in [
+            ("ann", Some("tea")),
+            ("bob", Some("milk")),
+            ("secret-1", None),
+        ] {
+            let read = async || first.keyed(NOTES).saved::<String>(key).await.ok();
+            assert_eq!(until("a read", read).await.as_deref(), text);
+        }
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_a_delete_causes_an_erasure_also_that_of_a_state_alone() {
-    let site = start(1).await;
-    let node = site.node("solo", 0);
-    let log = data_dir(node).join("quorate.redb");
-    let opened = fs::File::open(&log).expect("the file is there");
-    for _ in 0..20 {
-        write(node, "ann", SECRET).await;
-        site.pass(PAUSE).await;
-    }
-    let links = opened.metadata().expect("it is open").nlink();
-    assert_eq!(links, 1, "the file was replaced");
+#[test]
+fn only_a_delete_causes_an_erasure_also_that_of_a_state_alone() {
+    simulate(async || {
+        let site = start(1).await;
+        let node = site.node("solo", 0);
+        let log = data_dir(node).join("quorate.redb");
+        let opened = fs::File::open(&log).expect("the file is there");
+        for _ in 0..20 {
+            write(node, "ann", SECRET).await;
+            site.pass(PAUSE).await;
+        }
+        let links = opened.metadata().expect("it is open").nlink();
+        assert_eq!(links, 1, "the file was replaced");
 
-    // The idempotency key keeps the record.
-    let note = node.keyed(NOTES).get("ann");
-    until("a delete", async || note.clear().once("k").await.ok()?.ok()).await;
-    node.kill().await;
-    // A crash during an erasure leaves such a copy.
-    fs::write(data_dir(node).join("quorate.redb.new"), SECRET).expect("it is written");
-    node.restart().await.expect("it joins");
-    until_erased(&site, node).await;
+        // The idempotency key keeps the record.
+        let note = node.keyed(NOTES).get("ann");
+        until("a delete", async || note.clear().once("k").await.ok()?.ok()).await;
+        node.kill().await;
+        // A crash during an erasure leaves such a copy.
+        fs::write(data_dir(node).join("quorate.redb.new"), SECRET).expect("it is written");
+        node.restart().await.expect("it joins");
+        until_erased(&site, node).await;
+    });
 }

@@ -10,8 +10,8 @@ use quorate::CallError;
 use quorate::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{ClusterBuilder, KeyedActors};
-use tests::PATIENCE;
-use tests::three_regions::{ONE_NODE_EACH, REGIONS, TERM, until};
+use tests::three_regions::{ONE_NODE_EACH, REGIONS, until};
+use tests::{PATIENCE, simulate};
 
 static CARTS: Name<Cart> = Name::new("carts");
 const KEYS: u64 = 60;
@@ -104,6 +104,8 @@ async fn change(cart: ActorRef<Cart>) -> (String, u64) {
         if let Ok(Ok(changed)) = cart.change().await {
             return changed;
         }
+        // Without a pause, a call that fails at once would keep virtual time from passing.
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
@@ -124,143 +126,149 @@ async fn change_all(cluster: &TestNode, changes: &mut BTreeMap<u64, u64>) -> BTr
     nodes
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_are_spread_over_the_nodes_and_keep_their_state_when_nodes_come_and_go() {
-    let site = TestCluster::start(&[("east", 2), ("south", 1), ("west", 1)], program)
-        .await
-        .expect("it starts");
-    let [east, south, west] = REGIONS.map(|region| site.node(region, 0));
-    let more = site.node("east", 1);
-    more.leave().await.expect("it leaves");
-    let mut changes = BTreeMap::new();
-    for cluster in [east, south, west] {
-        change_all(cluster, &mut changes).await;
-    }
-    let names = |nodes: &[&str]| nodes.iter().map(ToString::to_string).collect();
-    let settled = async |cluster: &TestNode, changes: &mut _, expected: BTreeSet<String>| {
-        until("the keys run on the expected nodes", async || {
-            (change_all(cluster, changes).await == expected).then_some(())
-        })
-        .await;
-    };
-    settled(
-        south,
-        &mut changes,
-        names(&["east/n0", "south/n0", "west/n0"]),
-    )
-    .await;
-
-    // A node joins, and gets its share.
-    more.restart().await.expect("it joins");
-    settled(
-        south,
-        &mut changes,
-        names(&["east/n0", "south/n0", "west/n0", "east/n1"]),
-    )
-    .await;
-
-    // One leaves, and another one ends without a word.
-    more.leave().await.expect("it leaves");
-    settled(
-        south,
-        &mut changes,
-        names(&["east/n0", "south/n0", "west/n0"]),
-    )
-    .await;
-    east.kill().await;
-    settled(south, &mut changes, names(&["south/n0", "west/n0"])).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_is_started_by_its_first_call_and_ends_when_it_is_idle() {
-    let site = TestCluster::start(&ONE_NODE_EACH, program)
-        .await
-        .expect("it starts");
-    let (east, south) = (site.node("east", 0), site.node("south", 0));
-    for key in ["brief-1", "brief-2", "brief-3"] {
-        let cart = east.keyed(CARTS).get(key);
-        assert_eq!(change(cart.clone()).await.1, 1);
-        cart.scribble().await.expect("it is handled");
-        // Changes that were not saved are gone when the actor was idle for long enough.
-        let has_ended = async || {
-            // Longer than the actor lives without a message.
-            tokio::time::sleep(Duration::from_millis(100)).await;
-            (cart.changes().await == Ok(1)).then_some(())
+#[test]
+fn keys_are_spread_over_the_nodes_and_keep_their_state_when_nodes_come_and_go() {
+    simulate(async || {
+        let site = TestCluster::start(&[("east", 2), ("south", 1), ("west", 1)], program)
+            .await
+            .expect("it starts");
+        let [east, south, west] = REGIONS.map(|region| site.node(region, 0));
+        let more = site.node("east", 1);
+        more.leave().await.expect("it leaves");
+        let mut changes = BTreeMap::new();
+        for cluster in [east, south, west] {
+            change_all(cluster, &mut changes).await;
+        }
+        let names = |nodes: &[&str]| nodes.iter().map(ToString::to_string).collect();
+        let settled = async |cluster: &TestNode, changes: &mut _, expected: BTreeSet<String>| {
+            until("the keys run on the expected nodes", async || {
+                (change_all(cluster, changes).await == expected).then_some(())
+            })
+            .await;
         };
-        until("the end of the idle actor", has_ended).await;
-        assert_eq!(change(south.keyed(CARTS).get(key)).await.1, 2);
-    }
+        settled(
+            south,
+            &mut changes,
+            names(&["east/n0", "south/n0", "west/n0"]),
+        )
+        .await;
+
+        // A node joins, and gets its share.
+        more.restart().await.expect("it joins");
+        settled(
+            south,
+            &mut changes,
+            names(&["east/n0", "south/n0", "west/n0", "east/n1"]),
+        )
+        .await;
+
+        // One leaves, and another one ends without a word.
+        more.leave().await.expect("it leaves");
+        settled(
+            south,
+            &mut changes,
+            names(&["east/n0", "south/n0", "west/n0"]),
+        )
+        .await;
+        east.kill().await;
+        settled(south, &mut changes, names(&["south/n0", "west/n0"])).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn calls_hear_why_an_actor_does_not_start() {
-    let site = TestCluster::start(&ONE_NODE_EACH, program)
-        .await
-        .expect("it starts");
-    site.settle().await.expect("it settles");
-    for cluster in site.nodes() {
-        let long = "k".repeat(1_025);
-        for (key, expected) in [
-            ("refused", "no such customer"),
-            ("panic", "no such customer"),
-            (
-                "spec-panic",
-                "the function that makes its spec has panicked",
-            ),
-            (&long, "its key has 1025 bytes; the longest key has 1024"),
-        ] {
-            let error = cluster.keyed(CARTS).get(key).changes().await;
-            let Err(CallError::Exited(reason)) = &error else {
-                panic!("{error:?}");
+#[test]
+fn an_actor_is_started_by_its_first_call_and_ends_when_it_is_idle() {
+    simulate(async || {
+        let site = TestCluster::start(&ONE_NODE_EACH, program)
+            .await
+            .expect("it starts");
+        let (east, south) = (site.node("east", 0), site.node("south", 0));
+        for key in ["brief-1", "brief-2", "brief-3"] {
+            let cart = east.keyed(CARTS).get(key);
+            assert_eq!(change(cart.clone()).await.1, 1);
+            cart.scribble().await.expect("it is handled");
+            // Changes that were not saved are gone when the actor was idle for long enough.
+            let has_ended = async || {
+                // Longer than the actor lives without a message.
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                (cart.changes().await == Ok(1)).then_some(())
             };
-            assert!(reason.to_string().contains(expected), "{reason}");
+            until("the end of the idle actor", has_ended).await;
+            assert_eq!(change(south.keyed(CARTS).get(key)).await.1, 2);
         }
-    }
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cart_whose_saves_fail_disturbs_no_other_one() {
-    let site = TestCluster::start_with(
-        &ONE_NODE_EACH,
-        |it| it.set("timings.lease", 3 * TERM),
-        program,
-    );
-    let site = site.await.expect("it starts");
-    let carts = site.node("east", 0).keyed(CARTS);
-    // More than there are shards, so that others share a shard with the failing one.
-    let others = change_all_of(&carts, 200);
-    let failing = carts.get("failing");
-    let fail = async {
-        for _ in 0..10 {
-            let refused = failing.annotate(2 << 20).await;
-            assert!(
-                matches!(refused, Ok(Err(SaveError::TooLarge(_)))),
-                "{refused:?}"
-            );
-            // An actor that drops its save loses its lease, so it cannot answer.
-            let answer = failing.drop_save().await;
-            assert!(matches!(answer, Err(_) | Ok(true)), "{answer:?}");
+#[test]
+fn calls_hear_why_an_actor_does_not_start() {
+    simulate(async || {
+        let site = TestCluster::start(&ONE_NODE_EACH, program)
+            .await
+            .expect("it starts");
+        site.settle().await.expect("it settles");
+        for cluster in site.nodes() {
+            let long = "k".repeat(1_025);
+            for (key, expected) in [
+                ("refused", "no such customer"),
+                ("panic", "no such customer"),
+                (
+                    "spec-panic",
+                    "the function that makes its spec has panicked",
+                ),
+                (&long, "its key has 1025 bytes; the longest key has 1024"),
+            ] {
+                let error = cluster.keyed(CARTS).get(key).changes().await;
+                let Err(CallError::Exited(reason)) = &error else {
+                    panic!("{error:?}");
+                };
+                assert!(reason.to_string().contains(expected), "{reason}");
+            }
         }
-    };
-    tokio::join!(others, fail);
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_is_a_problem_while_it_is_nearly_full() {
-    let site = TestCluster::start(&[("east", 1)], program).await;
-    let site = site.expect("it starts");
-    let node = site.node("east", 0);
-    for (bytes, is_problem) in [(900_000, true), (800_000, false)] {
-        until("the cart saves", async || {
-            node.keyed(CARTS).get("a").annotate(bytes).await.ok()?.ok()
-        })
-        .await;
-        until("the status follows the size of the record", async || {
-            let problems = node.cluster().status().await?.problems().join("\n");
-            (problems.contains("\"a\" of global/carts saved more") == is_problem).then_some(())
-        })
-        .await;
-    }
+#[test]
+fn a_cart_whose_saves_fail_disturbs_no_other_one() {
+    simulate(async || {
+        let site = TestCluster::start(&ONE_NODE_EACH, program);
+        let site = site.await.expect("it starts");
+        let carts = site.node("east", 0).keyed(CARTS);
+        // More than there are shards, so that others share a shard with the failing one.
+        let others = change_all_of(&carts, 200);
+        let failing = carts.get("failing");
+        let fail = async {
+            for _ in 0..10 {
+                let refused = failing.annotate(2 << 20).await;
+                assert!(
+                    matches!(refused, Ok(Err(SaveError::TooLarge(_)))),
+                    "{refused:?}"
+                );
+                // An actor that drops its save loses its lease, so it cannot answer.
+                let answer = failing.drop_save().await;
+                assert!(matches!(answer, Err(_) | Ok(true)), "{answer:?}");
+            }
+        };
+        tokio::join!(others, fail);
+    });
+}
+
+#[test]
+fn a_record_is_a_problem_while_it_is_nearly_full() {
+    simulate(async || {
+        let site = TestCluster::start(&[("east", 1)], program).await;
+        let site = site.expect("it starts");
+        let node = site.node("east", 0);
+        for (bytes, is_problem) in [(900_000, true), (800_000, false)] {
+            until("the cart saves", async || {
+                node.keyed(CARTS).get("a").annotate(bytes).await.ok()?.ok()
+            })
+            .await;
+            until("the status follows the size of the record", async || {
+                let problems = node.cluster().status().await?.problems().join("\n");
+                (problems.contains("\"a\" of global/carts saved more") == is_problem).then_some(())
+            })
+            .await;
+        }
+    });
 }
 
 /// Changes so many carts ten times each. No change may fail.

@@ -2,7 +2,7 @@
 
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
+use tests::{PATIENCE, simulate};
 use tokio::sync::Semaphore;
 
 static PRODUCTS: Name<Product> = Name::new("products");
@@ -30,65 +30,59 @@ impl Product {
     }
 }
 
-#[tokio::test]
-async fn a_hot_key_or_singleton_blocks_no_other_key_of_its_node_and_loses_no_cast() {
-    let cluster = TestCluster::start_with(
-        &[("east", 2)],
-        |config| {
-            config
-                .set("timings.lease", "6s")
-                .set("timings.lease_max", "6s")
-        },
-        |node| {
+#[test]
+fn a_hot_key_or_singleton_blocks_no_other_key_of_its_node_and_loses_no_cast() {
+    simulate(async || {
+        let cluster = TestCluster::start(&[("east", 2)], |node| {
             node.keyed(PRODUCTS, |_| Product::spec())
                 .singleton(SALE, Product::spec())
-        },
-    );
-    let cluster = cluster.await.expect("it starts");
-    cluster.settle().await.expect("it settles");
-    let node_of = async |it: &ActorRef<Product>| it.node().timeout(PATIENCE).await.unwrap();
-    let far = node_of(&cluster.node("east", 0).singleton(SALE)).await;
-    let near = cluster.nodes().find(|node| !far.ends_with(node.name()));
-    let near = near.expect("there are two nodes");
-    let mut keys = Vec::new();
-    for key in 0..1_000 {
-        let product = near.keyed(PRODUCTS).get(&key.to_string());
-        if node_of(&product).await == far {
-            keys.push(product);
+        });
+        let cluster = cluster.await.expect("it starts");
+        cluster.settle().await.expect("it settles");
+        let node_of = async |it: &ActorRef<Product>| it.node().timeout(PATIENCE).await.unwrap();
+        let far = node_of(&cluster.node("east", 0).singleton(SALE)).await;
+        let near = cluster.nodes().find(|node| !far.ends_with(node.name()));
+        let near = near.expect("there are two nodes");
+        let mut keys = Vec::new();
+        for key in 0..1_000 {
+            let product = near.keyed(PRODUCTS).get(&key.to_string());
+            if node_of(&product).await == far {
+                keys.push(product);
+            }
+            if keys.len() == 2 {
+                break;
+            }
         }
-        if keys.len() == 2 {
-            break;
+        let [hot_key, neighbour] = &keys[..] else {
+            panic!("the singleton's node has no shard");
+        };
+
+        for hot in [hot_key, &near.singleton(SALE)] {
+            assert_eq!(node_of(hot).await, far);
+            let order = |number| hot.order(number, "x".repeat(1_000)).timeout(PATIENCE);
+            let mut sent = 0;
+            let error = loop {
+                match order(sent).cast() {
+                    Ok(()) => sent += 1,
+                    Err(error) => break error,
+                }
+                if sent % 50 == 0 {
+                    assert_eq!(node_of(neighbour).await, far);
+                }
+                assert!(sent < 20_000, "no cast was refused");
+            };
+            assert!(matches!(error, CastError::Full(_)), "{error}");
+            assert_eq!(node_of(neighbour).await, far);
+
+            let all = sent + 1_000;
+            let rest = async {
+                for number in sent..all {
+                    order(number).cast_when_room().await.unwrap();
+                }
+            };
+            tokio::join!(biased; rest, async { STOCK.add_permits(all as usize) });
+            let orders = hot.orders().timeout(PATIENCE).await.unwrap();
+            assert!(orders.into_iter().eq(0..all));
         }
-    }
-    let [hot_key, neighbour] = &keys[..] else {
-        panic!("the singleton's node has no shard");
-    };
-
-    for hot in [hot_key, &near.singleton(SALE)] {
-        assert_eq!(node_of(hot).await, far);
-        let order = |number| hot.order(number, "x".repeat(1_000)).timeout(PATIENCE);
-        let mut sent = 0;
-        let error = loop {
-            match order(sent).cast() {
-                Ok(()) => sent += 1,
-                Err(error) => break error,
-            }
-            if sent % 50 == 0 {
-                assert_eq!(node_of(neighbour).await, far);
-            }
-            assert!(sent < 20_000, "no cast was refused");
-        };
-        assert!(matches!(error, CastError::Full(_)), "{error}");
-        assert_eq!(node_of(neighbour).await, far);
-
-        let all = sent + 1_000;
-        let rest = async {
-            for number in sent..all {
-                order(number).cast_when_room().await.unwrap();
-            }
-        };
-        tokio::join!(biased; rest, async { STOCK.add_permits(all as usize) });
-        let orders = hot.orders().timeout(PATIENCE).await.unwrap();
-        assert!(orders.into_iter().eq(0..all));
-    }
+    });
 }

@@ -3,7 +3,7 @@
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, KeyedActors};
-use tests::PATIENCE;
+use tests::{PATIENCE, simulate};
 use tokio::task::JoinSet;
 
 use crate::operator::until_it_says;
@@ -76,68 +76,72 @@ async fn list(sessions: &KeyedActors<Session>) -> Vec<String> {
     keys
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn states_that_expired_while_all_nodes_were_down_are_not_started_read_or_listed() {
-    const MANY: usize = 400;
-    let site = start().await;
-    let sessions = site.node("solo", 0).keyed(SESSIONS);
-    let first_visits = (0..MANY).map(|number| {
-        let sessions = sessions.clone();
-        async move { visit(&sessions, &number.to_string()).await }
-    });
-    first_visits.collect::<JoinSet<_>>().join_all().await;
-    visit(&sessions, "reminded").await;
-    let reminded = sessions.get("reminded");
-    assert_eq!(reminded.plan().timeout(PATIENCE).await, Ok(Ok(())));
+#[test]
+fn states_that_expired_while_all_nodes_were_down_are_not_started_read_or_listed() {
+    simulate(async || {
+        const MANY: usize = 400;
+        let site = start().await;
+        let sessions = site.node("solo", 0).keyed(SESSIONS);
+        let first_visits = (0..MANY).map(|number| {
+            let sessions = sessions.clone();
+            async move { visit(&sessions, &number.to_string()).await }
+        });
+        first_visits.collect::<JoinSet<_>>().join_all().await;
+        visit(&sessions, "reminded").await;
+        let reminded = sessions.get("reminded");
+        assert_eq!(reminded.plan().timeout(PATIENCE).await, Ok(Ok(())));
 
-    let sessions = pass_stopped(&site, HOUR).await;
-    let checks = (0..MANY).map(|number| {
-        let (sessions, key) = (sessions.clone(), number.to_string());
-        async move {
-            match number % 4 {
-                0 => assert_eq!(visits(&sessions, &key).await, 0),
-                1 => assert_eq!(sessions.saved::<u64>(&key).await, Ok(None)),
-                2 => assert_eq!(nearby(&sessions, &key).await, None),
-                _ => {}
+        let sessions = pass_stopped(&site, HOUR).await;
+        let checks = (0..MANY).map(|number| {
+            let (sessions, key) = (sessions.clone(), number.to_string());
+            async move {
+                match number % 4 {
+                    0 => assert_eq!(visits(&sessions, &key).await, 0),
+                    1 => assert_eq!(sessions.saved::<u64>(&key).await, Ok(None)),
+                    2 => assert_eq!(nearby(&sessions, &key).await, None),
+                    _ => {}
+                }
             }
-        }
+        });
+        let checks: JoinSet<_> = checks.collect();
+        assert_eq!(list(&sessions).await, ["reminded"]);
+        checks.join_all().await;
+        assert_eq!(visits(&sessions, "reminded").await, 1);
     });
-    let checks: JoinSet<_> = checks.collect();
-    assert_eq!(list(&sessions).await, ["reminded"]);
-    checks.join_all().await;
-    assert_eq!(visits(&sessions, "reminded").await, 1);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idempotency_keys_stay() {
-    let site = start().await;
-    let sessions = site.node("solo", 0).keyed(SESSIONS);
-    let visit_once = async |sessions: &KeyedActors<Session>, key: &str| {
-        let session = sessions.get(key);
-        let reply = session.visit().once("first").timeout(PATIENCE).await;
-        assert_eq!(reply, Ok(Ok(1)));
-    };
-    let keys = ["nearby", "read", "running", "started"];
-    for key in keys {
-        visit_once(&sessions, key).await;
-    }
+#[test]
+fn a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idempotency_keys_stay() {
+    simulate(async || {
+        let site = start().await;
+        let sessions = site.node("solo", 0).keyed(SESSIONS);
+        let visit_once = async |sessions: &KeyedActors<Session>, key: &str| {
+            let session = sessions.get(key);
+            let reply = session.visit().once("first").timeout(PATIENCE).await;
+            assert_eq!(reply, Ok(Ok(1)));
+        };
+        let keys = ["nearby", "read", "running", "started"];
+        for key in keys {
+            visit_once(&sessions, key).await;
+        }
 
-    let sessions = pass_stopped(&site, Duration::ZERO).await;
-    assert_eq!(visits(&sessions, "running").await, 1);
-    site.pass(2 * LIFETIME).await;
-    assert_eq!(sessions.saved("running").await, Ok(Some(1)));
-    assert_eq!(nearby(&sessions, "running").await, Some(1));
-    assert_eq!(nearby(&sessions, "nearby").await, None);
-    assert_eq!(sessions.saved::<u64>("read").await, Ok(None));
-    assert_eq!(visits(&sessions, "started").await, 0);
+        let sessions = pass_stopped(&site, Duration::ZERO).await;
+        assert_eq!(visits(&sessions, "running").await, 1);
+        site.pass(2 * LIFETIME).await;
+        assert_eq!(sessions.saved("running").await, Ok(Some(1)));
+        assert_eq!(nearby(&sessions, "running").await, Some(1));
+        assert_eq!(nearby(&sessions, "nearby").await, None);
+        assert_eq!(sessions.saved::<u64>("read").await, Ok(None));
+        assert_eq!(visits(&sessions, "started").await, 0);
 
-    let sessions = pass_stopped(&site, 22 * HOUR).await;
-    for key in keys {
-        visit_once(&sessions, key).await;
-        assert_eq!(visits(&sessions, key).await, 0, "the call ran again");
-    }
-    assert_eq!(list(&sessions).await, keys);
-    assert_eq!(list(&pass_stopped(&site, 2 * HOUR).await).await, [""; 0]);
+        let sessions = pass_stopped(&site, 22 * HOUR).await;
+        for key in keys {
+            visit_once(&sessions, key).await;
+            assert_eq!(visits(&sessions, key).await, 0, "the call ran again");
+        }
+        assert_eq!(list(&sessions).await, keys);
+        assert_eq!(list(&pass_stopped(&site, 2 * HOUR).await).await, [""; 0]);
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

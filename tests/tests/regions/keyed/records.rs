@@ -11,8 +11,8 @@ use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{
     ClusterBuilder, ClusterSupervisor, ForgetError, KeyCursor, KeyedActors, ReadError,
 };
-use tests::PATIENCE;
 use tests::three_regions::{ONE_NODE_EACH, TERM, until};
+use tests::{PATIENCE, simulate};
 use tokio::task::JoinSet;
 
 static CARTS: Name<Cart> = Name::new("carts");
@@ -184,208 +184,221 @@ async fn until_problem(node: &TestNode, part: &str, is_there: bool) {
     .await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_only_calls_reads_lists_and_forgets_keys() {
-    let began = SystemTime::now() - HOUR;
-    let (site, shop) = start(&ONE_NODE_EACH).await;
-    let west = site.node("west", 0);
-    let carts = west.keyed(CARTS);
-    let keys = ["", "a", "a\0", "ann", "b", "bob", "é"].map(String::from);
-    put_all(&carts, &keys, None).await;
-    assert_eq!(all(carts.keys_with_prefix("")).await, keys);
-    assert_eq!(all(carts.keys_with_prefix("a")).await, keys[1..4]);
-    assert_eq!(all(carts.keys_after("a")).await, keys[2..]);
-    assert_eq!(all(carts.keys_after(&"c".repeat(5_000))).await, ["é"]);
-    assert_eq!(carts.saved("ann").await, Ok(Some("ann".to_owned())));
-    assert_eq!(carts.saved("nobody").await, Ok(None));
-    assert_eq!(carts.forget("nobody").await, Ok(()));
-    assert!(shop.awake.load(SeqCst) <= keys.len());
+#[test]
+fn a_node_that_only_calls_reads_lists_and_forgets_keys() {
+    simulate(async || {
+        let began = SystemTime::now() - HOUR;
+        let (site, shop) = start(&ONE_NODE_EACH).await;
+        let west = site.node("west", 0);
+        let carts = west.keyed(CARTS);
+        let keys = ["", "a", "a\0", "ann", "b", "bob", "é"].map(String::from);
+        put_all(&carts, &keys, None).await;
+        assert_eq!(all(carts.keys_with_prefix("")).await, keys);
+        assert_eq!(all(carts.keys_with_prefix("a")).await, keys[1..4]);
+        assert_eq!(all(carts.keys_after("a")).await, keys[2..]);
+        assert_eq!(all(carts.keys_after(&"c".repeat(5_000))).await, ["é"]);
+        assert_eq!(carts.saved("ann").await, Ok(Some("ann".to_owned())));
+        assert_eq!(carts.saved("nobody").await, Ok(None));
+        assert_eq!(carts.forget("nobody").await, Ok(()));
+        assert!(shop.awake.load(SeqCst) <= keys.len());
 
-    *shop.carts.lock().expect("no panic") = Some(carts.clone());
-    assert_eq!(carts.get("ann").may_not_forget_itself().await, Ok(true));
-    put(&carts, "ann", "tea", Some(1)).await;
-    assert_eq!(carts.saved("ann").await, Ok(Some("tea".to_owned())));
-    assert_eq!(carts.forget("ann").await, Ok(()));
-    assert_eq!(carts.get("ann").text().await.as_deref(), Ok(""));
-    assert_eq!(all(carts.keys_with_prefix("a")).await, keys[1..3]);
+        *shop.carts.lock().expect("no panic") = Some(carts.clone());
+        assert_eq!(carts.get("ann").may_not_forget_itself().await, Ok(true));
+        put(&carts, "ann", "tea", Some(1)).await;
+        assert_eq!(carts.saved("ann").await, Ok(Some("tea".to_owned())));
+        assert_eq!(carts.forget("ann").await, Ok(()));
+        assert_eq!(carts.get("ann").text().await.as_deref(), Ok(""));
+        assert_eq!(all(carts.keys_with_prefix("a")).await, keys[1..3]);
 
-    let read = async || carts.saved_nearby("bob").await.ok()?;
-    let nearby = until("the own region has the state", read).await;
-    assert!(nearby.state == "bob" && nearby.saved_at > began);
-    site.cut("west");
-    assert_eq!(carts.saved_nearby("bob").await, Ok(Some(nearby)));
-    site.heal();
+        let read = async || carts.saved_nearby("bob").await.ok()?;
+        let nearby = until("the own region has the state", read).await;
+        assert!(nearby.state == "bob" && nearby.saved_at > began);
+        site.cut("west");
+        assert_eq!(carts.saved_nearby("bob").await, Ok(Some(nearby)));
+        site.heal();
 
-    let counted = Name::<Counted>::new("carts");
-    west.leave().await.expect("it leaves");
-    west.restart_with(move |node| node.follow_keyed(counted))
-        .await
-        .expect("it joins");
-    assert_eq!(
-        west.keyed(counted).saved("bob").await,
-        Err(ReadError::UnknownType)
-    );
+        let counted = Name::<Counted>::new("carts");
+        west.leave().await.expect("it leaves");
+        west.restart_with(move |node| node.follow_keyed(counted))
+            .await
+            .expect("it joins");
+        assert_eq!(
+            west.keyed(counted).saved("bob").await,
+            Err(ReadError::UnknownType)
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_region_that_was_cut_off_gets_the_saves_and_deletes_that_it_has_missed() {
-    let (site, _shop) = start(&ONE_NODE_EACH).await;
-    let east = site.node("east", 0).keyed(CARTS);
-    let keys: Vec<_> = (0..40).map(|it| format!("cart-{it:02}")).collect();
-    put_all(&east, &keys[..30], None).await;
-    site.cut("west");
-    put_all(&east, &keys[30..], None).await;
-    for key in &keys[..10] {
-        until("a delete", async || east.forget(key).await.ok()).await;
-    }
-    // Requests that still wait for west would reach it without a repair.
-    for node in site.nodes() {
-        node.kill().await;
-    }
-    site.heal();
-    let [east, south, west] = ["east", "south", "west"].map(|it| site.restart(it));
-    tokio::try_join!(east, south, west).expect("they join");
+#[test]
+fn a_region_that_was_cut_off_gets_the_saves_and_deletes_that_it_has_missed() {
+    simulate(async || {
+        let (site, _shop) = start(&ONE_NODE_EACH).await;
+        let east = site.node("east", 0).keyed(CARTS);
+        let keys: Vec<_> = (0..40).map(|it| format!("cart-{it:02}")).collect();
+        put_all(&east, &keys[..30], None).await;
+        site.cut("west");
+        put_all(&east, &keys[30..], None).await;
+        for key in &keys[..10] {
+            until("a delete", async || east.forget(key).await.ok()).await;
+        }
+        // Requests that still wait for west would reach it without a repair.
+        for node in site.nodes() {
+            node.kill().await;
+        }
+        site.heal();
+        let [east, south, west] = ["east", "south", "west"].map(|it| site.restart(it));
+        tokio::try_join!(east, south, west).expect("they join");
 
-    let west = site.node("west", 0).keyed(CARTS);
-    for (number, key) in keys.iter().enumerate() {
-        let expected = (number >= 10).then(|| key.clone());
-        until("the repair of a key", async || {
-            let nearby = west.saved_nearby::<String>(key).await.ok()?;
-            (nearby.map(|it| it.state) == expected).then_some(())
+        let west = site.node("west", 0).keyed(CARTS);
+        for (number, key) in keys.iter().enumerate() {
+            let expected = (number >= 10).then(|| key.clone());
+            until("the repair of a key", async || {
+                let nearby = west.saved_nearby::<String>(key).await.ok()?;
+                (nearby.map(|it| it.state) == expected).then_some(())
+            })
+            .await;
+        }
+        site.kill("east").await;
+        site.settle().await.expect("it settles");
+        assert_eq!(all(west.keys_after("")).await, keys[10..]);
+    });
+}
+
+#[test]
+fn a_cast_before_forget_does_not_revive_its_key() {
+    simulate(async || {
+        let (site, _shop) = start(&[("solo", 1)]).await;
+        let carts = site.node("solo", 0).keyed(CARTS);
+        for key in (0..20).map(|it| format!("cart-{it}")) {
+            let cart = carts.get(&key);
+            cart.put("tea".into(), None).cast().expect("it is held");
+            until("a delete", async || carts.forget(&key).await.ok()).await;
+            assert_eq!(until("a call", async || cart.text().await.ok()).await, "");
+        }
+    });
+}
+
+#[test]
+fn a_save_that_is_under_way_does_not_revive_a_forgotten_key() {
+    simulate(async || {
+        let (site, _shop) = start(&[("solo", 1)]).await;
+        let carts = site.node("solo", 0).keyed(CARTS);
+        for key in (0..20).map(|it| format!("cart-{it}")) {
+            put(&carts, &key, "tea", None).await;
+            for _ in 0..5 {
+                let cart = carts.get(&key);
+                cart.put("milk".into(), Some(1)).cast().expect("it runs");
+            }
+            until("a delete", async || carts.forget(&key).await.ok()).await;
+        }
+        site.restart("solo").await.expect("it joins");
+        assert_eq!(
+            all(site.node("solo", 0).keyed(CARTS).keys_after("")).await,
+            [""; 0]
+        );
+    });
+}
+
+#[test]
+fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
+    simulate(async || {
+        let (site, shop) = start(&[("solo", 1)]).await;
+        let node = site.node("solo", 0);
+        let carts = node.keyed(CARTS);
+        let until_keys = async |expected: &[&str]| {
+            let is_left =
+                async || (all(carts.keys_with_prefix("")).await == expected).then_some(());
+            until("only the expected keys are left", is_left).await;
+        };
+        // The largest state, which no map of a shard could hold.
+        put(&carts, "ann", &"x".repeat((1 << 20) - 16), None).await;
+        put_all(
+            &carts,
+            &["guest-awake", "guest-idle", "guest-saves"].map(String::from),
+            None,
+        )
+        .await;
+        put(&carts, "guest-reminded", "", Some(20)).await;
+        site.pass(6 * HOUR).await;
+        put(&carts, "guest-saves", "again", None).await;
+        site.pass(6 * HOUR).await;
+        until_keys(&["ann", "guest-awake", "guest-reminded", "guest-saves"]).await;
+        site.pass(6 * HOUR).await;
+        until_keys(&["ann", "guest-awake", "guest-reminded"]).await;
+        assert!(shop.nudged.lock().expect("no panic").is_empty());
+        site.pass(6 * HOUR).await;
+        until("the sleeping cart is woken", async || {
+            shop.nudged.lock().ok()?.take("guest-reminded")
         })
         .await;
-    }
-    site.kill("east").await;
-    site.settle().await.expect("it settles");
-    assert_eq!(all(west.keys_after("")).await, keys[10..]);
-}
+        // The removal of the reminder was a save, from which the lifetime counts again.
+        until("the reminded cart is deleted", async || {
+            site.pass(HOUR).await;
+            carts
+                .saved("guest-reminded")
+                .await
+                .ok()?
+                .is_none()
+                .then_some(())
+        })
+        .await;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cast_before_forget_does_not_revive_its_key() {
-    let (site, _shop) = start(&[("solo", 1)]).await;
-    let carts = site.node("solo", 0).keyed(CARTS);
-    for key in (0..20).map(|it| format!("cart-{it}")) {
-        let cart = carts.get(&key);
-        cart.put("tea".into(), None).cast().expect("it is held");
-        until("a delete", async || carts.forget(&key).await.ok()).await;
-        assert_eq!(until("a call", async || cart.text().await.ok()).await, "");
-    }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_save_that_is_under_way_does_not_revive_a_forgotten_key() {
-    let (site, _shop) = start(&[("solo", 1)]).await;
-    let carts = site.node("solo", 0).keyed(CARTS);
-    for key in (0..20).map(|it| format!("cart-{it}")) {
-        put(&carts, &key, "tea", None).await;
-        for _ in 0..5 {
-            let cart = carts.get(&key);
-            cart.put("milk".into(), Some(1)).cast().expect("it runs");
-        }
-        until("a delete", async || carts.forget(&key).await.ok()).await;
-    }
-    site.restart("solo").await.expect("it joins");
-    assert_eq!(
-        all(site.node("solo", 0).keyed(CARTS).keys_after("")).await,
-        [""; 0]
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
-    let (site, shop) = start(&[("solo", 1)]).await;
-    let node = site.node("solo", 0);
-    let carts = node.keyed(CARTS);
-    let until_keys = async |expected: &[&str]| {
-        let is_left = async || (all(carts.keys_with_prefix("")).await == expected).then_some(());
-        until("only the expected keys are left", is_left).await;
-    };
-    // The largest state, which no map of a shard could hold.
-    put(&carts, "ann", &"x".repeat((1 << 20) - 16), None).await;
-    put_all(
-        &carts,
-        &["guest-awake", "guest-idle", "guest-saves"].map(String::from),
-        None,
-    )
-    .await;
-    put(&carts, "guest-reminded", "", Some(20)).await;
-    site.pass(6 * HOUR).await;
-    put(&carts, "guest-saves", "again", None).await;
-    site.pass(6 * HOUR).await;
-    until_keys(&["ann", "guest-awake", "guest-reminded", "guest-saves"]).await;
-    site.pass(6 * HOUR).await;
-    until_keys(&["ann", "guest-awake", "guest-reminded"]).await;
-    assert!(shop.nudged.lock().expect("no panic").is_empty());
-    site.pass(6 * HOUR).await;
-    until("the sleeping cart is woken", async || {
-        shop.nudged.lock().ok()?.take("guest-reminded")
-    })
-    .await;
-    // The removal of the reminder was a save, from which the lifetime counts again.
-    until("the reminded cart is deleted", async || {
-        site.pass(HOUR).await;
-        carts
-            .saved("guest-reminded")
+        let refused = node
+            .supervisor(JOBS)
+            .start("guest", ())
             .await
-            .ok()?
-            .is_none()
-            .then_some(())
-    })
-    .await;
+            .expect_err("it has a lifetime");
+        assert!(refused.to_string().contains("`forget_after`"), "{refused}");
 
-    let refused = node
-        .supervisor(JOBS)
-        .start("guest", ())
-        .await
-        .expect_err("it has a lifetime");
-    assert!(refused.to_string().contains("`forget_after`"), "{refused}");
-
-    put(&carts, "bob", "", Some(1)).await;
-    node.leave().await.expect("it leaves");
-    site.pass(2 * HOUR).await;
-    let silent = Name::<Silent>::new("carts");
-    node.restart_with(move |node| node.keyed(silent, |_| Silent::spec()))
-        .await
-        .expect("it joins");
-    until_problem(node, "carts cannot deliver a reminder", true).await;
-    assert_eq!(node.keyed(silent).forget("bob").await, Ok(()));
-    until_problem(node, "carts cannot deliver a reminder", false).await;
+        put(&carts, "bob", "", Some(1)).await;
+        node.leave().await.expect("it leaves");
+        site.pass(2 * HOUR).await;
+        let silent = Name::<Silent>::new("carts");
+        node.restart_with(move |node| node.keyed(silent, |_| Silent::spec()))
+            .await
+            .expect("it joins");
+        until_problem(node, "carts cannot deliver a reminder", true).await;
+        assert_eq!(node.keyed(silent).forget("bob").await, Ok(()));
+        until_problem(node, "carts cannot deliver a reminder", false).await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake() {
-    const MANY: usize = 1_300;
-    const WOKEN_MAX: usize = 1_024;
-    let (site, shop) = start(&[("east", 1)]).await;
-    let node = site.node("east", 0);
-    let keys: Vec<_> = (0..MANY).map(|it| format!("cart-{it:05}")).collect();
-    put_all(&node.keyed(CARTS), &keys, Some(1)).await;
-    put(&node.keyed(CARTS), "fragile", "", Some(1)).await;
-    put(&node.keyed(CARTS), "later", "", Some(3)).await;
-    node.kill().await;
-    shop.is_broken.store(true, SeqCst);
-    site.pass(2 * HOUR).await;
-    node.restart().await.expect("it joins");
-    let carts = node.keyed(CARTS);
-    until("all are woken, and the oldest have ended", async || {
-        put(&carts, "called", "", None).await;
-        let are_woken = shop.nudged.lock().ok()?.iter().eq(&keys);
-        (are_woken && shop.awake.load(SeqCst) <= WOKEN_MAX + 1).then_some(())
-    })
-    .await;
-    assert_eq!(all(carts.keys_with_prefix("cart-")).await, keys);
+#[test]
+fn many_reminders_wake_their_actors_after_all_nodes_were_down_and_few_stay_awake() {
+    simulate(async || {
+        const MANY: usize = 1_300;
+        const WOKEN_MAX: usize = 1_024;
+        let (site, shop) = start(&[("east", 1)]).await;
+        let node = site.node("east", 0);
+        let keys: Vec<_> = (0..MANY).map(|it| format!("cart-{it:05}")).collect();
+        put_all(&node.keyed(CARTS), &keys, Some(1)).await;
+        put(&node.keyed(CARTS), "fragile", "", Some(1)).await;
+        put(&node.keyed(CARTS), "later", "", Some(3)).await;
+        node.kill().await;
+        shop.is_broken.store(true, SeqCst);
+        site.pass(2 * HOUR).await;
+        node.restart().await.expect("it joins");
+        let carts = node.keyed(CARTS);
+        until("all are woken, and the oldest have ended", async || {
+            put(&carts, "called", "", None).await;
+            let are_woken = shop.nudged.lock().ok()?.iter().eq(&keys);
+            (are_woken && shop.awake.load(SeqCst) <= WOKEN_MAX + 1).then_some(())
+        })
+        .await;
+        assert_eq!(all(carts.keys_with_prefix("cart-")).await, keys);
 
-    until("a failed start", async || {
-        (shop.failed_starts.load(SeqCst) > 0).then_some(())
-    })
-    .await;
-    assert!(shop.failed_starts.load(SeqCst) < 10);
-    shop.is_broken.store(false, SeqCst);
-    site.pass(HOUR / 2).await;
-    until("the mended cart is woken", async || {
-        shop.nudged.lock().ok()?.take("fragile")
-    })
-    .await;
+        until("a failed start", async || {
+            (shop.failed_starts.load(SeqCst) > 0).then_some(())
+        })
+        .await;
+        assert!(shop.failed_starts.load(SeqCst) < 10);
+        shop.is_broken.store(false, SeqCst);
+        site.pass(HOUR / 2).await;
+        until("the mended cart is woken", async || {
+            shop.nudged.lock().ok()?.take("fragile")
+        })
+        .await;
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

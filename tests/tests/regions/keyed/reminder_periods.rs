@@ -5,6 +5,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use quorate::prelude::*;
 use quorate::testing::Log;
 use quorate_regions::testing::TestCluster;
+use tests::simulate;
 use tests::three_regions::until;
 
 const DAY: Duration = Duration::from_hours(24);
@@ -40,31 +41,33 @@ impl Shop {
     }
 }
 
-#[tokio::test]
-async fn a_period_from_init_and_a_reminder_for_each_midnight_run_once_a_day() {
-    let log = Log::default();
-    let own = log.clone();
-    let cluster = TestCluster::start(&[("east", 1)], move |node| {
-        let log = own.clone();
-        node.keyed(SHOPS, move |_| Shop::spec(log.clone()))
-    });
-    let cluster = cluster.await.unwrap();
-    // The days of this test begin at noon, far from the time of the nightly reminder.
-    let today = UNIX_EPOCH.elapsed().unwrap().as_secs() % DAY.as_secs();
-    let noon = (DAY + DAY / 2).saturating_sub(Duration::from_secs(today));
-    cluster.pass(noon).await;
-    let shop = cluster.node("east", 0).keyed(SHOPS).get("ann");
-    assert_eq!(shop.nightly().timeout(tests::PATIENCE).await, Ok(Ok(())));
-    let began = log.take()[0].1;
+#[test]
+fn a_period_from_init_and_a_reminder_for_each_midnight_run_once_a_day() {
+    simulate(async || {
+        let log = Log::default();
+        let own = log.clone();
+        let cluster = TestCluster::start(&[("east", 1)], move |node| {
+            let log = own.clone();
+            node.keyed(SHOPS, move |_| Shop::spec(log.clone()))
+        });
+        let cluster = cluster.await.unwrap();
+        // The days of this test begin at noon, far from the time of the nightly reminder.
+        let today = UNIX_EPOCH.elapsed().unwrap().as_secs() % DAY.as_secs();
+        let noon = (DAY + DAY / 2).saturating_sub(Duration::from_secs(today));
+        cluster.pass(noon).await;
+        let shop = cluster.node("east", 0).keyed(SHOPS).get("ann");
+        assert_eq!(shop.nightly().timeout(tests::PATIENCE).await, Ok(Ok(())));
+        let began = log.take()[0].1;
 
-    for day in 1..=3 {
-        cluster.pass(DAY).await;
-        until("both reminders", async || {
-            (log.all().len() >= 2).then_some(())
-        })
-        .await;
-        let (names, times): (Vec<_>, Vec<_>) = log.take().into_iter().unzip();
-        assert_eq!(names, ["nightly", "report"]);
-        assert!(times[0] > began + DAY * day - DAY / 4);
-    }
+        for day in 1..=3 {
+            cluster.pass(DAY).await;
+            until("both reminders", async || {
+                (log.all().len() >= 2).then_some(())
+            })
+            .await;
+            let (names, times): (Vec<_>, Vec<_>) = log.take().into_iter().unzip();
+            assert_eq!(names, ["nightly", "report"]);
+            assert!(times[0] > began + DAY * day - DAY / 4);
+        }
+    });
 }

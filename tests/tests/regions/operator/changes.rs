@@ -7,6 +7,7 @@ use quorate_regions::cli::Exit;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, HandOffError, HandOffTarget};
 use tests::counter::Counter;
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};
 use tokio::sync::Notify;
 
@@ -23,17 +24,19 @@ fn only_in_east(node: ClusterBuilder) -> ClusterBuilder {
     }
 }
 
-#[tokio::test]
-async fn a_hand_off_to_a_region_that_cannot_run_the_singleton_stops_nothing() {
-    let cluster = start(&ONE_NODE_EACH, only_in_east).await;
-    let south = cluster.node("south", 0).cluster();
-    let before = south.singleton(COUNTER).count().await.unwrap();
-    for region in ["south", "west"] {
-        let target = HandOffTarget::Region(region.parse().unwrap());
-        let refused = south.hand_off("counter", target).await;
-        assert_eq!(refused, Err(HandOffError::NoTarget(region.to_owned())));
-    }
-    assert_eq!(south.singleton(COUNTER).count().await, Ok(before + 1));
+#[test]
+fn a_hand_off_to_a_region_that_cannot_run_the_singleton_stops_nothing() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE_EACH, only_in_east).await;
+        let south = cluster.node("south", 0).cluster();
+        let before = south.singleton(COUNTER).count().await.unwrap();
+        for region in ["south", "west"] {
+            let target = HandOffTarget::Region(region.parse().unwrap());
+            let refused = south.hand_off("counter", target).await;
+            assert_eq!(refused, Err(HandOffError::NoTarget(region.to_owned())));
+        }
+        assert_eq!(south.singleton(COUNTER).count().await, Ok(before + 1));
+    });
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use quorate_regions::cli::Exit;
 use quorate_regions::testing::TestCluster;
 use tests::counter::Counter;
 use tests::log_capture::LogCapture;
-use tests::test_process::run_alone;
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
 use super::admin::get;
@@ -63,25 +63,24 @@ async fn a_name_that_does_not_run_is_a_problem_with_its_cause() {
     }
 }
 
-#[tokio::test]
-async fn shards_that_move_together_are_one_line_of_the_log() {
-    if run_alone(shards_that_move_together_are_one_line_of_the_log) {
-        return;
-    }
-    let log = LogCapture::install_for_all_threads(tracing::Level::INFO);
-    let cluster = start(&ONE_NODE_EACH, |node| {
-        node.keyed(COUNTERS, |_| Counter::spec())
-    })
-    .await;
-    cluster.node("east", 0).leave().await.unwrap();
-    let mut lines = log.take();
-    lines.retain(|line| line.contains("global/counters"));
-    // Each node may have moved some shards to better nodes before.
-    assert!((1..=6).contains(&lines.len()), "{lines:#?}");
-    assert!(
-        lines.iter().all(|line| line.contains("shards=")),
-        "{lines:#?}"
-    );
+#[test]
+fn shards_that_move_together_are_one_line_of_the_log() {
+    simulate(async || {
+        let (log, _guard) = LogCapture::install(tracing::Level::INFO);
+        let cluster = start(&ONE_NODE_EACH, |node| {
+            node.keyed(COUNTERS, |_| Counter::spec())
+        })
+        .await;
+        cluster.node("east", 0).leave().await.unwrap();
+        let mut lines = log.take();
+        lines.retain(|line| line.contains("global/counters"));
+        // Each node may have moved some shards to better nodes before.
+        assert!((1..=6).contains(&lines.len()), "{lines:#?}");
+        assert!(
+            lines.iter().all(|line| line.contains("shards=")),
+            "{lines:#?}"
+        );
+    });
 }
 
 #[tokio::test]

@@ -5,9 +5,10 @@ use std::pin::pin;
 
 use quorate::testing::wait_for;
 use quorate_regions::prelude::*;
+use quorate_regions::testing::TestCluster;
 use quorate_regions::{ServeError, Stopping};
-use tests::PATIENCE;
 use tests::test_process::{Signal, run_alone, signal};
+use tests::{PATIENCE, simulate};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -141,13 +142,16 @@ fn the_node_leaves_only_when_guarded_work_has_ended() {
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stopping_also_completes_when_the_node_leaves_without_a_server() {
-    let dir = tempfile::tempdir().unwrap();
-    let cluster = join(&dir).await;
-    let mut stopping = cluster.stopping();
-    assert!(timeout(Duration::ZERO, &mut stopping).await.is_err());
-    let _ignored = stopping.guard();
-    wait_for(cluster.leave()).await.expect("it leaves");
-    wait_for(stopping).await;
+#[test]
+fn stopping_also_completes_when_the_node_leaves_without_a_server() {
+    simulate(async || {
+        let site = TestCluster::start(&[("east", 1)], |node| node.singleton(TILL, Till::spec()));
+        let site = site.await.expect("it starts");
+        let node = site.node("east", 0);
+        let mut stopping = node.cluster().stopping();
+        assert!(timeout(Duration::ZERO, &mut stopping).await.is_err());
+        let _ignored = stopping.guard();
+        wait_for(node.leave()).await.expect("it leaves");
+        wait_for(stopping).await;
+    });
 }

@@ -2,8 +2,8 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
 use tests::three_regions::until;
+use tests::{PATIENCE, simulate};
 
 static ROOMS: Name<Room> = Name::new("rooms");
 static LOBBY: Name<Room> = Name::new("lobby");
@@ -80,42 +80,44 @@ impl quorate::StateStore for Broken {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_actor() {
-    let program = |node: ClusterBuilder| {
-        if node.config().node.name.as_str() != "n0" {
-            return node.follow(LOBBY).follow_keyed(ROOMS);
-        }
-        node.singleton(LOBBY, Room::spec())
-            .keyed(ROOMS, |_| Room::spec())
-    };
-    let site = TestCluster::start(&[("solo", 2)], program).await.unwrap();
-    site.settle().await.unwrap();
-    let first = site.node("solo", 0);
-    let system = first.cluster().system().clone();
-    let plain = Room::spec().store(Broken).group(PLAIN);
-    let plain = system.spawn(plain).await.unwrap();
+#[test]
+fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_actor() {
+    simulate(async || {
+        let program = |node: ClusterBuilder| {
+            if node.config().node.name.as_str() != "n0" {
+                return node.follow(LOBBY).follow_keyed(ROOMS);
+            }
+            node.singleton(LOBBY, Room::spec())
+                .keyed(ROOMS, |_| Room::spec())
+        };
+        let site = TestCluster::start(&[("solo", 2)], program).await.unwrap();
+        site.settle().await.unwrap();
+        let first = site.node("solo", 0);
+        let system = first.cluster().system().clone();
+        let plain = Room::spec().store(Broken).group(PLAIN);
+        let plain = system.spawn(plain).await.unwrap();
 
-    let mut listeners = Vec::new();
-    for node in site.nodes() {
-        let member = until("the member", async || node.group(PLAIN).each().pop()).await;
-        for room in [member, node.singleton(LOBBY), node.keyed(ROOMS).get("a")] {
-            let system = node.cluster().system().clone();
-            let listener = system.spawn(Listener::spec(room)).await.unwrap();
-            listener.subscribe().timeout(PATIENCE).await.unwrap();
-            listeners.push(listener);
+        let mut listeners = Vec::new();
+        for node in site.nodes() {
+            let member = until("the member", async || node.group(PLAIN).each().pop()).await;
+            for room in [member, node.singleton(LOBBY), node.keyed(ROOMS).get("a")] {
+                let system = node.cluster().system().clone();
+                let listener = system.spawn(Listener::spec(room)).await.unwrap();
+                listener.subscribe().timeout(PATIENCE).await.unwrap();
+                listeners.push(listener);
+            }
         }
-    }
-    let rooms = [plain, first.singleton(LOBBY), first.keyed(ROOMS).get("a")];
-    for failed_saves in 0..=2 {
-        for listener in &listeners {
-            let has_heard =
-                async || (listener.failed_saves().await == Ok(failed_saves)).then_some(());
-            until("a Down for each failed save", has_heard).await;
+        let rooms = [plain, first.singleton(LOBBY), first.keyed(ROOMS).get("a")];
+        for failed_saves in 0..=2 {
+            for listener in &listeners {
+                let has_heard =
+                    async || (listener.failed_saves().await == Ok(failed_saves)).then_some(());
+                until("a Down for each failed save", has_heard).await;
+            }
+            for room in &rooms {
+                assert_eq!(room.listeners().timeout(PATIENCE).await, Ok(2));
+                assert!(room.overflow().timeout(PATIENCE).await.unwrap().is_err());
+            }
         }
-        for room in &rooms {
-            assert_eq!(room.listeners().timeout(PATIENCE).await, Ok(2));
-            assert!(room.overflow().timeout(PATIENCE).await.unwrap().is_err());
-        }
-    }
+    });
 }

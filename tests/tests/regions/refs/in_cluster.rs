@@ -2,8 +2,8 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
 use tests::three_regions::until;
+use tests::{PATIENCE, simulate};
 
 static FRONT: Name<Front> = Name::new("front");
 static TOTAL: Name<Counter> = Name::new("total");
@@ -108,54 +108,60 @@ async fn errors(system: &System) -> Vec<String> {
     ]
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_singleton_calls_all_kinds_of_actors_and_their_keys_outlive_the_node() {
-    let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
-    let node = site.node("solo", 0);
-    let count = async |key: &str| {
-        let front = node.singleton(FRONT);
-        until("the counts", async || front.count(key.into()).await.ok()?).await
-    };
-    assert_eq!([count("a").await, count("b").await], [[1; 3], [2; 3]]);
-    node.kill().await;
-    // The state of the keyed actor ends meanwhile, but the keys of its requests stay.
-    site.pass(Duration::from_hours(20)).await;
-    node.restart().await.unwrap();
-    assert_eq!([count("a").await, count("c").await], [[1; 3], [3, 1, 3]]);
+#[test]
+fn a_singleton_calls_all_kinds_of_actors_and_their_keys_outlive_the_node() {
+    simulate(async || {
+        let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
+        let node = site.node("solo", 0);
+        let count = async |key: &str| {
+            let front = node.singleton(FRONT);
+            until("the counts", async || front.count(key.into()).await.ok()?).await
+        };
+        assert_eq!([count("a").await, count("b").await], [[1; 3], [2; 3]]);
+        node.kill().await;
+        // The state of the keyed actor ends meanwhile, but the keys of its requests stay.
+        site.pass(Duration::from_hours(20)).await;
+        node.restart().await.unwrap();
+        assert_eq!([count("a").await, count("c").await], [[1; 3], [3, 1, 3]]);
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_record_with_nothing_but_keys_goes_after_their_day() {
-    let program = |node: ClusterBuilder| node.keyed(COUNTERS, |_| Counter::spec());
-    let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
-    site.settle().await.unwrap();
-    let counters = site.node("solo", 0).keyed(COUNTERS);
-    let ann = counters.get("ann");
-    assert_eq!(ann.close().once("a").timeout(PATIENCE).await, Ok(Ok(())));
-    assert_eq!(counters.saved::<u64>("ann").await, Ok(None));
-    let first = async || counters.keys_after("").next().await;
-    assert_eq!(first().await, Ok(Some("ann".to_owned())));
-    until("the record is deleted", async || {
-        site.pass(Duration::from_hours(6)).await;
-        (first().await == Ok(None)).then_some(())
-    })
-    .await;
+#[test]
+fn a_record_with_nothing_but_keys_goes_after_their_day() {
+    simulate(async || {
+        let program = |node: ClusterBuilder| node.keyed(COUNTERS, |_| Counter::spec());
+        let site = TestCluster::start(&[("solo", 1)], program).await.unwrap();
+        site.settle().await.unwrap();
+        let counters = site.node("solo", 0).keyed(COUNTERS);
+        let ann = counters.get("ann");
+        assert_eq!(ann.close().once("a").timeout(PATIENCE).await, Ok(Ok(())));
+        assert_eq!(counters.saved::<u64>("ann").await, Ok(None));
+        let first = async || counters.keys_after("").next().await;
+        assert_eq!(first().await, Ok(Some("ann".to_owned())));
+        until("the record is deleted", async || {
+            site.pass(Duration::from_hours(6)).await;
+            (first().await == Ok(None)).then_some(())
+        })
+        .await;
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_missing_name_or_cluster_fails_each_request_with_the_line_to_add() {
-    let site = TestCluster::start(&[("solo", 1)], |node| node)
-        .await
-        .unwrap();
-    let system = site.node("solo", 0).cluster().system().clone();
-    for error in errors(&system).await {
-        assert!(error.contains("with `ClusterBuilder::"), "{error}");
-    }
-    let alone = System::new("alone");
-    alone.spawn(Front::spec()).await.expect("it starts");
-    let of_group = alone.group(ALL).any().add().await.unwrap_err().to_string();
-    site.kill("solo").await;
-    for error in [errors(&alone).await, errors(&system).await, vec![of_group]].concat() {
-        assert!(error.contains("belongs to no running cluster"), "{error}");
-    }
+#[test]
+fn a_missing_name_or_cluster_fails_each_request_with_the_line_to_add() {
+    simulate(async || {
+        let site = TestCluster::start(&[("solo", 1)], |node| node)
+            .await
+            .unwrap();
+        let system = site.node("solo", 0).cluster().system().clone();
+        for error in errors(&system).await {
+            assert!(error.contains("with `ClusterBuilder::"), "{error}");
+        }
+        let alone = System::new("alone");
+        alone.spawn(Front::spec()).await.expect("it starts");
+        let of_group = alone.group(ALL).any().add().await.unwrap_err().to_string();
+        site.kill("solo").await;
+        for error in [errors(&alone).await, errors(&system).await, vec![of_group]].concat() {
+            assert!(error.contains("belongs to no running cluster"), "{error}");
+        }
+    });
 }

@@ -6,8 +6,8 @@ use quorate::prelude::*;
 use quorate::{ActorId, Down, Info, StoredState};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
 use tests::three_regions::until;
+use tests::{PATIENCE, simulate};
 
 static CARTS: Name<Cart> = Name::new("carts");
 static HUB: Name<Hub> = Name::new("hub");
@@ -81,9 +81,8 @@ fn carts(node: ClusterBuilder) -> ClusterBuilder {
 }
 
 async fn start(program: fn(ClusterBuilder) -> ClusterBuilder) -> TestCluster {
-    let regions = [("home", 2)];
-    let cluster = TestCluster::start_with(&regions, |it| it.set("timings.lease", "10s"), program);
-    cluster.await.unwrap()
+    let cluster = TestCluster::start(&[("home", 2)], program).await;
+    cluster.unwrap()
 }
 
 /// The node of the carts, with its ref to the hub on the far node.
@@ -129,100 +128,112 @@ impl Shop {
     }
 }
 
-#[tokio::test]
-async fn a_down_and_an_exit_signal_have_the_id_of_the_received_ref() {
-    let shop = Shop::start().await;
-    let me = shop.me().await;
-    let near_hub = shop.system.spawn(Hub::spec()).await.unwrap();
-    let received = shop.echo(&shop.cart).await;
-    assert_eq!(ActorRef::id(&received), ActorRef::id(&me));
-    near_hub.link(received.clone()).await.unwrap();
-    shop.hub.monitor(me.clone()).await.unwrap();
-    shop.end(&received).await;
-    // The ref to the first instance now leads to the second one.
-    let second = shop.me().await;
-    near_hub.monitor(shop.echo(&me).await).await.unwrap();
-    shop.end(&second).await;
-    for hub in [&near_hub, &shop.hub] {
-        until("no cart", async || hub.is_empty().await.ok()?.then_some(())).await;
-    }
-}
-
-#[tokio::test]
-async fn a_cast_goes_to_the_newest_instance_that_sender_or_receiver_knows() {
-    let shop = Shop::start().await;
-    let total = async || shop.far_cart.add(0).timeout(PATIENCE).await;
-    shop.end(&shop.me().await).await;
-    assert_eq!(total().await, Ok(0));
-    shop.hub.fill(shop.cart.clone()).await.unwrap();
-    assert_eq!(total().await, Ok(1), "the receiver knew better");
-
-    shop.end(&shop.me().await).await;
-    shop.me().await;
-    shop.hub.fill(shop.cart.clone()).await.unwrap();
-    assert_eq!(total().await, Ok(1), "the sender knew better");
-}
-
-#[tokio::test]
-async fn a_ref_that_comes_back_to_the_node_of_its_actor_follows_it() {
-    let shop = Shop::start().await;
-    let me = shop.me().await;
-    let back = shop.echo(&me).await;
-    shop.end(&me).await;
-    assert_eq!(back, me);
-    assert_eq!(back.add(1).timeout(PATIENCE).await, Ok(1));
-}
-
-#[tokio::test]
-#[allow(clippy::mutable_key_type, reason = "the hash of a ref never changes")]
-async fn a_set_finds_a_saved_ref_and_takes_the_successor_of_a_ref_that_is_gone() {
-    let shop = Shop::start().await;
-    let me = shop.me().await;
-    let state = StoredState::of(&me);
-    let saved = shop.system.read_saved(|| state.read::<ActorRef<Cart>>());
-    let saved = HashSet::from([saved.unwrap().unwrap()]);
-    assert!(saved.contains(&me));
-    assert!(!saved.contains(&ActorRef::pin(&me)));
-    shop.end(&me).await;
-    assert!(saved.contains(&me), "`#[stopped]` can unsubscribe");
-
-    let next = shop.me().await;
-    for next in [shop.echo(&next).await, next] {
-        assert!(saved.contains(&next));
-        assert!(HashSet::from([me.clone()]).insert(next));
-    }
-}
-
-#[tokio::test]
-async fn a_cast_follows_a_shard_that_has_left_a_node_that_stays_up() {
-    let cluster = start(carts).await;
-    let (carts, mut keys) = (cluster.node("home", 0).keyed(CARTS), 0..);
-    let far = async || {
-        let cart = carts.get(&keys.next()?.to_string());
-        (cart.node().await.ok()?.ends_with("n1")).then_some(cart)
-    };
-    let cart = until("a cart on the second node", far).await;
-    cluster.node("home", 1).cluster().drain().await;
-    cluster.settle().await.unwrap();
-    cart.add(1).cast().unwrap();
-    assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(1));
-}
-
-#[tokio::test]
-async fn casts_start_an_actor_here_or_on_another_node_and_no_call_overtakes_them() {
-    let shop = Shop::start().await;
-    for cart in [&shop.far_cart, &shop.cart, &shop.far_cart, &shop.cart] {
-        // The first casts are held, and the others go to a known location.
-        for total in [500, 1_000] {
-            (0..500).for_each(|_| cart.add(1).cast().unwrap());
-            assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(total));
+#[test]
+fn a_down_and_an_exit_signal_have_the_id_of_the_received_ref() {
+    simulate(async || {
+        let shop = Shop::start().await;
+        let me = shop.me().await;
+        let near_hub = shop.system.spawn(Hub::spec()).await.unwrap();
+        let received = shop.echo(&shop.cart).await;
+        assert_eq!(ActorRef::id(&received), ActorRef::id(&me));
+        near_hub.link(received.clone()).await.unwrap();
+        shop.hub.monitor(me.clone()).await.unwrap();
+        shop.end(&received).await;
+        // The ref to the first instance now leads to the second one.
+        let second = shop.me().await;
+        near_hub.monitor(shop.echo(&me).await).await.unwrap();
+        shop.end(&second).await;
+        for hub in [&near_hub, &shop.hub] {
+            until("no cart", async || hub.is_empty().await.ok()?.then_some(())).await;
         }
+    });
+}
+
+#[test]
+fn a_cast_goes_to_the_newest_instance_that_sender_or_receiver_knows() {
+    simulate(async || {
+        let shop = Shop::start().await;
+        let total = async || shop.far_cart.add(0).timeout(PATIENCE).await;
         shop.end(&shop.me().await).await;
-        ActorRef::exited(cart).await;
-    }
-    // A call has found this instance, so the far node does not hear of its end.
-    assert_eq!(shop.far_cart.add(5).timeout(PATIENCE).await, Ok(5));
-    shop.end(&shop.me().await).await;
-    shop.far_cart.add(1).cast().unwrap();
-    assert_eq!(shop.far_cart.add(0).timeout(PATIENCE).await, Ok(1));
+        assert_eq!(total().await, Ok(0));
+        shop.hub.fill(shop.cart.clone()).await.unwrap();
+        assert_eq!(total().await, Ok(1), "the receiver knew better");
+
+        shop.end(&shop.me().await).await;
+        shop.me().await;
+        shop.hub.fill(shop.cart.clone()).await.unwrap();
+        assert_eq!(total().await, Ok(1), "the sender knew better");
+    });
+}
+
+#[test]
+fn a_ref_that_comes_back_to_the_node_of_its_actor_follows_it() {
+    simulate(async || {
+        let shop = Shop::start().await;
+        let me = shop.me().await;
+        let back = shop.echo(&me).await;
+        shop.end(&me).await;
+        assert_eq!(back, me);
+        assert_eq!(back.add(1).timeout(PATIENCE).await, Ok(1));
+    });
+}
+
+#[test]
+#[allow(clippy::mutable_key_type, reason = "the hash of a ref never changes")]
+fn a_set_finds_a_saved_ref_and_takes_the_successor_of_a_ref_that_is_gone() {
+    simulate(async || {
+        let shop = Shop::start().await;
+        let me = shop.me().await;
+        let state = StoredState::of(&me);
+        let saved = shop.system.read_saved(|| state.read::<ActorRef<Cart>>());
+        let saved = HashSet::from([saved.unwrap().unwrap()]);
+        assert!(saved.contains(&me));
+        assert!(!saved.contains(&ActorRef::pin(&me)));
+        shop.end(&me).await;
+        assert!(saved.contains(&me), "`#[stopped]` can unsubscribe");
+
+        let next = shop.me().await;
+        for next in [shop.echo(&next).await, next] {
+            assert!(saved.contains(&next));
+            assert!(HashSet::from([me.clone()]).insert(next));
+        }
+    });
+}
+
+#[test]
+fn a_cast_follows_a_shard_that_has_left_a_node_that_stays_up() {
+    simulate(async || {
+        let cluster = start(carts).await;
+        let (carts, mut keys) = (cluster.node("home", 0).keyed(CARTS), 0..);
+        let far = async || {
+            let cart = carts.get(&keys.next()?.to_string());
+            (cart.node().await.ok()?.ends_with("n1")).then_some(cart)
+        };
+        let cart = until("a cart on the second node", far).await;
+        cluster.node("home", 1).cluster().drain().await;
+        cluster.settle().await.unwrap();
+        cart.add(1).cast().unwrap();
+        assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(1));
+    });
+}
+
+#[test]
+fn casts_start_an_actor_here_or_on_another_node_and_no_call_overtakes_them() {
+    simulate(async || {
+        let shop = Shop::start().await;
+        for cart in [&shop.far_cart, &shop.cart, &shop.far_cart, &shop.cart] {
+            // The first casts are held, and the others go to a known location.
+            for total in [500, 1_000] {
+                (0..500).for_each(|_| cart.add(1).cast().unwrap());
+                assert_eq!(cart.add(0).timeout(PATIENCE).await, Ok(total));
+            }
+            shop.end(&shop.me().await).await;
+            ActorRef::exited(cart).await;
+        }
+        // A call has found this instance, so the far node does not hear of its end.
+        assert_eq!(shop.far_cart.add(5).timeout(PATIENCE).await, Ok(5));
+        shop.end(&shop.me().await).await;
+        shop.far_cart.add(1).cast().unwrap();
+        assert_eq!(shop.far_cart.add(0).timeout(PATIENCE).await, Ok(1));
+    });
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use quorate::testing::wait_for;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use tests::PATIENCE;
 use tests::three_regions::until;
+use tests::{PATIENCE, simulate};
 use tokio::sync::Semaphore;
 
 static CARTS: Name<Cart> = Name::new("carts");
@@ -68,38 +68,40 @@ async fn open_behind_calls(system: &System, gate: &Semaphore) {
     gate.add_permits(1);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn calls_behind_a_stop_reach_the_next_keyed_actor_singleton_or_member() {
-    let gate = Arc::new(Semaphore::new(0));
-    let spec = Cart::spec(Arc::clone(&gate));
-    let member = (spec.clone().restart(Restart::Transient))
-        .reminder_store(quorate::MemoryStore::default())
-        .group(SPARE);
-    let program = move |node: ClusterBuilder| {
-        if node.config().node.name.as_str() != "n0" {
-            return node.follow(TILL).follow_keyed(CARTS);
-        }
-        let keyed = spec.clone();
-        node.singleton(TILL, spec.clone())
-            .keyed(CARTS, move |_| keyed.clone())
-    };
-    let site = TestCluster::start(&[("solo", 2)], program).await.unwrap();
-    site.settle().await.unwrap();
-    let system = site.node("solo", 0).cluster().system().clone();
-    // All actors run on the first node, so they get local calls and remote ones.
-    for node in site.nodes() {
-        let open = || open_behind_calls(&system, &gate);
-        call_behind_stop(&node.keyed(CARTS).get("ann"), node.name(), open()).await;
-        call_behind_stop(&node.singleton(TILL), node.name(), open()).await;
-
-        let first = system.spawn(member.clone()).await.unwrap();
-        let mut second = None;
-        let replace = async {
-            open().await;
-            wait_for(ActorRef::gone(&first)).await;
-            second = system.spawn(member.clone()).await.ok();
+#[test]
+fn calls_behind_a_stop_reach_the_next_keyed_actor_singleton_or_member() {
+    simulate(async || {
+        let gate = Arc::new(Semaphore::new(0));
+        let spec = Cart::spec(Arc::clone(&gate));
+        let member = (spec.clone().restart(Restart::Transient))
+            .reminder_store(quorate::MemoryStore::default())
+            .group(SPARE);
+        let program = move |node: ClusterBuilder| {
+            if node.config().node.name.as_str() != "n0" {
+                return node.follow(TILL).follow_keyed(CARTS);
+            }
+            let keyed = spec.clone();
+            node.singleton(TILL, spec.clone())
+                .keyed(CARTS, move |_| keyed.clone())
         };
-        call_behind_stop(&node.group(SPARE).any(), node.name(), replace).await;
-        system.terminate(&second.unwrap()).await;
-    }
+        let site = TestCluster::start(&[("solo", 2)], program).await.unwrap();
+        site.settle().await.unwrap();
+        let system = site.node("solo", 0).cluster().system().clone();
+        // All actors run on the first node, so they get local calls and remote ones.
+        for node in site.nodes() {
+            let open = || open_behind_calls(&system, &gate);
+            call_behind_stop(&node.keyed(CARTS).get("ann"), node.name(), open()).await;
+            call_behind_stop(&node.singleton(TILL), node.name(), open()).await;
+
+            let first = system.spawn(member.clone()).await.unwrap();
+            let mut second = None;
+            let replace = async {
+                open().await;
+                wait_for(ActorRef::gone(&first)).await;
+                second = system.spawn(member.clone()).await.ok();
+            };
+            call_behind_stop(&node.group(SPARE).any(), node.name(), replace).await;
+            system.terminate(&second.unwrap()).await;
+        }
+    });
 }

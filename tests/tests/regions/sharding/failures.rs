@@ -5,10 +5,9 @@ use std::sync::{Arc, Mutex, mpsc};
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{Cluster, ClusterBuilder, ClusterSupervisor, StartChildError};
-use tests::PATIENCE;
 use tests::log_capture::LogCapture;
-use tests::test_process::run_alone;
 use tests::three_regions::{ThreeRegions, until};
+use tests::{PATIENCE, simulate};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tracing::Level;
@@ -68,21 +67,20 @@ async fn until_all_have_ended(counted: &Arc<()>) {
     until("the end of all carts", ended).await;
 }
 
-#[tokio::test]
-async fn the_actors_of_lost_leases_end_without_a_log_line_for_each() {
-    if run_alone(the_actors_of_lost_leases_end_without_a_log_line_for_each) {
-        return;
-    }
-    let log = LogCapture::install_for_all_threads(Level::WARN);
-    let (regions, counted) = ([("east", 1), ("south", 1), ("west", 1)], Arc::new(()));
-    let cluster = TestCluster::start(&regions, shop(&counted)).await;
-    let cluster = cluster.expect("it starts");
-    assert!(touch_many(&cluster.node("east", 0).cluster(), "good").await > 0);
-    cluster.cut("east");
-    until_all_have_ended(&counted).await;
-    let mut lines = log.take();
-    lines.retain(|line| line.contains("lost its lease"));
-    assert_eq!(lines.len(), 0, "{:?}", lines.first());
+#[test]
+fn the_actors_of_lost_leases_end_without_a_log_line_for_each() {
+    simulate(async || {
+        let (log, _guard) = LogCapture::install(Level::WARN);
+        let (regions, counted) = ([("east", 1), ("south", 1), ("west", 1)], Arc::new(()));
+        let cluster = TestCluster::start(&regions, shop(&counted)).await;
+        let cluster = cluster.expect("it starts");
+        assert!(touch_many(&cluster.node("east", 0).cluster(), "good").await > 0);
+        cluster.cut("east");
+        until_all_have_ended(&counted).await;
+        let mut lines = log.take();
+        lines.retain(|line| line.contains("lost its lease"));
+        assert_eq!(lines.len(), 0, "{:?}", lines.first());
+    });
 }
 
 /// The first of these actors to be dropped blocks its thread until the channel closes.
@@ -143,30 +141,30 @@ async fn ending_the_leases_takes_no_task_for_each_actor() {
     until_all_have_ended(&counted).await;
 }
 
-#[tokio::test]
-async fn failing_starts_share_few_log_lines_and_hide_no_other_failure() {
-    if run_alone(failing_starts_share_few_log_lines_and_hide_no_other_failure) {
-        return;
-    }
-    let log = LogCapture::install_for_all_threads(Level::INFO);
-    let cluster = TestCluster::start(&[("east", 1)], shop(&Arc::new(()))).await;
-    let cluster = cluster.expect("it starts");
-    let east = cluster.node("east", 0).cluster();
-    assert_eq!(touch_many(&east, "bad").await, 0);
-    let mut lines = log.take();
-    lines.retain(|line| line.contains("is not in the database"));
-    assert!((1..MANY / 20).contains(&lines.len()), "{}", lines.len());
-    for part in ["ERROR", "name=\"carts\"", "key=\"bad-", "last_10s="] {
-        assert!(lines[0].contains(part), "{}", lines[0]);
-    }
+#[test]
+fn failing_starts_share_few_log_lines_and_hide_no_other_failure() {
+    simulate(async || {
+        let (log, _guard) = LogCapture::install(Level::INFO);
+        let cluster = TestCluster::start(&[("east", 1)], shop(&Arc::new(()))).await;
+        let cluster = cluster.expect("it starts");
+        let east = cluster.node("east", 0).cluster();
+        assert_eq!(touch_many(&east, "bad").await, 0);
+        let mut lines = log.take();
+        lines.retain(|line| line.contains("is not in the database"));
+        assert!((1..MANY / 20).contains(&lines.len()), "{}", lines.len());
+        for part in ["ERROR", "name=\"carts\"", "key=\"bad-", "last_10s="] {
+            assert!(lines[0].contains(part), "{}", lines[0]);
+        }
 
-    let cart = east.keyed(CARTS).get("ann");
-    until("an answer", async || cart.fail().await.ok()).await;
-    let is_about_ann = |line: &String| line.contains("key=\"ann\"") && line.contains("as asked");
-    until("its line", async || {
-        log.take().into_iter().find(is_about_ann)
-    })
-    .await;
+        let cart = east.keyed(CARTS).get("ann");
+        until("an answer", async || cart.fail().await.ok()).await;
+        let is_about_ann =
+            |line: &String| line.contains("key=\"ann\"") && line.contains("as asked");
+        until("its line", async || {
+            log.take().into_iter().find(is_about_ann)
+        })
+        .await;
+    });
 }
 
 /// With a semaphore, the job `start` never finishes its start, and no job its stop. A job that
@@ -194,42 +192,44 @@ impl Job {
     }
 }
 
-#[tokio::test]
-async fn a_supervisor_asks_again_when_a_node_is_lost_before_it_answers() {
-    let program = |hanging: Option<Arc<Semaphore>>| {
-        let spec = move |id: &str, ()| Job::spec(id.to_owned(), hanging.clone());
-        move |node: ClusterBuilder| match node.config().node.name.as_str() {
-            "n1" => node.supervisor(JOBS, spec.clone()),
-            _ => node.follow_supervisor(JOBS),
-        }
-    };
-    let hanging = Arc::new(Semaphore::new(0));
-    let cluster = TestCluster::start(&[("east", 2)], program(Some(Arc::clone(&hanging)))).await;
-    let cluster = cluster.expect("it starts");
-    let (jobs, host) = (
-        cluster.node("east", 0).supervisor(JOBS),
-        cluster.node("east", 1),
-    );
-    jobs.start("stop", ()).await.expect("it starts");
-    jobs.children().await.expect("all shards answer");
-    let list_and_lose = async {
-        drop(hanging.acquire_many(2).await);
-        host.cut();
-        let replace = async {
-            host.kill().await;
-            host.heal();
-            host.restart_with(program(None)).await.expect("it joins");
+#[test]
+fn a_supervisor_asks_again_when_a_node_is_lost_before_it_answers() {
+    simulate(async || {
+        let program = |hanging: Option<Arc<Semaphore>>| {
+            let spec = move |id: &str, ()| Job::spec(id.to_owned(), hanging.clone());
+            move |node: ClusterBuilder| match node.config().node.name.as_str() {
+                "n1" => node.supervisor(JOBS, spec.clone()),
+                _ => node.follow_supervisor(JOBS),
+            }
         };
-        tokio::join!(jobs.children(), replace)
-    };
-    let (started, stopped, (listed, ())) =
-        tokio::join!(jobs.start("start", ()), jobs.stop("stop"), list_and_lose);
-    let is_started = matches!(started, Ok(_) | Err(StartChildError::AlreadyStarted(_)));
-    assert!(
-        is_started && stopped.is_ok() && listed.is_ok(),
-        "{started:?}, {stopped:?}, {listed:?}"
-    );
-    let children = jobs.children().await.expect("all shards answer");
-    let ids: Vec<_> = children.into_iter().map(|child| child.id).collect();
-    assert_eq!(ids, ["start"]);
+        let hanging = Arc::new(Semaphore::new(0));
+        let cluster = TestCluster::start(&[("east", 2)], program(Some(Arc::clone(&hanging)))).await;
+        let cluster = cluster.expect("it starts");
+        let (jobs, host) = (
+            cluster.node("east", 0).supervisor(JOBS),
+            cluster.node("east", 1),
+        );
+        jobs.start("stop", ()).await.expect("it starts");
+        jobs.children().await.expect("all shards answer");
+        let list_and_lose = async {
+            drop(hanging.acquire_many(2).await);
+            host.cut();
+            let replace = async {
+                host.kill().await;
+                host.heal();
+                host.restart_with(program(None)).await.expect("it joins");
+            };
+            tokio::join!(jobs.children(), replace)
+        };
+        let (started, stopped, (listed, ())) =
+            tokio::join!(jobs.start("start", ()), jobs.stop("stop"), list_and_lose);
+        let is_started = matches!(started, Ok(_) | Err(StartChildError::AlreadyStarted(_)));
+        assert!(
+            is_started && stopped.is_ok() && listed.is_ok(),
+            "{started:?}, {stopped:?}, {listed:?}"
+        );
+        let children = jobs.children().await.expect("all shards answer");
+        let ids: Vec<_> = children.into_iter().map(|child| child.id).collect();
+        assert_eq!(ids, ["start"]);
+    });
 }

@@ -8,20 +8,20 @@ use quorate::CallError;
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, ClusterSupervisor, StartChildError, StopChildError};
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, TERM, until};
 
 static IMPORTERS: Name<ClusterSupervisor<Importer, Feed>> = Name::new("importers");
 const FEEDS: usize = 40;
 
-/// The start of a child: the site of its test, its id, its node, and when it was.
-type Begun = (u64, String, String, Instant);
+/// The start of a child: its id, its node, and when it was.
+type Begun = (String, String, Instant);
 static BEGUN: Mutex<Vec<Begun>> = Mutex::new(Vec::new());
 
 /// The arguments of an [`Importer`].
 #[message]
 #[derive(Clone)]
 pub struct Feed {
-    site: u64,
     url: String,
 }
 
@@ -45,7 +45,7 @@ impl Importer {
         if feed.url.is_empty() {
             return Err("it has no address".to_owned());
         }
-        let begun = (feed.site, id, node.clone(), Instant::now());
+        let begun = (id, node.clone(), Instant::now());
         BEGUN
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -93,197 +93,180 @@ fn program(node: ClusterBuilder) -> ClusterBuilder {
     node.supervisor(IMPORTERS, spec)
 }
 
-/// The nodes of one test.
-struct Site {
-    cluster: TestCluster,
-    number: u64,
+async fn start(
+    regions: &[(&str, usize)],
+    program: fn(ClusterBuilder) -> ClusterBuilder,
+) -> TestCluster {
+    let cluster = TestCluster::start(regions, program).await;
+    cluster.expect("it starts")
 }
 
-impl Site {
-    async fn start(
-        number: u64,
-        regions: &[(&str, usize)],
-        program: fn(ClusterBuilder) -> ClusterBuilder,
-    ) -> Self {
-        let cluster = TestCluster::start(regions, program)
-            .await
-            .expect("it starts");
-        Self { cluster, number }
-    }
-
-    fn importers(&self, region: &str) -> ClusterSupervisor<Importer, Feed> {
-        self.cluster.node(region, 0).supervisor(IMPORTERS)
-    }
-
-    fn feed(&self, id: &str) -> Feed {
-        let (site, url) = (self.number, format!("https://{id}.test"));
-        Feed { site, url }
-    }
-
-    /// Returns when each child last started, and its node.
-    fn last_starts(&self) -> BTreeMap<String, (String, Instant)> {
-        let begun = BEGUN.lock().unwrap_or_else(PoisonError::into_inner);
-        let own = begun.iter().filter(|(site, ..)| *site == self.number);
-        own.map(|(_, id, node, at)| (id.clone(), (node.clone(), *at)))
-            .collect()
-    }
+fn feed_of(id: &str) -> Feed {
+    let url = format!("https://{id}.test");
+    Feed { url }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn children_run_on_with_their_state_when_nodes_are_lost_and_leave() {
-    let site = Site::start(1, &[("east", 2), ("south", 1), ("west", 1)], program).await;
-    let [east, more] = [0, 1].map(|index| site.cluster.node("east", index));
-    let importers = site.importers("south");
-    let ids: Vec<_> = (0..FEEDS).map(|number| format!("feed-{number}")).collect();
-    for id in &ids {
-        let importer = importers.start(id, site.feed(id)).await.expect("it starts");
-        let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
-        assert_eq!(imported, 1);
-    }
-    let leads_at_once = async |attempt: usize| {
-        let id = format!("feed-more-{attempt}");
-        let importer = importers
-            .start(&id, site.feed(&id))
-            .await
-            .expect("it starts");
-        let sent = importer.describe().cast();
-        importers.stop(&id).await.expect("it is stopped");
-        sent.is_ok()
-    };
-    // A child whose shard moves in this moment is found by the next call only.
-    assert!(leads_at_once(1).await || leads_at_once(2).await || leads_at_once(3).await);
-    let nodes = async || -> Option<BTreeSet<String>> {
-        let children = importers.children().await.ok()?;
-        assert_eq!(children.len(), FEEDS);
-        Some(children.into_iter().map(|child| child.node).collect())
-    };
-    let spread = async || (nodes().await?.len() == 4).then_some(());
-    until("children on all nodes", spread).await;
+/// Returns when each child last started, and its node.
+fn last_starts() -> BTreeMap<String, (String, Instant)> {
+    let begun = BEGUN.lock().unwrap_or_else(PoisonError::into_inner);
+    let starts = begun.iter().cloned();
+    starts.map(|(id, node, at)| (id, (node, at))).collect()
+}
 
-    // One node leaves, and another one is lost. Nobody calls the children meanwhile.
-    more.leave().await.expect("it leaves");
-    let lost_at = Instant::now();
-    east.kill().await;
-    let all_run = async || {
-        let starts = site.last_starts();
-        let run = |(node, at): &(String, Instant)| {
-            ["south/n0", "west/n0"]
-                .contains(&node.as_str())
-                .then_some(*at)
+#[test]
+fn children_run_on_with_their_state_when_nodes_are_lost_and_leave() {
+    simulate(async || {
+        let site = start(&[("east", 2), ("south", 1), ("west", 1)], program).await;
+        let [east, more] = [0, 1].map(|index| site.node("east", index));
+        let importers = site.node("south", 0).supervisor(IMPORTERS);
+        let ids: Vec<_> = (0..FEEDS).map(|number| format!("feed-{number}")).collect();
+        for id in &ids {
+            let importer = importers.start(id, feed_of(id)).await.expect("it starts");
+            let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
+            assert_eq!(imported, 1);
+        }
+        let leads_at_once = async |attempt: usize| {
+            let id = format!("feed-more-{attempt}");
+            let importer = importers.start(&id, feed_of(&id)).await.expect("it starts");
+            let sent = importer.describe().cast();
+            importers.stop(&id).await.expect("it is stopped");
+            sent.is_ok()
         };
-        let starts: Option<Vec<_>> = starts.values().map(run).collect();
-        starts?.into_iter().max()
-    };
-    let last = until("all children on the nodes that are left", all_run).await;
-    let away = last.saturating_duration_since(lost_at);
-    println!("the children of a lost node ran again after {away:?}");
-    assert!(away < TERM + Duration::from_secs(2), "{away:?}");
-    for id in &ids {
-        let importer = importers.get(id);
-        let (_, url) = until("an answer", async || importer.describe().await.ok()).await;
-        assert_eq!(url, format!("https://{id}.test"));
-        let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
-        assert!(imported >= 2, "{id} has lost its state");
-    }
-}
+        // A child whose shard moves in this moment is found by the next call only.
+        assert!(leads_at_once(1).await || leads_at_once(2).await || leads_at_once(3).await);
+        let nodes = async || -> Option<BTreeSet<String>> {
+            let children = importers.children().await.ok()?;
+            assert_eq!(children.len(), FEEDS);
+            Some(children.into_iter().map(|child| child.node).collect())
+        };
+        let spread = async || (nodes().await?.len() == 4).then_some(());
+        until("children on all nodes", spread).await;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_id_is_started_once_and_can_be_used_again_after_its_end() {
-    // One node runs all children, so none moves: a temporary one would end.
-    let site = Site::start(2, &ONE_NODE_EACH, |node| {
-        match node.config().node.region.as_str() {
-            "east" => program(node),
-            _ => node.follow_supervisor(IMPORTERS),
+        // One node leaves, and another one is lost. Nobody calls the children meanwhile.
+        more.leave().await.expect("it leaves");
+        let lost_at = Instant::now();
+        east.kill().await;
+        let all_run = async || {
+            let starts = last_starts();
+            let run = |(node, at): &(String, Instant)| {
+                ["south/n0", "west/n0"]
+                    .contains(&node.as_str())
+                    .then_some(*at)
+            };
+            let starts: Option<Vec<_>> = starts.values().map(run).collect();
+            starts?.into_iter().max()
+        };
+        let last = until("all children on the nodes that are left", all_run).await;
+        let away = last.saturating_duration_since(lost_at);
+        println!("the children of a lost node ran again after {away:?}");
+        assert!(away < TERM + Duration::from_secs(2), "{away:?}");
+        for id in &ids {
+            let importer = importers.get(id);
+            let (_, url) = until("an answer", async || importer.describe().await.ok()).await;
+            assert_eq!(url, format!("https://{id}.test"));
+            let imported = until("an import", async || importer.import().await.ok()?.ok()).await;
+            assert!(imported >= 2, "{id} has lost its state");
         }
     });
-    let site = site.await;
-    let [one, other] = ["east", "west"].map(|region| site.importers(region));
-    for id in ["feed-a", "task-b", "once-c"] {
-        // From two regions at once.
-        let (first, second) = tokio::join!(
-            one.start(id, site.feed(id)),
-            other.start(id, site.feed("second"))
-        );
-        let importer = match (first, second) {
-            (Ok(started), Err(StartChildError::AlreadyStarted(known)))
-            | (Err(StartChildError::AlreadyStarted(known)), Ok(started)) => {
-                let same = (started.describe().await, known.describe().await);
-                assert_eq!(same.0.expect("it runs"), same.1.expect("it runs"));
-                started
-            }
-            both => panic!("{both:?}"),
-        };
-        assert_eq!(importer.import().await, Ok(Ok(1)));
-        if id == "feed-a" {
-            other.stop(id).await.expect("it is stopped");
-        } else {
-            importer.finish().await.expect("it is handled");
-        }
-        let removed = async || one.children().await.ok()?.is_empty().then_some(());
-        until("the end of the child", removed).await;
-        assert_eq!(one.stop(id).await, Err(StopChildError::NotFound));
-        let error = one.get(id).describe().await.expect_err("it has ended");
-        assert!(matches!(&error, CallError::Exited(_)), "{error:?}");
-
-        // The new child begins without the state of the old one.
-        let importer = one.start(id, site.feed(id)).await.expect("it starts again");
-        assert_eq!(importer.import().await, Ok(Ok(1)));
-        one.stop(id).await.expect("it is stopped");
-    }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_child_that_fails_again_and_again_is_reported_and_ends_no_other_one() {
-    let site = Site::start(3, &ONE_NODE_EACH, program).await;
-    let importers = site.importers("east");
-    let nowhere = Feed {
-        site: site.number,
-        url: String::new(),
-    };
-    let refused = importers.start("feed-x", nowhere).await;
-    assert!(
-        matches!(&refused, Err(StartChildError::Failed(why)) if why.contains("it has no address")),
-        "{refused:?}"
-    );
-    let refused = importers.start(&"i".repeat(2_000), site.feed("long")).await;
-    assert!(
-        matches!(&refused, Err(StartChildError::Failed(_))),
-        "{refused:?}"
-    );
-    assert_eq!(importers.children().await.expect("they answer"), []);
+#[test]
+fn an_id_is_started_once_and_can_be_used_again_after_its_end() {
+    simulate(async || {
+        // One node runs all children, so none moves: a temporary one would end.
+        let site = start(&ONE_NODE_EACH, |node| {
+            match node.config().node.region.as_str() {
+                "east" => program(node),
+                _ => node.follow_supervisor(IMPORTERS),
+            }
+        });
+        let site = site.await;
+        let [one, other] =
+            ["east", "west"].map(|region| site.node(region, 0).supervisor(IMPORTERS));
+        for id in ["feed-a", "task-b", "once-c"] {
+            // From two regions at once.
+            let (first, second) = tokio::join!(
+                one.start(id, feed_of(id)),
+                other.start(id, feed_of("second"))
+            );
+            let importer = match (first, second) {
+                (Ok(started), Err(StartChildError::AlreadyStarted(known)))
+                | (Err(StartChildError::AlreadyStarted(known)), Ok(started)) => {
+                    let same = (started.describe().await, known.describe().await);
+                    assert_eq!(same.0.expect("it runs"), same.1.expect("it runs"));
+                    started
+                }
+                both => panic!("{both:?}"),
+            };
+            assert_eq!(importer.import().await, Ok(Ok(1)));
+            if id == "feed-a" {
+                other.stop(id).await.expect("it is stopped");
+            } else {
+                importer.finish().await.expect("it is handled");
+            }
+            let removed = async || one.children().await.ok()?.is_empty().then_some(());
+            until("the end of the child", removed).await;
+            assert_eq!(one.stop(id).await, Err(StopChildError::NotFound));
+            let error = one.get(id).describe().await.expect_err("it has ended");
+            assert!(matches!(&error, CallError::Exited(_)), "{error:?}");
 
-    // More than there are shards, so that others share a shard with the failing one.
-    for number in 0..100 {
-        let id = format!("feed-{number}");
-        importers
-            .start(&id, site.feed(&id))
-            .await
-            .expect("it starts");
-    }
-    let starts_before = site.last_starts();
-    let failing = importers.get("feed-0");
-    let reported = async || {
-        let _crashed = failing.crash().await;
-        let children = importers.children().await.ok()?;
-        let failed: Vec<_> = children.iter().filter(|it| it.failure.is_some()).collect();
-        let failed = failed.first()?;
-        assert_eq!(failed.id, "feed-0");
-        failed.failure.clone()
-    };
-    let why = until("the report of the failing child", reported).await;
-    assert!(why.contains("as asked"), "{why}");
-    until("its next start", async || failing.describe().await.ok()).await;
-    let starts = site.last_starts();
-    let again = starts_before
-        .iter()
-        .filter(|(id, at)| starts.get(*id) != Some(at));
-    let again: Vec<_> = again.map(|(id, _)| id.as_str()).collect();
-    assert!(again.contains(&"feed-0"), "{again:?}");
-    for id in again {
-        // A child may have moved to its best node, but none has ended for the failing one.
+            // The new child begins without the state of the old one.
+            let importer = one.start(id, feed_of(id)).await.expect("it starts again");
+            assert_eq!(importer.import().await, Ok(Ok(1)));
+            one.stop(id).await.expect("it is stopped");
+        }
+    });
+}
+
+#[test]
+fn a_child_that_fails_again_and_again_is_reported_and_ends_no_other_one() {
+    simulate(async || {
+        let site = start(&ONE_NODE_EACH, program).await;
+        let importers = site.node("east", 0).supervisor(IMPORTERS);
+        let nowhere = Feed { url: String::new() };
+        let refused = importers.start("feed-x", nowhere).await;
+        let reason = "it has no address";
         assert!(
-            id == "feed-0" || starts[id].0 != starts_before[id].0,
-            "{id}"
+            matches!(&refused, Err(StartChildError::Failed(why)) if why.contains(reason)),
+            "{refused:?}"
         );
-    }
+        let refused = importers.start(&"i".repeat(2_000), feed_of("long")).await;
+        assert!(
+            matches!(&refused, Err(StartChildError::Failed(_))),
+            "{refused:?}"
+        );
+        assert_eq!(importers.children().await.expect("they answer"), []);
+
+        // More than there are shards, so that others share a shard with the failing one.
+        for number in 0..100 {
+            let id = format!("feed-{number}");
+            importers.start(&id, feed_of(&id)).await.expect("it starts");
+        }
+        let starts_before = last_starts();
+        let failing = importers.get("feed-0");
+        let reported = async || {
+            let _crashed = failing.crash().await;
+            let children = importers.children().await.ok()?;
+            let failed: Vec<_> = children.iter().filter(|it| it.failure.is_some()).collect();
+            let failed = failed.first()?;
+            assert_eq!(failed.id, "feed-0");
+            failed.failure.clone()
+        };
+        let why = until("the report of the failing child", reported).await;
+        assert!(why.contains("as asked"), "{why}");
+        until("its next start", async || failing.describe().await.ok()).await;
+        let starts = last_starts();
+        let again = starts_before
+            .iter()
+            .filter(|(id, at)| starts.get(*id) != Some(at));
+        let again: Vec<_> = again.map(|(id, _)| id.as_str()).collect();
+        assert!(again.contains(&"feed-0"), "{again:?}");
+        for id in again {
+            // A child may have moved to its best node, but none has ended for the failing one.
+            assert!(
+                id == "feed-0" || starts[id].0 != starts_before[id].0,
+                "{id}"
+            );
+        }
+    });
 }

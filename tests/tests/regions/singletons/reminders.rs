@@ -3,6 +3,7 @@
 use quorate::prelude::*;
 use quorate_regions::testing::{TestCluster, TestClusterError};
 use quorate_regions::{ClusterBuilder, JoinError};
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
 static GLOBAL: Name<Bell> = Name::new("global");
@@ -56,69 +57,73 @@ async fn has_rung(bell: &ActorRef<Bell>, hours: &[u64]) -> String {
     until("the reminders", rung).await.1.replace("/n0", "")
 }
 
-#[tokio::test]
-async fn reminders_outlive_a_fail_over_and_a_region_that_is_cut_off_has_its_own_clock() {
-    let cluster = TestCluster::start_with(
-        &ONE_NODE_EACH,
-        |it| {
-            it.set("singletons.regional.scope", "region")
-                .set("timings.lease", "4s")
-        },
-        program,
-    );
-    let cluster = cluster.await.unwrap();
-    let bell = cluster.node("east", 0).singleton(GLOBAL);
-    set(&bell, 1).await;
-    set(&bell, 3).await;
-    let first = has_rung(&bell, &[]).await;
-    let mut others = ONE_NODE_EACH
-        .iter()
-        .map(|it| it.0)
-        .filter(|it| *it != first);
-    let (alone, other) = (others.next().unwrap(), others.next().unwrap());
+#[test]
+fn reminders_outlive_a_fail_over_and_a_region_that_is_cut_off_has_its_own_clock() {
+    simulate(async || {
+        let cluster = TestCluster::start_with(
+            &ONE_NODE_EACH,
+            |it| {
+                it.set("singletons.regional.scope", "region")
+                    .set("timings.lease", "4s")
+            },
+            program,
+        );
+        let cluster = cluster.await.unwrap();
+        let bell = cluster.node("east", 0).singleton(GLOBAL);
+        set(&bell, 1).await;
+        set(&bell, 3).await;
+        let first = has_rung(&bell, &[]).await;
+        let mut others = ONE_NODE_EACH
+            .iter()
+            .map(|it| it.0)
+            .filter(|it| *it != first);
+        let (alone, other) = (others.next().unwrap(), others.next().unwrap());
 
-    // This node has not asked for the time yet.
-    cluster.cut(alone);
-    let regional = cluster.node(alone, 0).singleton(REGIONAL);
-    set(&regional, 0).await;
-    assert_eq!(has_rung(&regional, &[0]).await, alone);
-    cluster.heal();
+        // This node has not asked for the time yet.
+        cluster.cut(alone);
+        let regional = cluster.node(alone, 0).singleton(REGIONAL);
+        set(&regional, 0).await;
+        assert_eq!(has_rung(&regional, &[0]).await, alone);
+        cluster.heal();
 
-    cluster.kill(&first).await;
-    cluster.pass(Duration::from_hours(2)).await;
-    let bell = cluster.node(other, 0).singleton(GLOBAL);
-    assert_ne!(has_rung(&bell, &[1]).await, first);
-    cluster.pass(Duration::from_hours(1)).await;
-    has_rung(&bell, &[1, 3]).await;
+        cluster.kill(&first).await;
+        cluster.pass(Duration::from_hours(2)).await;
+        let bell = cluster.node(other, 0).singleton(GLOBAL);
+        assert_ne!(has_rung(&bell, &[1]).await, first);
+        cluster.pass(Duration::from_hours(1)).await;
+        has_rung(&bell, &[1, 3]).await;
+    });
 }
 
-#[tokio::test]
-async fn an_unreadable_reminder_is_in_the_status_until_a_program_reads_it() {
-    let cluster = TestCluster::start(&[("east", 1)], program).await.unwrap();
-    let node = cluster.node("east", 0);
-    set(&node.singleton(GLOBAL), 24).await;
-    node.kill().await;
-    cluster.pass(Duration::from_hours(24)).await;
-    let mute = |node: ClusterBuilder| node.singleton(Name::new("global"), Mute::spec());
-    node.restart_with(mute).await.unwrap();
-    let is_listed = async || {
-        let problems = node.cluster().status().await.unwrap().problems();
-        problems.iter().any(|it| {
-            it.contains("global cannot deliver a reminder, which is kept: the reminder \"24\"")
-        })
-    };
-    until("the problem", async || is_listed().await.then_some(())).await;
+#[test]
+fn an_unreadable_reminder_is_in_the_status_until_a_program_reads_it() {
+    simulate(async || {
+        let cluster = TestCluster::start(&[("east", 1)], program).await.unwrap();
+        let node = cluster.node("east", 0);
+        set(&node.singleton(GLOBAL), 24).await;
+        node.kill().await;
+        cluster.pass(Duration::from_hours(24)).await;
+        let mute = |node: ClusterBuilder| node.singleton(Name::new("global"), Mute::spec());
+        node.restart_with(mute).await.unwrap();
+        let is_listed = async || {
+            let problems = node.cluster().status().await.unwrap().problems();
+            problems.iter().any(|it| {
+                it.contains("global cannot deliver a reminder, which is kept: the reminder \"24\"")
+            })
+        };
+        until("the problem", async || is_listed().await.then_some(())).await;
 
-    node.restart_with(program).await.unwrap();
-    cluster.pass(Duration::from_hours(1)).await;
-    has_rung(&node.singleton(GLOBAL), &[24]).await;
-    assert!(!is_listed().await);
+        node.restart_with(program).await.unwrap();
+        cluster.pass(Duration::from_hours(1)).await;
+        has_rung(&node.singleton(GLOBAL), &[24]).await;
+        assert!(!is_listed().await);
 
-    let mortal =
-        |node: ClusterBuilder| node.singleton(GLOBAL, Bell::spec().forget_after(Duration::MAX));
-    let refused = node.restart_with(mortal).await.unwrap_err();
-    assert!(matches!(
-        refused,
-        TestClusterError::Join(JoinError::LifetimeOfSingleton("global"))
-    ));
+        let mortal =
+            |node: ClusterBuilder| node.singleton(GLOBAL, Bell::spec().forget_after(Duration::MAX));
+        let refused = node.restart_with(mortal).await.unwrap_err();
+        assert!(matches!(
+            refused,
+            TestClusterError::Join(JoinError::LifetimeOfSingleton("global"))
+        ));
+    });
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use quorate::{CallError, Error, Shutdown};
 use quorate_regions::testing::TestCluster;
 use quorate_regions::{ClusterBuilder, ForgetError, HandOffError, HandOffTarget};
-use tests::PATIENCE;
 use tests::three_regions::until;
+use tests::{PATIENCE, simulate};
 
 use super::{
     ACCOUNTS, Account, BANK, Events, TwoNodes, credit, long_leases, neighbours, place, program,
@@ -47,29 +47,31 @@ async fn a_shard_whose_key_does_not_yield_serves_its_other_keys_and_moves_when_t
     );
 }
 
-#[tokio::test]
-async fn children_run_again_beside_one_without_a_time_limit_and_none_loses_its_state() {
-    let (nodes, [slow, other]) = (TwoNodes::start(Shutdown::Infinity).await, neighbours());
-    let children = [nodes.child(&slow).await, nodes.child(&other).await];
-    for child in &children {
-        credit(child).await;
-    }
-    children[0].wait().cast().expect("it is accepted");
-    nodes.events.until(&format!("child {slow} waits")).await;
-    let meanwhile = async {
-        let (start, seen) = (format!("child {other} starts"), &nodes.events.seen);
-        let starts = || seen.borrow().iter().filter(|it| **it == start).count();
-        until("a start without a call", async || {
-            (starts() == 2).then_some(())
-        })
-        .await;
-        assert_eq!(place(&children[1]).await.0, "n0");
-        nodes.events.note("go");
-    };
-    tokio::join!(nodes.drain(), meanwhile);
-    for child in &children {
-        assert_eq!((credit(child).await, &*place(child).await.0), (2, "n1"));
-    }
+#[test]
+fn children_run_again_beside_one_without_a_time_limit_and_none_loses_its_state() {
+    simulate(async || {
+        let (nodes, [slow, other]) = (TwoNodes::start(Shutdown::Infinity).await, neighbours());
+        let children = [nodes.child(&slow).await, nodes.child(&other).await];
+        for child in &children {
+            credit(child).await;
+        }
+        children[0].wait().cast().expect("it is accepted");
+        nodes.events.until(&format!("child {slow} waits")).await;
+        let meanwhile = async {
+            let (start, seen) = (format!("child {other} starts"), &nodes.events.seen);
+            let starts = || seen.borrow().iter().filter(|it| **it == start).count();
+            until("a start without a call", async || {
+                (starts() == 2).then_some(())
+            })
+            .await;
+            assert_eq!(place(&children[1]).await.0, "n0");
+            nodes.events.note("go");
+        };
+        tokio::join!(nodes.drain(), meanwhile);
+        for child in &children {
+            assert_eq!((credit(child).await, &*place(child).await.0), (2, "n1"));
+        }
+    });
 }
 
 #[tokio::test]

@@ -7,6 +7,7 @@ use quorate_regions::HandOffTarget;
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
+use tests::simulate;
 use tests::three_regions::until;
 
 use crate::operator::until_it_says;
@@ -91,31 +92,33 @@ async fn fail_back_waits_twice_as_long_after_each_failure_and_status_and_history
     .await;
 }
 
-#[tokio::test]
-async fn a_shard_goes_back_when_its_actors_do_not_start_on_the_node_that_has_joined() {
-    let program = |is_down: bool| {
-        move |node: ClusterBuilder| {
-            let name = node.config().node.name.to_string();
-            let spec = Shop::spec(name, Arc::new(AtomicBool::new(is_down)));
-            node.keyed(SHOP, move |_| spec.clone())
-        }
-    };
-    let cluster = TestCluster::start(&[("east", 2)], program(false)).await;
-    let cluster = cluster.expect("it starts");
-    let (healthy, joined) = (cluster.node("east", 0), cluster.node("east", 1));
-    joined.leave().await.expect("it leaves");
-    cluster.settle().await.expect("it settles");
-    joined.restart_with(program(true)).await.expect("it joins");
-    let shops = healthy.keyed(SHOP);
-    let mut keys = (0..64).cycle().map(|key: u32| shops.get(&key.to_string()));
-    let shop = until("a start that fails", async || {
-        let shop = keys.next()?;
-        let called = shop.node().await;
-        matches!(called, Err(CallError::Exited(_))).then_some(shop)
-    })
-    .await;
-    assert_eq!(
-        until("an answer", async || shop.node().await.ok()).await,
-        "n0"
-    );
+#[test]
+fn a_shard_goes_back_when_its_actors_do_not_start_on_the_node_that_has_joined() {
+    simulate(async || {
+        let program = |is_down: bool| {
+            move |node: ClusterBuilder| {
+                let name = node.config().node.name.to_string();
+                let spec = Shop::spec(name, Arc::new(AtomicBool::new(is_down)));
+                node.keyed(SHOP, move |_| spec.clone())
+            }
+        };
+        let cluster = TestCluster::start(&[("east", 2)], program(false)).await;
+        let cluster = cluster.expect("it starts");
+        let (healthy, joined) = (cluster.node("east", 0), cluster.node("east", 1));
+        joined.leave().await.expect("it leaves");
+        cluster.settle().await.expect("it settles");
+        joined.restart_with(program(true)).await.expect("it joins");
+        let shops = healthy.keyed(SHOP);
+        let mut keys = (0..64).cycle().map(|key: u32| shops.get(&key.to_string()));
+        let shop = until("a start that fails", async || {
+            let shop = keys.next()?;
+            let called = shop.node().await;
+            matches!(called, Err(CallError::Exited(_))).then_some(shop)
+        })
+        .await;
+        assert_eq!(
+            until("an answer", async || shop.node().await.ok()).await,
+            "n0"
+        );
+    });
 }
