@@ -1,4 +1,4 @@
-//! A node with an IPv4 and an IPv6 address in DNS is one node.
+//! A node with several addresses in DNS, such as an IPv4 and an IPv6 address, is one node.
 
 use std::net::{Ipv4Addr, TcpListener};
 
@@ -42,4 +42,32 @@ async fn a_region_forms_when_its_node_answers_at_both_addresses() {
 #[tokio::test]
 async fn a_region_forms_when_its_node_listens_at_one_of_both_addresses() {
     form(Ipv4Addr::new(127, 0, 0, 2)).await;
+}
+
+/// The first address of the node's name leads nowhere, and the node does not advertise that name.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_name_has_an_old_address_too_joins() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let port = TcpListener::bind("127.0.0.2:0").and_then(|held| held.local_addr());
+    let port = port.expect("a free port").port();
+    let dns = DnsServer::start().await.expect("a free port");
+    let records = [
+        Record::srv("_shop._tcp.east.test", 1, "a.east.test", port),
+        Record::a("a.east.test", 1, [127, 0, 0, 1]),
+        Record::a("a.east.test", 1, [127, 0, 0, 2]),
+    ];
+    dns.set_zone("east.test", records).await;
+    let text = format!(
+        "cluster.name = 'alone'\n\
+         node = {{ name = 'a', region = 'east', listen = '127.0.0.2:{port}', data_dir = '{}' }}\n\
+         formation.stable_margin = '200ms'\n\
+         regions.east = {{ voters = 1, discovery = \
+         {{ method = 'dns-srv', name = '_shop._tcp.east.test', resolvers = ['{}'] }} }}",
+        dir.path().display(),
+        dns.addr()
+    );
+    let config = Config::parse(&text, "test.toml").expect("a valid configuration");
+    let joined = tokio::time::timeout(PATIENCE, Cluster::builder(config).join());
+    let cluster = joined.await.expect("not in time").expect("it joins");
+    cluster.leave().await.expect("nothing is stuck");
 }

@@ -1,72 +1,64 @@
 //! A node that cannot join says in its log what is missing.
 
-use std::fmt::Write as _;
-use std::net::TcpListener;
-use std::path::Path;
 use std::time::Duration;
 
-use quorate_regions::{Cluster, Config};
-use tests::PATIENCE;
+use quorate_regions::testing::{TestCluster, TestNode};
 use tests::log_capture::LogCapture;
-use tests::test_process::run_alone;
+use tests::simulate;
+use tests::three_regions::ONE_NODE_EACH;
 use tracing::Level;
 
-/// Returns the configuration of a node of the region `east`. Its region needs so many voters, and
-/// discovery shows this node and one where nobody listens.
-fn config(name: &str, voters: u8, other_regions: &[&str], dir: &Path) -> Config {
-    let port = TcpListener::bind("127.0.0.1:0").and_then(|held| held.local_addr());
-    let addr = port.expect("a free port");
-    let silent = if voters > 1 { ", '127.0.0.1:1'" } else { "" };
-    let mut text = format!(
-        "cluster.name = '{name}'\n\
-         node = {{ name = 'a', region = 'east', listen = '{addr}', data_dir = '{}' }}\n\
-         formation.stable_margin = '200ms'\n\
-         regions.east = {{ voters = {voters}, discovery = {{ method = 'fixed', nodes = ['{addr}'{silent}] }} }}\n",
-        dir.join(name).display()
-    );
-    for (region, port) in other_regions.iter().zip(2..) {
-        let discovery = format!("{{ method = 'fixed', nodes = ['127.0.0.1:{port}'] }}");
-        let written = writeln!(
-            text,
-            "regions.{region} = {{ voters = 1, discovery = {discovery} }}"
-        );
-        written.expect("a string takes all");
+use crate::cluster::config_file;
+
+/// Returns a cluster whose nodes are down and have empty disks.
+async fn unformed(regions: &[(&str, usize)]) -> TestCluster {
+    let site = TestCluster::start(regions, |node| node).await;
+    let site = site.expect("it starts");
+    for node in site.nodes() {
+        node.lose_disk().await;
     }
-    Config::parse(&text, "test.toml").expect("a valid configuration")
+    site
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_warning_says_what_a_node_waits_for() {
-    if run_alone(a_warning_says_what_a_node_waits_for) {
-        return;
-    }
-    let log = LogCapture::install_for_all_threads(Level::WARN);
-    let dir = tempfile::tempdir().expect("a directory");
-    let join = |config| tokio::spawn(Cluster::builder(config).join());
-    let nodes = [
-        join(config("alone", 3, &[], dir.path())),
-        join(config("apart", 1, &["west", "south"], dir.path())),
-    ];
-    let expected = [
-        "the region east: it has not formed yet (voters: 3 needed, 2 shown by discovery, 1 answering)",
-        "no node of the region south answers (127.0.0.1:3: cannot connect",
-    ];
-    let mut lines = Vec::new();
-    let all_said = async {
-        while !expected
-            .iter()
-            .all(|part| lines.iter().any(|line: &String| line.contains(part)))
-        {
+/// Starts a node that cannot join, and waits for a warning with these words.
+async fn assert_warns(node: &TestNode, words: &str) {
+    let (log, _guard) = LogCapture::install(Level::WARN);
+    let mut lines = Vec::<String>::new();
+    let said = async {
+        while !lines.iter().any(|line| line.contains(words)) {
             tokio::time::sleep(Duration::from_millis(100)).await;
             lines.extend(log.take());
         }
     };
-    let said = tokio::time::timeout(PATIENCE, all_said).await;
-    assert!(said.is_ok(), "{lines:#?}");
-    let warnings = lines
-        .iter()
-        .filter(|line| line.contains("to join its cluster"));
-    // After 10 s and, if the first one came too early to say this, after 30 s.
-    assert!(warnings.count() <= 4, "{lines:#?}");
-    nodes.iter().for_each(tokio::task::JoinHandle::abort);
+    let joined = tokio::select! {
+        joined = node.restart() => Some(joined),
+        () = said => None,
+    };
+    assert!(joined.is_none(), "{joined:?} after {lines:#?}");
+    lines.retain(|line| line.contains("to join its cluster"));
+    // After 10 s and, if the first warning came too early to say this, after 30 s.
+    assert!(lines.len() <= 2, "{lines:#?}");
+}
+
+#[test]
+fn a_warning_says_how_many_voters_a_node_waits_for() {
+    simulate(async || {
+        let site = unformed(&[("east", 2)]).await;
+        let node = site.node("east", 0);
+        config_file::set(node, "regions.east.voters", "3");
+        config_file::remove(node, "regions.east.initial_voters");
+        let words = "the region east: it has not formed yet \
+                     (voters: 3 needed, 2 shown by discovery, 1 answering)";
+        assert_warns(node, words).await;
+    });
+}
+
+#[test]
+fn a_warning_says_which_region_a_node_waits_for() {
+    simulate(async || {
+        let site = unformed(&ONE_NODE_EACH).await;
+        let south = config_file::get(site.node("south", 0), "node.advertise");
+        let words = format!("no node of the region south answers ({south}: cannot connect");
+        assert_warns(site.node("east", 0), &words).await;
+    });
 }

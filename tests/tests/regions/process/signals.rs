@@ -7,7 +7,8 @@ use std::process::Command;
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config, guard};
 use tests::PATIENCE;
-use tests::test_process::{Signal, TestProcess, signal};
+use tests::ports::free_address;
+use tests::test_process::{Signal, TestProcess, run_alone, signal};
 use tokio::signal::unix::{self, SignalKind};
 
 /// The data directory of a test that runs as the child of another one.
@@ -94,6 +95,38 @@ async fn a_guard_keeps_the_effect_of_nohup() {
     let process = start(&["nohup"], a_guard_keeps_the_effect_of_nohup, Path::new(""));
     let (status, errors) = process.ended().await;
     assert!(status.success(), "{status}: {errors}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_runs_until_a_signal_arrives_and_then_leaves() {
+    if run_alone(a_node_runs_until_a_signal_arrives_and_then_leaves) {
+        return;
+    }
+    let dir = tempfile::tempdir().expect("a directory");
+    let text = format!(
+        "cluster.name = 'alone'\n\
+         node = {{ name = 'a', region = 'east', listen = '{addr}', data_dir = '{}' }}\n\
+         formation.stable_margin = '200ms'\n\
+         regions.east = {{ voters = 1, discovery = {{ method = 'fixed', nodes = ['{addr}'] }} }}",
+        dir.path().display(),
+        addr = free_address()
+    );
+    let config = Config::parse(&text, "test.toml").expect("a valid configuration");
+    let join = || Cluster::builder(config.clone()).join();
+    let cluster = join().await.expect("it joins");
+
+    // The first poll of `run` installs the handlers of the signals.
+    let own_process = std::process::id().to_string();
+    let terminate = async {
+        let kill = Command::new("kill").args(["-TERM", &own_process]).status();
+        assert!(kill.expect("`kill` exists").success());
+    };
+    let (left, ()) = tokio::join!(cluster.run(), terminate);
+    left.expect("nothing is stuck");
+
+    // Its address and its data directory are free again.
+    let again = join().await.expect("it joins again");
+    again.leave().await.expect("nothing is stuck");
 }
 
 static CARTS: Name<Cart> = Name::new("carts");

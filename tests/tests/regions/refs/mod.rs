@@ -3,5 +3,6 @@
 pub mod failed_saves;
 mod following;
 pub mod in_cluster;
+pub mod lookup;
 pub mod received;
 pub mod stopped_actors;

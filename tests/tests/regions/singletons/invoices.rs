@@ -1,17 +1,17 @@
-//! Numbers without gaps and duplicates, while processes in three regions are killed one after the
+//! Numbers without gaps and duplicates, while nodes in three regions are killed one after the
 //! other.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use quorate::prelude::*;
-use quorate_regions::{Client, Cluster, Config};
-use tests::PATIENCE;
-use tests::test_process::TestProcess;
-use tests::three_regions::{REGIONS, ThreeRegions};
+use quorate_regions::testing::TestCluster;
+use tests::three_regions::{ONE_NODE_EACH, REGIONS, TERM, until};
+use tests::{PATIENCE, simulate};
 
-const CONFIG_VAR: &str = "QUORATE_TEST_INVOICES_CONFIG";
-/// How often a process is killed.
+use crate::cluster::config_file;
+
+/// How often a node is killed.
 const KILLS: usize = 24;
 
 static INVOICES: Name<Invoices> = Name::new("invoices");
@@ -50,75 +50,50 @@ impl Invoices {
     }
 }
 
-/// A node, when the parent test starts this program again. Does nothing otherwise.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn node_process() {
-    let Ok(config) = std::env::var(CONFIG_VAR) else {
-        return;
-    };
-    let config = Config::parse(&config, "test.toml").expect("the configuration is good");
-    let builder = Cluster::builder(config).singleton(INVOICES, Invoices::spec());
-    let cluster = builder
-        .join()
-        .await
-        .unwrap_or_else(|error| panic!("{error}"));
-    println!("\njoined");
-    cluster.run().await.expect("the node leaves");
-}
+#[test]
+fn every_number_is_given_out_once_while_nodes_are_killed() {
+    simulate(async || {
+        let site = TestCluster::start_with(
+            &ONE_NODE_EACH,
+            |it| it.set("timings.lease_max", TERM),
+            |node| node.singleton(INVOICES, Invoices::spec()),
+        );
+        let site = site.await.expect("it starts");
+        let client = config_file::connect(site.node("east", 0)).await;
+        let client = client.expect("a node answers");
+        let invoices = client.singleton(INVOICES);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_number_is_given_out_once_while_nodes_are_killed() {
-    let site = ThreeRegions::new(REGIONS.len());
-    let start = |node| TestProcess::start(node_process, &[(CONFIG_VAR, &site.file(node))]);
-    let joined = async |node: &mut TestProcess| while node.next_line().await != "joined" {};
-    let mut nodes = [0, 1, 2].map(|region| Some(start(region)));
-    for node in nodes.iter_mut().flatten() {
-        joined(node).await;
-    }
-    let client = Client::connect(site.config(0)).await;
-    let client = client.expect("a node answers");
-    let invoices = client.singleton(INVOICES);
-
-    // Two callers ask for each order until they have an answer.
-    let orders = std::sync::Arc::new(AtomicU64::new(0));
-    let caller = || {
-        let (invoices, orders) = (invoices.clone(), std::sync::Arc::clone(&orders));
-        tokio::spawn(async move {
+        // Two callers ask for each order until they have an answer.
+        let (orders, is_over) = (Cell::new(0_u64), Cell::new(false));
+        let caller = async || {
             let mut numbers = BTreeSet::new();
-            loop {
-                let order = orders.fetch_add(1, Ordering::Relaxed);
-                if order >= u64::MAX / 2 {
-                    return numbers;
-                }
-                let number = loop {
-                    if let Ok(Ok(number)) = invoices.number(order).timeout(PATIENCE / 10).await {
-                        break number;
-                    }
-                };
+            while !is_over.get() {
+                let order = orders.replace(orders.get() + 1);
+                let number = until("the number of an order", async || {
+                    let answer = invoices.number(order).timeout(PATIENCE / 10).await;
+                    answer.ok()?.ok()
+                })
+                .await;
                 assert!(numbers.insert(number), "{number} was given out twice");
             }
-        })
-    };
-    let callers = [caller(), caller()];
-    for kill in 0..KILLS {
-        let region = kill % REGIONS.len();
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        let old = nodes[region].take().expect("it runs");
-        old.kill().await;
-        let mut new = start(region);
-        joined(&mut new).await;
-        nodes[region] = Some(new);
-    }
-    orders.store(u64::MAX / 2, Ordering::Relaxed);
-    let [one, other] = callers;
-    let (one, other) = tokio::join!(one, other);
-    let (one, other) = (one.expect("no panic"), other.expect("no panic"));
-    let all: BTreeSet<_> = one.union(&other).copied().collect();
-    println!("{} numbers during {KILLS} kills", all.len());
-    assert_eq!(all.len(), one.len() + other.len(), "no number twice");
-    assert_eq!(
-        all.last().copied(),
-        Some(all.len() as u64),
-        "no number is missing"
-    );
+            numbers
+        };
+        let kills = async {
+            for region in REGIONS.into_iter().cycle().take(KILLS) {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                site.kill(region).await;
+                site.restart(region).await.expect("it joins");
+            }
+            is_over.set(true);
+        };
+        let (one, other, ()) = tokio::join!(caller(), caller(), kills);
+        let all: BTreeSet<_> = one.union(&other).copied().collect();
+        println!("{} numbers during {KILLS} kills", all.len());
+        assert_eq!(all.len(), one.len() + other.len(), "no number twice");
+        assert_eq!(
+            all.last().copied(),
+            Some(all.len() as u64),
+            "no number is missing"
+        );
+    });
 }
