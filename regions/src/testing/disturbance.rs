@@ -106,19 +106,29 @@ impl TestCluster {
 }
 
 impl Disturbance<'_> {
-    /// Begins no further fault, waits for the end of those that go on, and lets the cluster
-    /// [settle](TestCluster::settle).
+    /// [Stops](Self::stop) the faults, and lets the cluster [settle](TestCluster::settle).
     ///
     /// # Errors
     ///
     /// [`TestClusterError`], if a node has not come back or the cluster does not settle.
-    pub async fn end(mut self) -> Result<(), TestClusterError> {
+    pub async fn end(self) -> Result<(), TestClusterError> {
+        let cluster = self.cluster;
+        self.stop().await?;
+        cluster.settle().await
+    }
+
+    /// Begins no further fault, and waits until all nodes run and are connected again.
+    ///
+    /// # Errors
+    ///
+    /// [`TestClusterError`], if a node has not come back.
+    pub async fn stop(mut self) -> Result<(), TestClusterError> {
         self.is_ending.store(true, Ordering::Relaxed);
         while let Some(ended) = self.series.join_next().await {
             ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
         }
         note("the faults have ended");
-        self.cluster.settle().await
+        Ok(())
     }
 }
 

@@ -1,0 +1,131 @@
+//! The actor of all workloads: a saved list of ids, which grows in each way that a state can.
+
+use std::time::UNIX_EPOCH;
+
+use quorate::testing::random_below;
+use quorate_regions::ClusterSupervisor;
+use quorate_regions::prelude::*;
+
+use crate::history::{Summary, summary};
+use crate::observer::{self, Instance};
+
+pub(crate) static GLOBAL: Name<Journal> = Name::new("global");
+pub(crate) static KEYS: Name<Journal> = Name::new("keys");
+pub(crate) static CHILDREN: Name<ClusterSupervisor<Journal, String>> = Name::new("children");
+pub(crate) static MEMBERS: GroupName<Member> = GroupName::new("members");
+
+#[actor]
+pub(crate) struct Journal {
+    name: String,
+    instance: Instance,
+    ids: Vec<u32>,
+}
+
+#[actor]
+impl Journal {
+    #[init]
+    fn open(name: String, #[saved] ids: Option<Vec<u32>>, cx: &mut Context<Self>) -> Self {
+        let instance = Instance {
+            id: random_below(u64::MAX),
+            process: cx.system().node().incarnation,
+            epoch: cx.epoch().expect("it has a lease"),
+        };
+        observer::acts(&name, instance);
+        Self {
+            name,
+            instance,
+            ids: ids.unwrap_or_default(),
+        }
+    }
+
+    pub async fn append(&mut self, id: u32, cx: &mut Context<Self>) -> Result<Summary, SaveError> {
+        let ids = self.with(id);
+        cx.save_with_reply(&ids).await?;
+        Ok(self.adopt(ids))
+    }
+
+    #[pipelined]
+    pub async fn append_pipelined(
+        &mut self,
+        id: u32,
+        cx: &mut Context<Self>,
+    ) -> Result<Summary, SaveError> {
+        let ids = self.with(id);
+        cx.save_with_reply(&ids).await?;
+        Ok(self.adopt(ids))
+    }
+
+    pub async fn append_and_remind(
+        &mut self,
+        id: u32,
+        cx: &mut Context<Self>,
+    ) -> Result<Summary, SaveError> {
+        let (ids, name) = (self.with(id), id.to_string());
+        let due = wall_time() + Duration::from_millis(random_below(8_000));
+        cx.save(&ids)
+            .remind_at(&name, |me| me.ring(id, due), UNIX_EPOCH + due)
+            .await?;
+        Ok(self.adopt(ids))
+    }
+
+    /// Appends to another journal. `None` leaves the outcome in doubt.
+    pub async fn relay(&mut self, id: u32, other: ActorRef<Journal>) -> Option<Summary> {
+        self.act();
+        let call = other.append(id).timeout(Duration::from_secs(3));
+        call.once(id.to_string()).await.ok()?.ok()
+    }
+
+    pub fn ring(&mut self, id: u32, due: Duration) {
+        self.act();
+        observer::note_reminder(id);
+        if wall_time() < due {
+            observer::violate(format!("the reminder {id} has come early"));
+        }
+    }
+
+    #[pipelined]
+    pub fn read(&self) -> Summary {
+        self.act();
+        summary(&self.ids)
+    }
+
+    pub fn ids(&self) -> Vec<u32> {
+        self.ids.clone()
+    }
+
+    /// Acts without a caller, also on a node that is cut off.
+    #[tick(every = "100ms")]
+    fn tick(&mut self) {
+        self.act();
+    }
+}
+
+impl Journal {
+    fn act(&self) {
+        observer::acts(&self.name, self.instance);
+    }
+
+    fn with(&self, id: u32) -> Vec<u32> {
+        self.act();
+        [&self.ids[..], &[id]].concat()
+    }
+
+    fn adopt(&mut self, ids: Vec<u32>) -> Summary {
+        self.ids = ids;
+        summary(&self.ids)
+    }
+}
+
+/// Runs on each node, in one group.
+#[actor]
+#[derive(Default)]
+pub(crate) struct Member;
+
+#[actor]
+impl Member {
+    pub fn ping(&mut self) {}
+}
+
+fn wall_time() -> Duration {
+    UNIX_EPOCH.elapsed().expect("it is later")
+}

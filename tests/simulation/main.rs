@@ -1,0 +1,25 @@
+//! Whole clusters in the simulated world. `docs/internals/testing.md` says what is checked.
+//!
+//! - `sweeps`: the scenarios, each of which draws a cluster and its faults from the seed.
+//! - `workload`: calls the `journal` actors in all the ways that users have.
+//! - `history`, `observer`: check the replies, and the instances that have acted.
+//! - `planted`: deliberate faults, which the sweeps must find.
+//! - `world`: the promises of `Simulation` itself.
+
+#![cfg(target_os = "linux")]
+
+mod history;
+mod journal;
+mod observer;
+mod planted;
+mod sweeps;
+mod workload;
+mod world;
+
+quorate::testing::simulation_hooks!();
+
+type Outcome = Result<(), Box<dyn std::error::Error>>;
+
+fn one_of<T: Clone>(items: &[T]) -> T {
+    items[quorate::testing::random_below(items.len() as u64) as usize].clone()
+}

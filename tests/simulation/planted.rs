@@ -1,0 +1,34 @@
+//! The sweeps find deliberate faults in the code that joins the protocols.
+
+use quorate::testing::Simulation;
+use quorate_regions::lease::Mutation;
+
+use crate::{Outcome, sweeps};
+
+/// Asserts that some seed of the scenario fails with the fault, and for this reason.
+pub(crate) fn is_found(fault: Mutation, scenario: impl AsyncFn() -> Outcome + Sync, reason: &str) {
+    let failure = Simulation::new()
+        .seeds(200)
+        .replays(0)
+        .find_failure(async || {
+            fault.plant();
+            scenario().await
+        });
+    let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));
+    assert!(failure.reason().contains(reason), "{failure}");
+    println!(
+        "{fault:?} is found by seed {}: {}",
+        failure.seed(),
+        failure.reason()
+    );
+}
+
+#[test]
+fn a_reply_before_its_save() {
+    is_found(Mutation::RepliesBeforeSave, sweeps::faults, "");
+}
+
+#[test]
+fn a_missing_sync() {
+    is_found(Mutation::SkipsSync, sweeps::faults, "");
+}

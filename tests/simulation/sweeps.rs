@@ -1,0 +1,218 @@
+//! Clusters under random faults keep all their promises.
+//!
+//! Each seed draws its own cluster, program and kinds of faults. A run with few kinds reaches
+//! states that the other kinds would have swept away (swarm testing; Groce and others, 2012).
+
+use std::time::Duration;
+
+use quorate::testing::{Simulation, note, random_below};
+use quorate_regions::cli::{self, Exit};
+use quorate_regions::config::ConfigBuilder;
+use quorate_regions::testing::{Faults, TestCluster, TestClusterError, TestNode};
+use tokio::time::sleep;
+
+use crate::workload::{Program, Workload};
+use crate::{Outcome, one_of};
+
+const REGIONS: [&str; 3] = ["east", "south", "west"];
+
+#[test]
+fn promises_hold_under_faults() {
+    Simulation::new().seeds(4).run(faults);
+}
+
+#[test]
+fn promises_hold_when_a_region_is_restored_from_a_copy() {
+    Simulation::new().run(restored_region);
+}
+
+#[test]
+fn promises_hold_while_regions_are_added_and_removed() {
+    Simulation::new().run(changing_regions);
+}
+
+pub(crate) async fn faults() -> Outcome {
+    let sizes = one_of(&[
+        &[1][..],
+        &[3],
+        &[4],
+        &[1, 1, 1],
+        &[1, 1, 1],
+        &[1, 1, 1],
+        &[2, 1, 1],
+        &[3, 1, 1],
+        &[3, 3, 3],
+    ]);
+    let program = one_of(&[
+        Program::Singleton,
+        Program::Keys,
+        Program::Keys,
+        Program::PlacedKeys,
+        Program::Children,
+    ]);
+    let cluster = start(sizes, program).await?;
+    let workload = Workload::new(&cluster, program);
+    workload
+        .during(async {
+            let faults = cluster.disturb(some_faults());
+            sleep(Duration::from_mins(1)).await;
+            Ok(faults.end().await?)
+        })
+        .await?;
+    workload.check().await
+}
+
+/// One region misses saves, and another forgets them. Then these two must serve them.
+pub(crate) async fn restored_region() -> Outcome {
+    let program = one_of(&[Program::Keys, Program::Children]);
+    let cluster = start(&[1, 1, 1], program).await?;
+    let workload = Workload::new(&cluster, program);
+    let first = random_below(3) as usize;
+    let [restored, behind, whole] = [0, 1, 2].map(|it| cluster.node(REGIONS[(first + it) % 3], 0));
+    workload
+        .during(async {
+            pause(3).await;
+            let copy = restored.copy_disk();
+            behind.cut();
+            cluster.settle().await?;
+            workload.save_cold_keys(32).await;
+            restored.restore_disk(&copy).await;
+            behind.heal();
+            behind.cut_towards(whole);
+            pause(4).await;
+            restored.restart().await?;
+            sleep(Duration::from_secs(12)).await;
+            behind.heal();
+            Ok(cluster.settle().await?)
+        })
+        .await?;
+    whole.kill().await;
+    workload.check().await
+}
+
+/// One region grows to three, and is then removed.
+pub(crate) async fn changing_regions() -> Outcome {
+    let program = one_of(&[Program::Keys, Program::Children]);
+    let mut cluster = start(&[one_of(&[1, 1, 3])], program).await?;
+    cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
+    set_distances(&cluster, &REGIONS);
+    let (workload, west) = (Workload::new(&cluster, program), cluster.node("west", 0));
+    workload.save_cold_keys(16).await;
+    workload
+        .during(async {
+            let faults = cluster.disturb(some_faults());
+            tokio::try_join!(
+                join(cluster.node("south", 0)),
+                join(west),
+                operate(west, "add-region south west")
+            )?;
+            operate(west, "remove-region east --two").await?;
+            // The nodes of a removed region never settle.
+            faults.stop().await?;
+            cluster.kill("east").await;
+            Ok(cluster.settle().await?)
+        })
+        .await?;
+    workload.check().await
+}
+
+/// Starts regions with so many nodes.
+pub(crate) async fn start(
+    sizes: &[usize],
+    program: Program,
+) -> Result<TestCluster, TestClusterError> {
+    let (names, drift) = (&REGIONS[..sizes.len()], one_of(&[1_000, 50_000]));
+    note(format_args!(
+        "starts regions of {sizes:?} nodes with {program:?}"
+    ));
+    let configure = |config: ConfigBuilder| {
+        let config = config
+            .set("timings.clock_drift_ppm", drift)
+            .set("timings.lease_max", "3s");
+        if program != Program::PlacedKeys {
+            return config;
+        }
+        config
+            .set(
+                "singletons.keys.places.even",
+                names[..names.len().min(2)].to_vec(),
+            )
+            .set(
+                "singletons.keys.places.odd",
+                names[names.len() / 2..].to_vec(),
+            )
+    };
+    let regions: Vec<_> = names.iter().copied().zip(sizes.iter().copied()).collect();
+    let cluster =
+        TestCluster::start_with(&regions, configure, move |it| program.register(it)).await?;
+    set_distances(&cluster, names);
+    cluster.settle().await?;
+    Ok(cluster)
+}
+
+fn set_distances(cluster: &TestCluster, regions: &[&str]) {
+    let millis_max = one_of(&[0, 40, 150]);
+    for (index, a) in regions.iter().enumerate() {
+        for b in &regions[..index] {
+            let time = Duration::from_millis(random_below(millis_max));
+            note(format_args!(
+                "a round trip between {a} and {b} takes {time:?}"
+            ));
+            cluster.set_round_trip(a, b, time);
+        }
+    }
+}
+
+fn some_faults() -> Faults {
+    let kinds = [
+        Faults::KILLS,
+        Faults::POWER_LOSSES,
+        Faults::PLANNED_STOPS,
+        Faults::LOST_DISKS,
+        Faults::FREEZES,
+        Faults::CUTS,
+        Faults::JITTER,
+        Faults::CLOCK_RATES,
+    ];
+    (0..random_below(8)).fold(Faults::all(), |rest, _| rest - one_of(&kinds))
+}
+
+/// Starts a node of a new region, which may have to wait long for its turn.
+pub(crate) async fn join(node: &TestNode) -> Outcome {
+    loop {
+        match node.restart().await {
+            Err(TestClusterError::TimedOut(_)) => {}
+            joined => return Ok(joined?),
+        }
+    }
+}
+
+/// Runs the command `quorate` with the file of a node, again and again until it succeeds.
+pub(crate) async fn operate(node: &TestNode, command: &str) -> Outcome {
+    let attempts = async {
+        loop {
+            let file = [
+                "quorate".into(),
+                "--config".into(),
+                node.config_file().into(),
+            ];
+            let (words, mut output) = (command.split(' ').map(Into::into), Vec::new());
+            let exit = cli::run(file.into_iter().chain(words), &mut output, false).await;
+            let output = String::from_utf8_lossy(&output);
+            note(format_args!(
+                "{command}: {}",
+                output.lines().last().unwrap_or_default()
+            ));
+            if exit == Exit::Well {
+                return;
+            }
+            sleep(Duration::from_secs(2)).await;
+        }
+    };
+    let ended = tokio::time::timeout(Duration::from_mins(10), attempts).await;
+    Ok(ended.map_err(|_| format!("`{command}` does not succeed"))?)
+}
+
+async fn pause(seconds_max: u64) {
+    sleep(Duration::from_millis(random_below(seconds_max * 1_000))).await;
+}
