@@ -21,7 +21,15 @@ use super::schema::{DiscoveryConfig, RegionKeys, SECTIONS, SingletonKeys};
 
 const PREFIX: &str = "QUORATE_";
 /// Variables of the command `quorate` and of the framework, which override no key.
-const OTHER_VARIABLES: [&str; 2] = ["QUORATE_CONFIG", "QUORATE_TEST_INLINE_CALLS"];
+const OTHER_VARIABLES: [&str; 7] = [
+    "QUORATE_CONFIG",
+    "QUORATE_LOG",
+    "QUORATE_REPLAYS",
+    "QUORATE_SEED",
+    "QUORATE_SEEDS",
+    "QUORATE_SIMULATION_RUN",
+    "QUORATE_TEST_INLINE_CALLS",
+];
 
 /// Returns the variables of this process that begin with `QUORATE_`. Reports those that are not
 /// Unicode.
