@@ -88,7 +88,7 @@
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! certificates this node's certificates, and the check of the others' names
-//! controller   forms, recovers, settles and ends a region
+//! controller   forms, recovers, settles and ends a region; `driver/` acts             pure
 //! report       status, problems, history, and what a loss would stop                  pure
 //! cluster_time the time of day that a majority of the regions has passed
 //! hosting      runs one actor under one lease
@@ -131,7 +131,12 @@ mod certificates;
 pub mod cli;
 mod cluster_time;
 pub mod config;
+#[cfg(not(feature = "mutations"))]
+#[allow(unreachable_pub, reason = "public only for the simulation")]
 mod controller;
+#[cfg(feature = "mutations")]
+#[doc(hidden)]
+pub mod controller;
 #[doc(hidden)]
 pub mod discovery;
 pub mod docs;

@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 30] = [
+const PURE: [&str; 31] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
@@ -43,6 +43,7 @@ const PURE: [&str; 30] = [
     "regions/src/config/check",
     "regions/src/config/schema",
     "regions/src/config/values",
+    "regions/src/controller",
     "regions/src/discovery/cache",
     "regions/src/cluster_time/table",
     "regions/src/formation",
@@ -86,6 +87,7 @@ fn the_framework_never_mentions_a_region() {
 fn what_decides_reads_no_clock_and_does_nothing() {
     let rule: Rule = |source| {
         let is_pure = PURE.iter().any(|place| source.is_in(place))
+            && !source.is_in("regions/src/controller/driver")
             && !source.is_in("regions/src/singleton/driver")
             && source.is_published_code();
         let acts = [

@@ -1,17 +1,20 @@
-//! The note in a data directory that its region was removed.
+//! The end of a removed region. The region keeps answering until a majority of the others has
+//! settled without it, because they may need its states and records for that (L39).
 
-use std::fs;
-use std::path::Path;
+use crate::formation::{RegionReports, newest};
+use crate::id::{ConfigVersion, RegionName};
+use crate::lease::{Acceptor, Mutation};
 
-use crate::id::ConfigVersion;
-
-/// The file that has the version which removed the node's region. The other regions may refuse a
-/// removed node, so they cannot tell it again.
-pub(crate) const REMOVED_FILE: &str = "removed";
-
-/// Lets every later start in this directory fail with [`JoinError::Removed`](crate::JoinError).
-pub(super) fn note_removal(dir: &Path, version: ConfigVersion) {
-    if let Err(error) = fs::write(dir.join(REMOVED_FILE), version.0.to_string()) {
-        tracing::warn!(%error, "cannot note that this region was removed; do not start this node again");
-    }
+/// Returns the version that has removed a region, once the reports of the other regions show that
+/// they need its data no more. `removed` is the state of the removed region.
+pub fn completed_removal(removed: &Acceptor, reports: &RegionReports) -> Option<ConfigVersion> {
+    let own = removed.config()?;
+    let set = newest(own, reports);
+    let has_settled = |region: &RegionName| {
+        let report = reports.get(region);
+        report.is_some_and(|it| it.uses(region, set) && it.is_settled)
+    };
+    // A later version was decided only after a majority had settled.
+    let is_needed = set.version == own.version && !set.has_majority(has_settled);
+    (!is_needed || removed.mutations().has(Mutation::EndsRemovedEarly)).then_some(own.version)
 }

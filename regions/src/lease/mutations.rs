@@ -149,6 +149,12 @@ pub enum Mutation {
     KeepsItsSet,
     /// A holder relies on a copy that a source has imported while it settles (breaks L39).
     TrustsCopies,
+    /// A recovery ends without waiting for the import of records (breaks K5).
+    EndsRecoveryEarly,
+    /// A region settles without waiting for the import of records (breaks L39).
+    SettlesEarly,
+    /// A removed region ends before a majority of the others has settled (breaks L39).
+    EndsRemovedEarly,
     /// The confirmation of a save counts for later saves that are under way (breaks K9 and L32).
     ConfirmsLaterSaves,
     /// A keyed actor's store confirms a save that it has only begun (breaks K3).

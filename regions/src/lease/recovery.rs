@@ -8,7 +8,7 @@
 //!    above, and asks them to note it. So a second recovery from the same old copy chooses a higher
 //!    one.
 //! 4. After the wait it copies the states that singletons have saved in the other regions (L34).
-//! 5. It proposes [`OpKind::EndRecovery`] with the chosen ballot as the floor. The driver holds
+//! 5. It proposes [`OpKind::EndRecovery`] with the chosen ballot as the floor. The controller holds
 //!    this step back until the [`VoteRecovery`](super::VoteRecovery) and the import of
 //!    records (K5) are complete.
 

@@ -2,7 +2,7 @@
 //!
 //! The leader of the region runs a [`Settling`]. It waits until every lease of the earlier sets has
 //! ended, and meanwhile copies the saved states and the scopes of names from the other regions. The
-//! driver imports the records beside it, and holds [`SettleCommand::Settle`] back until then.
+//! controller imports the records beside it, and holds [`SettleCommand::Settle`] back until then.
 //!
 //! The progress is kept in memory only: another leader copies again.
 

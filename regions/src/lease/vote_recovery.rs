@@ -66,7 +66,7 @@ impl VoteRecovery {
         }
     }
 
-    /// Whether the region has regained its vote. Until then, the driver must not propose
+    /// Whether the region has regained its vote. Until then, the controller must not propose
     /// [`EndRecovery`](super::OpKind::EndRecovery).
     pub fn is_complete(&self, acceptor: &Acceptor) -> bool {
         self.subject == subject(acceptor) && matches!(self.step, VoteStep::Complete)

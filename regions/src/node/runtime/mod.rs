@@ -30,7 +30,9 @@ use tokio::sync::{mpsc, watch};
 
 use crate::cluster_time::ClusterTime;
 use crate::config::Config;
-use crate::controller::{GROUP_EVENTS_MAX, GroupChanges, GroupParts, RaftGroup, RaftGroupEvent};
+use crate::controller::{
+    CONTROLLER_INPUTS_MAX, ControllerDriver, ControllerInput, ControllerParts,
+};
 use crate::hosting::StartNotes;
 use crate::id::{ConfigVersion, MemberName, ProcessId};
 use crate::lease::{ClockRole, Drift, RegionSet};
@@ -53,7 +55,7 @@ use crate::singleton::{
 
 use self::known_regions::follow_regions;
 use self::meaning::check_meaning;
-use self::settings::{group_settings, timing};
+use self::settings::{controller_settings, raft_timing, timing};
 use self::warming::Warming;
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
 use super::error::JoinError;
@@ -84,8 +86,8 @@ pub(crate) struct NodeRuntime {
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
     pub(crate) replica: OwnReplica,
-    group: watch::Receiver<Option<Arc<StartError>>>,
-    pub(super) group_events: mpsc::Sender<RaftGroupEvent>,
+    controller_failed: watch::Receiver<Option<Arc<StartError>>>,
+    pub(super) controller: mpsc::Sender<ControllerInput>,
     /// The reason why certificates keep this node from its cluster.
     pub(super) rejection: watch::Sender<Option<String>>,
     pub(super) listener: Listener,
@@ -158,7 +160,7 @@ impl NodeRuntime {
         }
 
         let (replica_sender, replica) = watch::channel(None);
-        let (events_sender, events) = mpsc::channel(GROUP_EVENTS_MAX);
+        let (inputs_sender, inputs) = mpsc::channel(CONTROLLER_INPUTS_MAX);
         let (calls_sender, calls) = mpsc::channel(FORMATION_CALLS_MAX);
         let (progress_sender, progress) = watch::channel(None);
         let (removed_sender, removed) = watch::channel(None);
@@ -199,8 +201,8 @@ impl NodeRuntime {
         replica_thread.handle().spawn(asking);
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
         let regions = RemoteRegions::new(known.clone(), Arc::clone(&actors));
-        let group = RaftGroup::new(GroupParts {
-            settings: group_settings(config, own, &own_node, process, drift, join),
+        let controller = ControllerDriver::new(ControllerParts {
+            settings: controller_settings(config, own, &own_node, process, drift, join),
             clock: HostClock::start(ClockRole::Region, drift),
             dir,
             replica: replica_sender,
@@ -208,11 +210,15 @@ impl NodeRuntime {
                 "the node's region is not one of the regions",
             ))?,
             regions: Arc::clone(&regions),
-            changes: GroupChanges::new(config, progress_sender, removed_sender),
+            raft: raft_timing(config),
+            skipped: join.skipped.subscribe(),
+            dir_path: config.node.data_dir.clone(),
+            progress: progress_sender,
+            removed: removed_sender,
             actors,
             calls,
-            events,
-            sender: events_sender.clone(),
+            inputs,
+            sender: inputs_sender.clone(),
         });
         // Records have sessions of their own, so that they do not delay the messages of Raft.
         let records = QuorumStore::new(
@@ -228,9 +234,9 @@ impl NodeRuntime {
         );
         let following = follow_regions(book, replica.clone(), records.clone());
         replica_thread.handle().spawn(following);
-        let (failed, group_failed) = watch::channel(None);
+        let (failed, controller_failed) = watch::channel(None);
         replica_thread.handle().spawn(async move {
-            if let Err(error) = group.run().await {
+            if let Err(error) = controller.run().await {
                 tracing::error!("this node's replica of its region failed: {error}");
                 failed.send_replace(Some(Arc::new(error)));
             }
@@ -251,8 +257,8 @@ impl NodeRuntime {
             replica,
             stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
             names: Vec::new(),
-            group: group_failed,
-            group_events: events_sender,
+            controller_failed,
+            controller: inputs_sender,
             rejection: watch::Sender::default(),
             listener,
             lease_thread,
@@ -383,7 +389,7 @@ impl NodeRuntime {
 
     /// Returns the set of regions that this node's region knows, as soon as the region has formed.
     async fn region_config(&self) -> Result<RegionSet, JoinError> {
-        let (replica, mut failed) = (self.replica.clone(), self.group.clone());
+        let (replica, mut failed) = (self.replica.clone(), self.controller_failed.clone());
         tokio::select! {
             config = config_of(replica) => Ok(config),
             Ok(error) = failed.wait_for(Option::is_some) => {

@@ -1,7 +1,7 @@
 //! The settings of a node's parts, as they follow from its configuration.
 
 use crate::config::{Config, DiscoveryConfig, RegionConfig};
-use crate::controller::GroupSettings;
+use crate::controller::ControllerSettings;
 use crate::formation::{ClusterSettings, FormationSettings};
 use crate::id::{ProcessId, RaftNode};
 use crate::lease::{Drift, Timing};
@@ -17,14 +17,14 @@ pub(in crate::node) fn timing(config: &Config) -> Timing {
     }
 }
 
-pub(in crate::node) fn group_settings(
+pub(in crate::node) fn controller_settings(
     config: &Config,
     own: &RegionConfig,
     node: &OwnNode,
     process: ProcessId,
     drift: Drift,
     join: &JoinOptions,
-) -> GroupSettings {
+) -> ControllerSettings {
     let poll_interval = join.poll_interval;
     let automatic = FormationSettings::automatic(usize::from(own.voters));
     let formation = match &own.initial_voters {
@@ -41,12 +41,11 @@ pub(in crate::node) fn group_settings(
     };
     let is_dns_a = |method| matches!(method, &DiscoveryConfig::DnsA { .. });
     let timings = &config.timings;
-    GroupSettings {
+    ControllerSettings {
         node: RaftNode {
             name: config.node.name.clone(),
             address: node.address.to_string(),
         },
-        process,
         formation,
         is_dual_stack: own.discovery.iter().all(is_dns_a),
         cluster: ClusterSettings {
@@ -59,13 +58,16 @@ pub(in crate::node) fn group_settings(
             term_max: timings.lease_max,
             poll_interval,
         },
-        raft: RaftTiming {
-            heartbeat: timings.heartbeat,
-            election_min: timings.election_min,
-            election_max: timings.election_max,
-            replace_after: config.formation.replace_after,
-            ..RaftTiming::default()
-        },
-        skipped: join.skipped.subscribe(),
+    }
+}
+
+pub(in crate::node) fn raft_timing(config: &Config) -> RaftTiming {
+    let timings = &config.timings;
+    RaftTiming {
+        heartbeat: timings.heartbeat,
+        election_min: timings.election_min,
+        election_max: timings.election_max,
+        replace_after: config.formation.replace_after,
+        ..RaftTiming::default()
     }
 }

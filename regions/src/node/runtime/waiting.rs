@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::backoff::Backoff;
 use crate::config::Config;
-use crate::controller::RaftGroupEvent;
+use crate::controller::ControllerInput;
 use crate::id::ConfigVersion;
 
 use super::NodeRuntime;
@@ -28,7 +28,7 @@ pub(in crate::node) async fn with_warnings<T>(
             return joined;
         }
         let (reply, missing) = oneshot::channel();
-        let asked = node.group_events.send(RaftGroupEvent::Missing(reply)).await;
+        let asked = node.controller.send(ControllerInput::Missing(reply)).await;
         // If the controller has ended, joining fails, and its error says why.
         if let (Ok(()), Ok(missing)) = (asked, missing.await) {
             let missing = node.rejection.borrow().clone().unwrap_or(missing);

@@ -1,33 +1,34 @@
-//! Requests from the group's task to other nodes. Each runs in a task of its own, and its answer
-//! returns as a [`RaftGroupEvent`].
+//! Requests to the other nodes of the region, by which this node enters the Raft group. Each runs
+//! in a task of its own, and its answer returns as an event.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::config::HostPort;
+use crate::controller::message::ControllerEvent;
 use crate::format::{self, FormatVersion};
-use crate::formation::{FormationRequest, FormationSeq, NoAnswer};
+use crate::formation::{FormationRequest, FormationSeq, FormedGroup, NoAnswer};
 use crate::id::{RaftGroupId, RaftId, RaftNode, RegionName};
 use crate::replica::{Replica, Role};
 use crate::rpc::{JoinReply, RemoteActors, Voter};
 
-use super::driver::{RaftGroup, RaftGroupEvent};
+use super::{ControllerDriver, REQUEST_TIMEOUT, deliver};
 
-/// Time limit for a formation request.
-pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
-/// Time limit for the leader to admit this node to the group.
+/// Time between two requests for a proof, while no leader answers.
+const ASK_INTERVAL: Duration = Duration::from_millis(100);
+/// Time limit for the leader to admit this node to the Raft group.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(2);
-/// Time between two requests of a replica for a seat.
+/// Time between two requests of a replica for a vote.
 const JOIN_INTERVAL: Duration = Duration::from_secs(2);
 /// How many learners of a region ask for a vote in each [`JOIN_INTERVAL`]. With more learners each
 /// asks less often, as any one can fill a vacancy.
 const ASKS_MAX: usize = 4;
 
-impl RaftGroup {
-    pub(crate) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
+impl ControllerDriver {
+    pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
         let (actors, sender) = (Arc::clone(&self.actors), self.sender.clone());
-        let region = self.settings.cluster.region.clone();
+        let region = self.region.clone();
         tokio::spawn(async move {
             let status = async {
                 let silent = |error: &dyn std::fmt::Display| NoAnswer::Silent(error.to_string());
@@ -48,43 +49,39 @@ impl RaftGroup {
                 status.map_err(|error| silent(&error))
             };
             let status = status.await;
-            // The receiver is dropped only when the node stops.
-            drop(
-                sender
-                    .send(RaftGroupEvent::Answered {
-                        contact,
-                        seq,
-                        status,
-                    })
-                    .await,
-            );
+            let event = ControllerEvent::Answered {
+                contact,
+                seq,
+                status,
+            };
+            deliver(&sender, event).await;
         });
     }
 
-    /// Asks the contacts in turn for a replica id in the existing group.
-    pub(super) fn request_id(&self, group: RaftGroupId, contacts: &BTreeSet<String>) {
+    /// Asks the contacts in turn for a replica id in the existing Raft group.
+    pub(super) fn request_id(&self, raft_group: RaftGroupId, contacts: &BTreeSet<String>) {
         let (actors, sender, node) = (
             Arc::clone(&self.actors),
             self.sender.clone(),
-            self.settings.node.clone(),
+            self.node.clone(),
         );
-        let region = self.settings.cluster.region.clone();
+        let region = self.region.clone();
         let nodes: Vec<_> = contacts
             .iter()
             .filter_map(|contact| HostPort::parse(contact))
             .collect();
         tokio::spawn(async move {
-            if let Some(id) = new_id(&actors, &region, group, &node, nodes).await {
-                drop(sender.send(RaftGroupEvent::Joined { group, id }).await);
+            if let Some(id) = new_id(&actors, &region, raft_group, &node, nodes).await {
+                deliver(&sender, ControllerEvent::Joined(raft_group, id)).await;
             }
         });
     }
 
     /// Asks the leader for a vote while this replica has none, or while it hears of no leader: then
-    /// another node may have taken its seat.
-    pub(super) fn keep_seat(&self, replica: Replica, id: RaftId) {
-        let (actors, node) = (Arc::clone(&self.actors), self.settings.node.clone());
-        let (region, contacts) = (self.settings.cluster.region.clone(), self.contacts.clone());
+    /// another node may have taken its place as a voter.
+    pub(super) fn keep_vote(&self, replica: Replica, id: RaftId) {
+        let (actors, node) = (Arc::clone(&self.actors), self.node.clone());
+        let (region, contacts) = (self.region.clone(), self.contacts.clone());
         tokio::spawn(async move {
             loop {
                 let status = replica.status();
@@ -94,8 +91,8 @@ impl RaftGroup {
                 let mut pause = JOIN_INTERVAL;
                 if !replica.is_led() || !status.voters.contains_key(&id) {
                     let targets = contacts.borrow().targets();
-                    let seat = (replica.group(), id);
-                    if ask_for_seat(&actors, &region, &node, seat, targets).await {
+                    let ids = (replica.group(), id);
+                    if ask_for_vote(&actors, &region, &node, ids, targets).await {
                         pause *= status.learners.len().div_ceil(ASKS_MAX).max(1) as u32;
                     }
                 }
@@ -104,24 +101,41 @@ impl RaftGroup {
         });
     }
 
-    pub(super) fn query_region(&self, region: &RegionName) {
-        let Some(remote) = self.regions.get(region) else {
-            return;
-        };
-        let (sender, region) = (self.sender.clone(), region.clone());
+    /// Asks the region's leader to commit an entry before this node's replica starts. If it does,
+    /// the Raft group needs nothing that this disk may have lost (L26).
+    ///
+    /// After two election timeouts without a leader the replica starts nevertheless.
+    pub(super) fn ask_for_proof(&self, formed: FormedGroup) {
+        let (actors, sender, node) = (
+            Arc::clone(&self.actors),
+            self.sender.clone(),
+            self.node.clone(),
+        );
+        let (region, contacts) = (self.region.clone(), self.contacts.clone());
+        let timeout = 2 * self.raft.election_max;
         tokio::spawn(async move {
-            let view = remote.view(REQUEST_TIMEOUT).await;
-            drop(sender.send(RaftGroupEvent::View(region, view)).await);
+            let asking = async {
+                loop {
+                    let targets = contacts.borrow().targets();
+                    let id = new_id(&actors, &region, formed.group, &node, targets).await;
+                    if id.is_some() {
+                        return;
+                    }
+                    tokio::time::sleep(ASK_INTERVAL).await;
+                }
+            };
+            let is_proved = tokio::time::timeout(timeout, asking).await.is_ok();
+            deliver(&sender, ControllerEvent::Proof { formed, is_proved }).await;
         });
     }
 }
 
-/// Asks these nodes in turn for a new replica id in the group. Only its leader assigns one, when a
-/// majority of the voters has confirmed it.
-pub(super) async fn new_id(
+/// Asks these nodes in turn for a new replica id in the Raft group. Only its leader assigns one,
+/// when a majority of the voters has confirmed it.
+async fn new_id(
     actors: &RemoteActors<Voter>,
     region: &RegionName,
-    group: RaftGroupId,
+    raft_group: RaftGroupId,
     node: &RaftNode,
     nodes: Vec<HostPort>,
 ) -> Option<RaftId> {
@@ -130,7 +144,7 @@ pub(super) async fn new_id(
             continue;
         };
         let (name, address) = (node.name.to_string(), node.address.clone());
-        let join = voter.join(group.to_string(), name, address, None);
+        let join = voter.join(raft_group.to_string(), name, address, None);
         if let Ok(JoinReply::Assigned(id)) = join.timeout(JOIN_TIMEOUT).await {
             return Some(RaftId(id));
         }
@@ -140,11 +154,11 @@ pub(super) async fn new_id(
 
 /// Asks these nodes in turn for a vote, until the leader answers. Returns whether the leader has
 /// answered that there is no vacancy.
-async fn ask_for_seat(
+async fn ask_for_vote(
     actors: &RemoteActors<Voter>,
     region: &RegionName,
     node: &RaftNode,
-    (group, id): (RaftGroupId, RaftId),
+    (raft_group, id): (RaftGroupId, RaftId),
     nodes: Vec<HostPort>,
 ) -> bool {
     for contact in nodes {
@@ -152,7 +166,7 @@ async fn ask_for_seat(
             continue;
         };
         let (name, address) = (node.name.to_string(), node.address.clone());
-        let join = voter.join(group.to_string(), name, address, Some(id.0));
+        let join = voter.join(raft_group.to_string(), name, address, Some(id.0));
         match join.timeout(JOIN_TIMEOUT).await {
             Ok(JoinReply::Refused(why)) => {
                 tracing::error!("the region does not accept this node as a voter: {why}");

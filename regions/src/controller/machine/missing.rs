@@ -1,31 +1,39 @@
 //! Says what keeps a node from joining its cluster.
 
+use std::fmt::Display;
+
+use crate::controller::message::ReplicaView;
 use crate::lease::Time;
 use crate::replica::Role;
 
-use super::driver::RaftGroup;
+use super::RegionController;
 
-impl RaftGroup {
-    /// Says what keeps this node from joining its cluster.
-    pub(super) fn missing(&self, now: Time) -> String {
+impl RegionController {
+    /// Says what keeps this node from joining its cluster. `is_removed` says whether the replica
+    /// knows of its region's removal, and `problem` is the last error of the discovery.
+    pub(crate) fn missing(
+        &self,
+        now: Time,
+        replica: Option<ReplicaView>,
+        is_removed: bool,
+        problem: Option<impl Display>,
+    ) -> String {
         let region = &self.settings.cluster.region;
-        let replica = self.replica.borrow().clone();
         let Some(replica) = replica.filter(|_| self.formation.formed().is_some()) else {
-            let problem = self.contacts.borrow().last_error.clone();
             let problem = problem.map_or(String::new(), |problem| format!("; {problem}"));
             return format!(
                 "the region {region}: {}{problem}",
                 self.formation.missing(now)
             );
         };
-        if replica.read(|acceptor, _, _| acceptor.is_removed()) {
+        if is_removed {
             return format!(
                 "the region {region} was removed from the cluster; this node ends when it hears that the others have settled, and may be stopped when `quorate status` says so"
             );
         }
-        match replica.status().role {
+        match replica.role {
             // The names of the voters come with the end of the snapshot.
-            Role::Learner { leader: None } if replica.is_led() => format!(
+            Role::Learner { leader: None } if replica.is_led => format!(
                 "it receives a copy of the records of the region {region}; that takes longer with more records, and needs no action"
             ),
             Role::Follower { leader: None } | Role::Learner { leader: None } => format!(

@@ -1,0 +1,41 @@
+//! The wording and the level of the controller's lines in the log.
+
+use crate::controller::message::ControllerNote;
+use crate::formation::ClusterProblem;
+
+pub(super) fn log(note: ControllerNote) {
+    match note {
+        // Every region that is added begins so.
+        ControllerNote::Problem(problem @ ClusterProblem::NotListed { instead: None, .. }) => {
+            tracing::warn!("{problem}");
+        }
+        ControllerNote::Problem(problem) => tracing::error!("{problem}"),
+        ControllerNote::MayForm => {
+            tracing::info!("a running cluster lacks this region, so the region may form");
+        }
+        ControllerNote::Replaced(raft_group) => {
+            tracing::warn!(group = %raft_group, "another group has taken the place of this node's group, which was lost; this node discards its replica and joins the other group");
+        }
+        ControllerNote::Contradicted => {
+            tracing::error!(
+                "the region has lost log entries that this node had applied, most likely because disks were restored from old copies; this node discards its replica and joins the region again"
+            );
+        }
+        ControllerNote::RecoveryBegins => {
+            tracing::warn!(
+                "the voters of this region may have lost log entries, because too many of them were started again at once; the region grants no lease until every old one has ended"
+            );
+        }
+        ControllerNote::RecoveryNeedsFormat => {
+            tracing::warn!(
+                "the recovery of this region waits, because it must import records and still writes format 1; start all of its voters, with the new release"
+            );
+        }
+        ControllerNote::RecoveryEnds => {
+            tracing::info!("the region ends its recovery, and grants leases again");
+        }
+        ControllerNote::Settled => {
+            tracing::info!("this region has settled in the set of regions");
+        }
+    }
+}

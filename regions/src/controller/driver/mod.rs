@@ -1,0 +1,295 @@
+//! The task that drives the [`RegionController`]: it passes events in, and runs the commands in
+//! order. A command that follows a write to disk waits for that write.
+//!
+//! - `commands`: runs one command; starts and discards the replica.
+//! - `formation`: requests within the region; `calls`: to other regions, and to the own log.
+//! - `log`: the lines for operators; `removal`: the file that a removed region leaves.
+
+mod calls;
+mod commands;
+mod formation;
+mod log;
+mod removal;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::ReplyPort;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::Instant;
+
+use crate::discovery::Contacts;
+use crate::formation::ReplyTo;
+use crate::id::{ConfigVersion, RaftNode, RegionName};
+use crate::lease::{RegionReport, SettleProgress};
+use crate::os::clock::HostClock;
+use crate::os::random;
+use crate::replica::{DataDir, KnownDoubts, RaftTiming, Replica, ReplicaStatus, StartError};
+use crate::rpc::{FormationCall, RemoteActors, RemoteRegions, Voter};
+
+use super::machine::{ControllerSettings, FormationStart, RegionController};
+use super::message::{ControllerCommand, ControllerEvent, ReplicaView};
+
+pub(crate) use removal::REMOVED_FILE;
+
+/// The most inputs that wait for the driver.
+pub(crate) const CONTROLLER_INPUTS_MAX: usize = 256;
+/// Time limit for a short request to another node.
+const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);
+
+/// An input of the driver.
+pub(crate) enum ControllerInput {
+    /// A formation request from another node.
+    Call(FormationCall),
+    /// The result of a command.
+    Event(Box<ControllerEvent>),
+    /// Another region has told this removed one how far it is.
+    Report(RegionName, Box<RegionReport>),
+    /// A question what keeps this node from joining.
+    Missing(oneshot::Sender<String>),
+}
+
+/// The parts that the driver is built from.
+pub(crate) struct ControllerParts {
+    pub(crate) settings: ControllerSettings,
+    pub(crate) dir: DataDir,
+    pub(crate) raft: RaftTiming,
+    /// The time that a test has skipped.
+    pub(crate) skipped: watch::Receiver<Duration>,
+    pub(crate) clock: HostClock,
+    pub(crate) dir_path: PathBuf,
+    pub(crate) replica: watch::Sender<Option<Replica>>,
+    pub(crate) progress: watch::Sender<Option<SettleProgress>>,
+    /// The version that has removed this region, once the others need its data no more.
+    pub(crate) removed: watch::Sender<Option<ConfigVersion>>,
+    pub(crate) contacts: watch::Receiver<Contacts>,
+    pub(crate) actors: Arc<RemoteActors<Voter>>,
+    pub(crate) regions: Arc<RemoteRegions>,
+    /// Formation requests from other nodes.
+    pub(crate) calls: mpsc::Receiver<FormationCall>,
+    pub(crate) inputs: mpsc::Receiver<ControllerInput>,
+    pub(crate) sender: mpsc::Sender<ControllerInput>,
+}
+
+/// The controller, with the disk, the replica and the connections that its commands need.
+pub(crate) struct ControllerDriver {
+    controller: RegionController,
+    node: RaftNode,
+    region: RegionName,
+    /// The data directory, while no replica owns it.
+    dir: Option<DataDir>,
+    raft: RaftTiming,
+    skipped: watch::Receiver<Duration>,
+    clock: HostClock,
+    dir_path: PathBuf,
+    replica: watch::Sender<Option<Replica>>,
+    progress: watch::Sender<Option<SettleProgress>>,
+    removed: watch::Sender<Option<ConfigVersion>>,
+    contacts: watch::Receiver<Contacts>,
+    actors: Arc<RemoteActors<Voter>>,
+    regions: Arc<RemoteRegions>,
+    calls: mpsc::Receiver<FormationCall>,
+    inputs: mpsc::Receiver<ControllerInput>,
+    sender: mpsc::Sender<ControllerInput>,
+    waiting: BTreeMap<ReplyTo, ReplyPort<Vec<u8>>>,
+    next_reply: u64,
+    replica_watch: Option<ReplicaWatch>,
+}
+
+/// The changes of a replica that wake the driver.
+struct ReplicaWatch {
+    status: watch::Receiver<ReplicaStatus>,
+    /// Index of the last entry that it applied.
+    applied: watch::Receiver<u64>,
+    doubts: watch::Receiver<KnownDoubts>,
+}
+
+impl ControllerDriver {
+    pub(crate) fn new(parts: ControllerParts) -> Self {
+        let (now, start) = (parts.clock.now(), formation_start(&parts.dir));
+        Self {
+            node: parts.settings.node.clone(),
+            region: parts.settings.cluster.region.clone(),
+            controller: RegionController::new(now, parts.settings, start),
+            dir: Some(parts.dir),
+            raft: parts.raft,
+            skipped: parts.skipped,
+            clock: parts.clock,
+            dir_path: parts.dir_path,
+            replica: parts.replica,
+            progress: parts.progress,
+            removed: parts.removed,
+            contacts: parts.contacts,
+            actors: parts.actors,
+            regions: parts.regions,
+            calls: parts.calls,
+            inputs: parts.inputs,
+            sender: parts.sender,
+            waiting: BTreeMap::new(),
+            next_reply: 0,
+            replica_watch: None,
+        }
+    }
+
+    /// Runs until the disk fails, the region is removed, or the task is dropped.
+    ///
+    /// # Errors
+    ///
+    /// The replica could not be started, or the disk failed while the Raft group formed.
+    pub(crate) async fn run(mut self) -> Result<(), StartError> {
+        let mut contacts = self.contacts.clone();
+        contacts.mark_changed();
+        let mut known = self.regions.regions().clone();
+        while self.removed.borrow().is_none() {
+            self.pass().await?;
+            let pause = self.controller.next_deadline().since(self.clock.now());
+            let deadline = Instant::now() + pause.max(Duration::from_millis(1));
+            let watches_entries = self.controller.watches_entries();
+            let input = tokio::select! {
+                biased;
+                input = self.inputs.recv() => input,
+                Some(call) = self.calls.recv() => Some(ControllerInput::Call(call)),
+                Ok(()) = contacts.changed() => {
+                    self.read_contacts();
+                    None
+                }
+                Ok(()) = known.changed() => {
+                    let regions = known.borrow().all().map(|it| it.0.clone()).collect();
+                    self.controller.handle_regions(regions);
+                    None
+                }
+                () = replica_changed(&mut self.replica_watch, watches_entries) => None,
+                () = tokio::time::sleep_until(deadline) => None,
+            };
+            if let Some(command) = self.handle(input) {
+                self.run_command(command).await?;
+            }
+        }
+        // The region's silence tells an operator's command that the region has ended.
+        if let Some(replica) = self.replica() {
+            replica.shutdown().await;
+        }
+        Ok(())
+    }
+
+    async fn pass(&mut self) -> Result<(), StartError> {
+        while let Some(command) = self.controller.poll_formation(self.is_disk_doubted()) {
+            self.run_command(command).await?;
+        }
+        let view = self.replica().as_ref().map(view_of);
+        if let Some(view) = &view {
+            for command in self.controller.discard_if_useless(self.clock.now(), view) {
+                self.run_command(command).await?;
+            }
+        }
+        let now = self.clock.now();
+        let reading = self.replica().zip(view).map(|(replica, view)| {
+            let controller = &mut self.controller;
+            replica.read(|acceptor, times, now| controller.read_replica(now, view, acceptor, times))
+        });
+        for command in self.controller.advance(now, reading, random::u128) {
+            self.run_command(command).await?;
+        }
+        Ok(())
+    }
+
+    fn handle(&mut self, input: Option<ControllerInput>) -> Option<ControllerCommand> {
+        let (now, replica) = (self.clock.now(), self.replica());
+        let controller = &mut self.controller;
+        match input {
+            Some(ControllerInput::Call(FormationCall { request, reply })) => {
+                self.next_reply += 1;
+                let to = ReplyTo(self.next_reply);
+                self.waiting.insert(to, reply);
+                controller.handle_event(now, ControllerEvent::Request(to, request))
+            }
+            Some(ControllerInput::Event(event)) => controller.handle_event(now, *event),
+            Some(ControllerInput::Report(region, report)) => match replica {
+                Some(replica) => {
+                    replica.read(|it, _, _| controller.handle_report(region, *report, Some(it)))
+                }
+                None => controller.handle_report(region, *report, None),
+            },
+            Some(ControllerInput::Missing(reply)) => {
+                let view = replica.as_ref().map(view_of);
+                let is_removed =
+                    replica.is_some_and(|it| it.read(|acceptor, _, _| acceptor.is_removed()));
+                let problem = self.contacts.borrow().last_error.clone();
+                // The receiver is gone when the node has joined meanwhile.
+                drop(reply.send(controller.missing(now, view, is_removed, problem)));
+                None
+            }
+            None => {
+                controller.handle_timeout(now);
+                None
+            }
+        }
+    }
+
+    /// Passes the present contacts of the region to the controller.
+    fn read_contacts(&mut self) {
+        let known = self.contacts.borrow().clone();
+        if known.answered {
+            let listed = known.listed().map(|contact| contact.target.to_string());
+            let now = self.clock.now();
+            self.controller.handle_contacts(now, listed.collect());
+        }
+    }
+
+    fn replica(&self) -> Option<Replica> {
+        self.replica.borrow().clone()
+    }
+
+    fn is_disk_doubted(&self) -> bool {
+        self.dir.as_ref().and_then(DataDir::doubted_start).is_some()
+    }
+}
+
+fn formation_start(dir: &DataDir) -> FormationStart {
+    FormationStart {
+        disk: dir.disk(),
+        state: dir.formation_state().clone(),
+        seed: random::u128(),
+    }
+}
+
+fn view_of(replica: &Replica) -> ReplicaView {
+    let status = replica.status();
+    let doubted = if status.is_leader() {
+        replica.doubted_starts()
+    } else {
+        BTreeSet::new()
+    };
+    ReplicaView {
+        raft_group: replica.group(),
+        role: status.role,
+        is_led: replica.is_led(),
+        format: replica.format_version(),
+        is_contradicted: replica.is_contradicted(),
+        doubted,
+    }
+}
+
+/// Passes the result of a command to the driver, unless the node has stopped.
+async fn deliver(sender: &mpsc::Sender<ControllerInput>, event: ControllerEvent) {
+    drop(sender.send(ControllerInput::Event(Box::new(event))).await);
+}
+
+/// Completes when the replica's status or its doubts change. With `watches_entries`, it also
+/// completes when the replica applies an entry.
+async fn replica_changed(watched: &mut Option<ReplicaWatch>, watches_entries: bool) {
+    let Some(replica) = watched else {
+        return std::future::pending().await;
+    };
+    let changed = tokio::select! {
+        changed = replica.status.changed() => changed,
+        changed = replica.doubts.changed() => changed,
+        changed = replica.applied.changed(), if watches_entries => changed,
+    };
+    if changed.is_err() {
+        // The replica has stopped, so no change will follow.
+        *watched = None;
+    }
+}

@@ -1,0 +1,244 @@
+//! The controller of this node's region: one pure state machine around those that form the region,
+//! keep it in its cluster, recover it and settle it.
+//!
+//! ```text
+//!  forming --> a proof, if the disk is doubted --> with a replica --> ended, after its removal
+//!     ^                                                  |
+//!     `------- the replica is replaced or contradicted --'
+//! ```
+//!
+//! After each event, and at [`RegionController::next_deadline`], the driver makes one pass. It runs
+//! the commands of each step before it takes the next one:
+//!
+//! 1. [`RegionController::poll_formation`], until that returns `None`.
+//! 2. [`RegionController::discard_if_useless`], if the node has a replica.
+//! 3. [`RegionController::read_replica`], if the node still has one.
+//! 4. [`RegionController::advance`].
+
+mod missing;
+mod pass;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::formation::{
+    ClusterFormation, ClusterSettings, Command, DiskId, Formation, FormationSettings,
+    FormationState, FormedGroup, Identity, RegionReports, RegionView,
+};
+use crate::id::{RaftNode, RegionName};
+use crate::lease::{Acceptor, RegionReport, Time};
+
+use super::message::{
+    ControllerCommand, ControllerEvent, ControllerNote, ImportPurpose, ReplicaView,
+};
+use super::recovery::RegionRecovery;
+use super::removal::completed_removal;
+use super::settling::RegionSettling;
+
+/// The settings of a [`RegionController`].
+pub(crate) struct ControllerSettings {
+    pub(crate) node: RaftNode,
+    pub(crate) formation: FormationSettings,
+    /// See [`Formation::set_dual_stack`].
+    pub(crate) is_dual_stack: bool,
+    pub(crate) cluster: ClusterSettings,
+}
+
+/// The contents of the data directory, and the random number, from which a formation begins.
+pub(super) struct FormationStart {
+    pub(super) disk: DiskId,
+    pub(super) state: FormationState,
+    pub(super) seed: u128,
+}
+
+/// Decides all that this node does for its region as a whole.
+pub(super) struct RegionController {
+    settings: ControllerSettings,
+    formation: Formation,
+    cluster: ClusterFormation,
+    recovery: RegionRecovery,
+    settling: RegionSettling,
+    /// The Raft group whose replica can start, now that the request for a proof has ended.
+    ready: Option<FormedGroup>,
+    /// Whether the node may form its region only for a running cluster that lacks it.
+    forms_if_lacking: bool,
+    /// Whether another Raft group has taken the place of this node's.
+    is_replaced: bool,
+    /// The reason why each region that was asked last has not answered.
+    silent_regions: BTreeMap<RegionName, String>,
+    /// The reports that the other regions have given to this removed one.
+    reports: RegionReports,
+    /// The time of the next questions of a region that has not formed, or was removed.
+    next_poll: Option<Time>,
+    /// The time of the next step for the cluster or a recovery, if this replica must take it.
+    next_leader_step: Option<Time>,
+}
+
+impl RegionController {
+    pub(super) fn new(now: Time, settings: ControllerSettings, start: FormationStart) -> Self {
+        let cluster = &settings.cluster;
+        Self {
+            formation: formation(now, &settings, start),
+            cluster: ClusterFormation::new(cluster.clone(), now),
+            recovery: RegionRecovery::new(cluster.region.clone(), cluster.process),
+            settling: RegionSettling::default(),
+            ready: None,
+            forms_if_lacking: !settings.formation.may_form,
+            is_replaced: false,
+            silent_regions: BTreeMap::new(),
+            reports: BTreeMap::new(),
+            next_poll: None,
+            next_leader_step: None,
+            settings,
+        }
+    }
+
+    /// Handles an event. Returns a command that must run before the next pass.
+    pub(super) fn handle_event(
+        &mut self,
+        now: Time,
+        event: ControllerEvent,
+    ) -> Option<ControllerCommand> {
+        let formation = &mut self.formation;
+        match event {
+            ControllerEvent::Request(to, request) => formation.handle_request(now, to, request),
+            ControllerEvent::Answered {
+                contact,
+                seq,
+                status,
+            } => match status {
+                Ok(status) => formation.handle_response(now, &contact, seq, status),
+                Err(reason) => formation.handle_no_response(now, &contact, seq, reason),
+            },
+            ControllerEvent::Joined(raft_group, id) => formation.handle_joined(now, raft_group, id),
+            ControllerEvent::View(region, Err(reason)) => {
+                self.silent_regions.insert(region, reason);
+            }
+            ControllerEvent::View(_, Ok(view)) => {
+                let note = self.form_if_lacking(&view);
+                self.cluster.handle_view(now, view);
+                return note.map(ControllerCommand::Log);
+            }
+            ControllerEvent::Proof { formed, is_proved } => {
+                self.ready = Some(formed);
+                return is_proved.then_some(ControllerCommand::Prove);
+            }
+            ControllerEvent::Recovery(region, answer) => {
+                self.recovery.handle_answer(region, answer);
+            }
+            ControllerEvent::Imported(ImportPurpose::Recovery, tag, answer) => {
+                let note = self.recovery.handle_imported(now, tag, answer);
+                return note.map(ControllerCommand::Log);
+            }
+            ControllerEvent::Imported(ImportPurpose::Settling, tag, answer) => {
+                self.settling.handle_imported(now, tag, answer);
+            }
+            ControllerEvent::Copied(number, copied) => {
+                self.settling.handle_copied(now, number, copied);
+            }
+        }
+        None
+    }
+
+    /// Handles the report of another region to this removed one, whose replica has `acceptor`.
+    pub(super) fn handle_report(
+        &mut self,
+        region: RegionName,
+        report: RegionReport,
+        acceptor: Option<&Acceptor>,
+    ) -> Option<ControllerCommand> {
+        self.reports.insert(region, report);
+        completed_removal(acceptor?, &self.reports).map(ControllerCommand::End)
+    }
+
+    /// Handles the present addresses of the region's nodes.
+    pub(super) fn handle_contacts(&mut self, now: Time, contacts: BTreeSet<String>) {
+        self.formation.handle_contacts(now, contacts);
+    }
+
+    /// Handles the present list of all regions that this node knows.
+    pub(super) fn handle_regions(&mut self, regions: BTreeSet<RegionName>) {
+        self.cluster.set_regions(regions.clone());
+        self.settings.cluster.regions = regions;
+    }
+
+    /// Handles a wake-up without an event.
+    pub(super) fn handle_timeout(&mut self, now: Time) {
+        self.formation.handle_timeout(now);
+    }
+
+    /// Begins anew after [`ControllerCommand::Discard`]. The contacts must be passed again.
+    pub(super) fn handle_discarded(&mut self, now: Time, start: FormationStart) {
+        self.formation = formation(now, &self.settings, start);
+    }
+
+    /// Returns the next command on the way to a running replica. `is_doubted` says whether the disk
+    /// may have gone back in time (L26).
+    pub(super) fn poll_formation(&mut self, is_doubted: bool) -> Option<ControllerCommand> {
+        Some(match self.formation.poll_command() {
+            Some(Command::Start(formed)) if is_doubted => ControllerCommand::AskForProof(formed),
+            Some(command) => ControllerCommand::Formation(command),
+            None => ControllerCommand::Formation(Command::Start(self.ready.take()?)),
+        })
+    }
+
+    /// Discards the replica if its Raft group has lost entries that the replica has applied (L26),
+    /// or was replaced (L28). The node then joins its region as a new one.
+    pub(super) fn discard_if_useless(
+        &mut self,
+        now: Time,
+        replica: &ReplicaView,
+    ) -> Vec<ControllerCommand> {
+        let reason = if self.is_replaced {
+            ControllerNote::Replaced(replica.raft_group)
+        } else if replica.is_contradicted {
+            ControllerNote::Contradicted
+        } else {
+            return Vec::new();
+        };
+        // The Raft group exists, so this node must not form one alone, even if its file names no
+        // other voter.
+        self.settings.formation.may_form = false;
+        (self.is_replaced, self.forms_if_lacking) = (false, false);
+        self.settling.reset();
+        self.recovery.reset_vote();
+        self.recovery.reset_import();
+        self.cluster = ClusterFormation::new(self.settings.cluster.clone(), now);
+        vec![
+            ControllerCommand::Log(reason),
+            ControllerCommand::ShowProgress(None),
+            ControllerCommand::Discard,
+        ]
+    }
+
+    /// Returns when [`Self::handle_timeout`] and the next pass are due.
+    pub(super) fn next_deadline(&self) -> Time {
+        let change = self.settling.next_deadline().or(self.next_poll);
+        let others = self.next_leader_step.into_iter().chain(change);
+        others.fold(self.formation.next_deadline(), Time::min)
+    }
+
+    /// Returns whether each applied entry needs a pass, as it does until the cluster has formed.
+    pub(super) fn watches_entries(&self) -> bool {
+        !self.cluster.is_active()
+    }
+
+    /// Lets the node form its region if a running cluster lacks it (L38).
+    fn form_if_lacking(&mut self, view: &RegionView) -> Option<ControllerNote> {
+        let own = &self.settings.cluster.region;
+        let is_lacking = view.is_active() && !view.current.regions.contains_key(own);
+        if is_lacking && std::mem::take(&mut self.forms_if_lacking) {
+            self.formation.allow_forming();
+            return Some(ControllerNote::MayForm);
+        }
+        None
+    }
+}
+
+fn formation(now: Time, settings: &ControllerSettings, start: FormationStart) -> Formation {
+    let FormationStart { disk, state, seed } = start;
+    let name = settings.node.name.clone();
+    let identity = Identity { name, disk };
+    let mut formation = Formation::new(settings.formation.clone(), identity, state, seed, now);
+    formation.set_dual_stack(settings.is_dual_stack);
+    formation
+}
