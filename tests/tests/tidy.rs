@@ -23,7 +23,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 31] = [
+const PURE: [&str; 32] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
@@ -39,6 +39,7 @@ const PURE: [&str; 31] = [
     "framework/src/remote/series",
     "framework/src/remote/session",
     "framework/src/message/shape",
+    "regions/src/admin/scope_plan",
     "regions/src/backoff",
     "regions/src/config/check",
     "regions/src/config/schema",

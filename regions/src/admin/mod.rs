@@ -3,7 +3,7 @@
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.
 //! - `records`: amounts, disks, keys and states; `move_records` moves a name to another store.
-//! - `regions`: adds and removes regions; `scopes` changes the scope of a name.
+//! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
 //! - `json`, `tree`: the answers as types.
@@ -22,6 +22,7 @@ mod plan;
 mod recorder;
 mod records;
 mod regions;
+mod scope_plan;
 mod scopes;
 mod server;
 mod survey;
