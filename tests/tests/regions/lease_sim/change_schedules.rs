@@ -1,6 +1,7 @@
 //! Schedules in which a simpler rule for changing the regions breaks. Each is played with the rule
 //! and with its deliberate fault. The regions are A to E; H holds first, and X later.
 
+use quorate_regions::controller::completed_removal;
 use quorate_regions::formation::{ChangeObstacle, ChangeStep, RegionChange};
 use quorate_regions::id::{ProcessId, ResourceId, SingletonScope};
 use quorate_regions::lease::{
@@ -332,4 +333,24 @@ fn a_name_changes_its_scope_only_without_a_holder_and_then_in_all_regions() {
     assert!(write(&mut stage, C, &open));
     assert!(stage.win(&mut new, &regional).is_some());
     assert!(!has_two_holders(&mut stage, &new, &regional, &[A, B]));
+}
+
+#[test]
+fn a_removed_region_stays_while_another_one_needs_it_to_settle() {
+    needs_the_rule(Mutation::EndsRemovedEarly, |fault| {
+        let has_ended = |stage: &Stage| {
+            let reports = [A, B].map(|at| (name(at), stage.acceptor(at).report().unwrap()));
+            completed_removal(stage.acceptor(C), &reports.into()).is_some()
+        };
+        let mut stage = Stage::new(&[A, B, C], fault);
+        stage.operate(&remove(C, false), &[A, B, C]);
+        assert!(stage.acceptor(C).is_removed());
+        // A does not reach B, so only C can give it the states that it has missed.
+        let sources: &[_] = if has_ended(&stage) { &[] } else { &[C] };
+        stage.settle_fully(&[A], sources);
+        let is_stuck = stage.acceptor(A).settling().is_some();
+        stage.settle_fully(&[B], &[A]);
+        assert!(has_ended(&stage));
+        is_stuck
+    });
 }

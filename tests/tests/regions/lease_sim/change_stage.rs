@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate_regions::controller::{ControllerCommand, RegionSettling};
 use quorate_regions::formation::{ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports};
 use quorate_regions::id::{
     ConfigVersion, Epoch, ProcessId, RaftGroupId, RegionName, ResourceId, StoreGeneration,
@@ -10,9 +11,10 @@ use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand,
     ChangeDecision, ChangeOp, ChangeReply, ChangeRequest, Decision, Drift, Holder, HolderCommand,
     Mutation, Mutations, Op, OpKind, Outcome, RegionSet, Reply, Request, RequestKind, SaveLabel,
-    Seq, SettleCommand, Settling, State, Time,
+    Seq, State, Time,
 };
 
+use super::controller::{leader_of, settle};
 use super::scenario::{TERM, TIMING, active, global};
 
 pub(crate) const A: usize = 0;
@@ -25,7 +27,7 @@ pub(crate) const ALL: &[usize] = &[A, B, C, D, E];
 pub(crate) struct Stage {
     pub(crate) now: Time,
     pub(crate) first: RegionSet,
-    pub(crate) regions: Vec<(Acceptor, ApplyTimes, Settling)>,
+    pub(crate) regions: Vec<(Acceptor, ApplyTimes, RegionSettling)>,
     pub(crate) operator: RegionChange,
     mutations: Mutations,
     log: u64,
@@ -82,7 +84,7 @@ impl Stage {
                 formed(*at, drift)
             };
             let acceptor = acceptor.with_mutations(mutations);
-            (acceptor, ApplyTimes::default(), Settling::default())
+            (acceptor, ApplyTimes::default(), RegionSettling::default())
         });
         Self {
             now: Time(1_000_000_000),
@@ -146,7 +148,7 @@ impl Stage {
             // Lets the next step become due.
             self.now = self.now.after(Duration::from_millis(50));
             let (acceptor, _, settling) = &mut self.regions[at];
-            for command in settling.advance(self.now, acceptor) {
+            for command in settle(settling, self.now, &leader_of(acceptor), acceptor) {
                 self.run_settling(at, command, sources);
             }
         }
@@ -159,23 +161,25 @@ impl Stage {
         self.settle(regions, sources);
     }
 
-    fn run_settling(&mut self, at: usize, command: SettleCommand, sources: &[usize]) {
+    fn run_settling(&mut self, at: usize, command: ControllerCommand, sources: &[usize]) {
         let copy = match command {
-            SettleCommand::Copy(copy) => copy,
-            SettleCommand::Settle(binding) => {
+            ControllerCommand::Copy(copy) => copy,
+            ControllerCommand::Settle(binding) => {
                 self.ask_change(at, ChangeRequest::Write(binding, ChangeOp::Settle));
                 return;
             }
+            other => panic!("{other:?}"),
         };
         let source = Some(index_of(&copy.source)).filter(|it| sources.contains(it));
         let request = ChangeRequest::Copy(copy.source_binding, copy.from);
+        let mut copied = None;
         if let Some(ChangeReply::Page(page, next)) = source.map(|it| self.ask_change(it, request)) {
             let import = ChangeRequest::Write(copy.own_binding, ChangeOp::Import(page));
             assert_eq!(self.ask_change(at, import), ChangeReply::Done);
-            self.regions[at].2.handle_copied(copy.number, 0, next);
-        } else {
-            self.regions[at].2.handle_failed(self.now, copy.number);
+            copied = Some((0, next));
         }
+        let (_, _, settling) = &mut self.regions[at];
+        settling.handle_copied(self.now, copy.number, copied);
     }
 
     pub(crate) fn ask_change(&mut self, at: usize, request: ChangeRequest) -> ChangeReply {

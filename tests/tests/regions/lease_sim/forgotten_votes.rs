@@ -6,19 +6,22 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_regions::controller::{ControllerCommand, RecoveryAnswer, RegionRecovery};
 use quorate_regions::formation::{ClusterCommand, ClusterFormation, ClusterSettings, RegionView};
 use quorate_regions::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName, StoreGeneration};
 use quorate_regions::lease::{
     Acceptor, ConfigBallot, ConfigVote, Drift, Op, OpKind, Outcome, RegionSet, RequestKind, Time,
-    VoteRecovery,
 };
 
+use super::controller::{empty_answer, leader_of, recover};
 use super::dice::Dice;
 use super::scenario::{TERM, active};
 use super::{SEEDS, seeds};
 
 const TICK: Duration = Duration::from_millis(250);
 const TICKS: usize = 60;
+/// The age of a recovery whose wait is over, and that still needs the answers of enough regions.
+const WAITED: Duration = TERM.saturating_add(Duration::from_secs(1));
 
 #[derive(Clone)]
 enum Message {
@@ -44,7 +47,7 @@ struct Walk {
     dice: Dice,
     now: Time,
     config: RegionSet,
-    regions: Vec<(Acceptor, VoteRecovery)>,
+    regions: Vec<(Acceptor, RegionRecovery)>,
     proposers: Vec<ClusterFormation>,
     messages: Vec<Message>,
     log_index: u64,
@@ -68,7 +71,10 @@ impl Walk {
         let config = RegionSet::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
         let region = |at| {
             let acceptor = active(&config, &name(at), StoreGeneration(0));
-            (acceptor, VoteRecovery::new(ProcessId(at as u128)))
+            (
+                acceptor,
+                RegionRecovery::new(name(at), ProcessId(at as u128)),
+            )
         };
         Self {
             dice: Dice::new(seed),
@@ -125,7 +131,7 @@ impl Walk {
     fn tick(&mut self) {
         self.now = self.now.after(TICK);
         (0..self.proposers.len()).for_each(|at| self.propose(at));
-        (0..self.regions.len()).for_each(|at| self.recover(at, Duration::ZERO));
+        (0..self.regions.len()).for_each(|at| self.recover(at, WAITED));
         for message in std::mem::take(&mut self.messages) {
             let fate = self.dice.below(10);
             if fate < 3 {
@@ -168,20 +174,31 @@ impl Walk {
 
     fn recover(&mut self, region: usize, elapsed: Duration) {
         let (acceptor, recovery) = &mut self.regions[region];
-        for proposal in recovery.advance(self.now, acceptor, elapsed) {
+        for command in recover(recovery, self.now, &leader_of(acceptor), acceptor, elapsed) {
+            let (to, ballot, config) = match command {
+                ControllerCommand::Propose(op) => {
+                    let OpKind::ProposeConfig { ballot, config } = op.kind else {
+                        self.apply(region, op.kind);
+                        continue;
+                    };
+                    (region, ballot, config)
+                }
+                ControllerCommand::Ask(other, request) => {
+                    let RequestKind::ProposeConfig { ballot, config } = request.kind else {
+                        let (_, recovery) = &mut self.regions[region];
+                        recovery.handle_answer(other, empty_answer(request));
+                        continue;
+                    };
+                    (number(&other), ballot, config)
+                }
+                other => panic!("{other:?}"),
+            };
             self.messages.push(Message::Proposal {
                 from: Some(region),
-                to: number(&proposal.region),
-                ballot: proposal.ballot,
-                config: proposal.config,
+                to,
+                ballot,
+                config,
             });
-        }
-        if let Some(began) = acceptor
-            .recovery()
-            .filter(|_| recovery.is_complete(acceptor))
-        {
-            let floor = acceptor.highest_ballot();
-            self.apply(region, OpKind::EndRecovery { began, floor });
         }
     }
 
@@ -203,7 +220,8 @@ impl Walk {
             }
             Message::Vote { from, to, vote } => {
                 let (_, recovery) = &mut self.regions[to];
-                recovery.handle_vote(name(from), self.config.version, vote);
+                let answer = RecoveryAnswer::Voted(self.config.version, vote);
+                recovery.handle_answer(name(from), answer);
             }
             Message::View { to, view } => self.proposers[to].handle_view(self.now, *view),
         }
@@ -280,8 +298,9 @@ fn l36_regions_that_recover_together_all_regain_their_votes() {
 fn l36_a_lost_region_delays_the_recovery_of_another_one_but_not_for_ever() {
     let mut walk = Walk::new(0, 3);
     walk.apply(0, OpKind::Recover([].into()));
-    for (elapsed, waits) in [(TERM, true), (3 * TERM, false)] {
+    for (elapsed, waits) in [(WAITED, true), (3 * TERM, false)] {
         for _ in 0..10 {
+            walk.now = walk.now.after(TICK);
             walk.recover(0, elapsed);
             while let Some(message) = walk.messages.pop() {
                 if !matches!(message, Message::Proposal { to: 2, .. }) {

@@ -11,6 +11,7 @@ mod change_schedules;
 mod change_stage;
 mod change_walks;
 mod check;
+pub(crate) mod controller;
 pub(crate) mod dice;
 mod forgotten_votes;
 mod managers;

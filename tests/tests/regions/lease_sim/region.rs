@@ -1,10 +1,9 @@
 //! A region of the simulated world: one log, three replicas with their own clocks, and a leader
 //! that may be outdated.
 
+use quorate_regions::controller::{RegionRecovery, RegionSettling};
 use quorate_regions::id::RegionName;
-use quorate_regions::lease::{
-    Acceptor, ApplyTimes, Binding, ChangeOp, Op, Recovery, Request, Settling,
-};
+use quorate_regions::lease::{Acceptor, ApplyTimes, Binding, ChangeOp, Op, Request};
 
 use super::dice::HostClock;
 use super::world::Caller;
@@ -22,14 +21,14 @@ pub(crate) struct Region {
     pub(crate) batch: Vec<Proposal>,
     /// Whether the region is lost for good, or has ended after its removal.
     pub(crate) is_gone: bool,
-    pub(crate) recovery: Recovery,
 }
 
 pub(crate) struct Replica {
     pub(crate) clock: HostClock,
     pub(crate) acceptor: Acceptor,
     pub(crate) apply_times: ApplyTimes,
-    pub(crate) settling: Settling,
+    pub(crate) recovery: RegionRecovery,
+    pub(crate) settling: RegionSettling,
     /// Number of applied entries.
     pub(crate) applied: usize,
     pub(crate) up: bool,

@@ -4,17 +4,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_regions::controller::{ControllerCommand, RecoveryAnswer, RegionRecovery};
 use quorate_regions::id::{
     ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName, StartId,
     StoreGeneration,
 };
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand, Decision,
-    Drift, Holder, HolderCommand, Mutation, Mutations, Op, OpKind, Outcome, Recovery,
-    RecoveryCommand, RegionSet, Reply, Request, RequestKind, Seq, Time, Timing, WonAttempt,
+    Drift, Holder, HolderCommand, Mutation, Mutations, Op, OpKind, Outcome, RegionSet, Reply,
+    Request, RequestKind, Seq, Time, Timing, WonAttempt,
 };
 
-use super::world::states_after;
+use super::controller::{leader_of, recover};
 
 pub(crate) const TERM: Duration = Duration::from_secs(4);
 pub(crate) const TIMING: Timing = Timing {
@@ -180,33 +181,28 @@ impl Scenario {
     pub(crate) fn recover(
         &mut self,
         region: usize,
-        mut doubted: BTreeSet<StartId>,
+        doubted: BTreeSet<StartId>,
         process: &mut ScriptedProcess,
     ) {
-        let mut recovery = Recovery::default();
-        while !doubted.is_empty() || self.acceptor(region).recovery().is_some() {
+        let mut recovery = RegionRecovery::new(self.name(region), ProcessId(0));
+        let mut view = leader_of(self.acceptor(region));
+        view.doubted = doubted;
+        while !view.doubted.is_empty() || self.acceptor(region).recovery().is_some() {
             let (_, acceptor, apply_times) = &mut self.regions[region];
             let elapsed = apply_times.recovery_elapsed(acceptor, self.now);
-            for command in recovery.advance(self.now, acceptor, elapsed, doubted.clone()) {
+            for command in recover(&mut recovery, self.now, &view, acceptor, elapsed) {
                 match command {
-                    RecoveryCommand::Note(other, ballot) => {
-                        let at = self.index_of(&other);
-                        let Outcome::HighestBallot(highest) =
-                            self.apply(at, OpKind::NoteBallot(ballot))
-                        else {
-                            panic!("the ballot is near the known ones")
-                        };
-                        recovery.handle_noted(other, highest);
+                    ControllerCommand::Ask(other, request) => {
+                        let reply = self.exchange(self.index_of(&other), &request).reply;
+                        let answer = RecoveryAnswer::of(request, reply).expect("no refusal");
+                        recovery.handle_answer(other, answer);
                     }
-                    RecoveryCommand::ListStates(other, after) => {
-                        let states =
-                            states_after(self.acceptor(self.index_of(&other)), after.clone());
-                        recovery.handle_states(&other, after.as_ref(), states);
+                    ControllerCommand::Propose(op) => {
+                        view.doubted.clear();
+                        let outcome = self.apply_bound(region, op);
+                        assert!(!matches!(outcome, Outcome::Refused(_)), "{outcome:?}");
                     }
-                    RecoveryCommand::Propose(kind) => {
-                        doubted.clear();
-                        self.apply(region, kind);
-                    }
+                    other => panic!("{other:?}"),
                 }
             }
             self.pass(1, &mut [process]);
@@ -222,16 +218,20 @@ impl Scenario {
         let config = ConfigVersion::LOCAL;
         let binding = Binding { config, group };
         let process = ProcessId(0);
-        let request = Request {
-            binding,
-            process,
-            seq: Seq(0),
-            kind: RequestKind::Members,
-        };
         let op = Op {
             binding,
             process,
             kind,
+        };
+        self.apply_bound(region, op)
+    }
+
+    fn apply_bound(&mut self, region: usize, op: Op) -> Outcome {
+        let request = Request {
+            binding: op.binding,
+            process: op.process,
+            seq: Seq(0),
+            kind: RequestKind::Members,
         };
         let Reply::Outcome(outcome) = self.commit(region, &request, op).reply else {
             panic!("an operation has an outcome")

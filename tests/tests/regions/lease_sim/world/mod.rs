@@ -16,17 +16,17 @@ mod saves;
 mod settling;
 
 pub(crate) use changes::ChangePlan;
-pub(crate) use replacement::states_after;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use quorate_regions::controller::{RegionRecovery, RegionSettling};
 use quorate_regions::id::{
     ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, Recovery,
-    RegionSet, Request, Settling, Time, Timing,
+    Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, RegionSet,
+    Request, Time, Timing,
 };
 
 use self::changes::{ChangeEvent, Changes};
@@ -388,11 +388,12 @@ fn form(
     let ops: Vec<_> = [form].into_iter().chain(accept).map(op).collect();
     let mut truth = Acceptor::default().with_mutations(mutations);
     truth.apply(1, &ops);
-    let replicas = (0..REPLICAS).map(|_| Replica {
+    let replicas = (0..REPLICAS).map(|at| Replica {
         clock: clock(dice),
         acceptor: truth.clone(),
         apply_times: ApplyTimes::default(),
-        settling: Settling::default(),
+        recovery: new_recovery(&truth, at),
+        settling: RegionSettling::default(),
         applied: 1,
         up: true,
         restarts: 0,
@@ -409,8 +410,17 @@ fn form(
         leader: 0,
         batch: Vec::new(),
         is_gone: false,
-        recovery: Recovery::default(),
     }
+}
+
+/// Returns the recovery with which the replica `at` of this region starts.
+fn new_recovery(region: &Acceptor, at: usize) -> RegionRecovery {
+    let (name, binding) = region
+        .region()
+        .zip(region.binding())
+        .expect("it has formed");
+    let process = ProcessId((binding.group.0 << 32) + at as u128);
+    RegionRecovery::new(name.clone(), process)
 }
 
 fn clock(dice: &mut Dice) -> HostClock {

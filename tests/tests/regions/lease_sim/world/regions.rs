@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use quorate_regions::controller::RegionSettling;
 use quorate_regions::id::{ConfigVersion, Epoch, ProcessId, ResourceId};
 use quorate_regions::lease::{
-    Answer, Binding, ChangeOp, Decision, OPS_MAX, Op, OpKind, Outcome, Reply, Request, Settling,
+    Answer, Binding, ChangeOp, Decision, OPS_MAX, Op, OpKind, Outcome, Reply, Request,
 };
 
 use super::super::check::{Heard, Violation};
 use super::super::region::{Entry, Proposal, REPLICAS, Region};
-use super::{Caller, Event, MS, Step, World};
+use super::{Caller, Event, MS, Step, World, new_recovery};
 
 impl World {
     pub(super) fn decide(&mut self, region: usize, caller: Caller, request: Request) {
@@ -363,7 +364,8 @@ impl World {
             replica.applied = log.len();
         }
         replica.up = true;
-        replica.settling = Settling::default();
+        replica.recovery = new_recovery(truth, at);
+        replica.settling = RegionSettling::default();
         replica
             .apply_times
             .reset(replica.clock.shows(self.now), &replica.acceptor);

@@ -1,35 +1,17 @@
 //! A new group takes the place of a region's group, which goes on answering.
 
-use std::collections::BTreeSet;
-
-use quorate_regions::id::{ProcessId, RaftGroupId, RegionName, ResourceId};
+use quorate_regions::controller::{ControllerCommand, RecoveryAnswer};
+use quorate_regions::id::{ProcessId, RaftGroupId, RegionName};
 use quorate_regions::lease::{
-    Acceptor, ApplyTimes, Decision, Mutations, Op, OpKind, RecoveryCommand, Reply, Request,
-    RequestKind, SavedState, Seq, Time, majority,
+    ApplyTimes, Decision, Mutations, Op, OpKind, Reply, Request, Time, majority,
 };
 
+use super::super::check::Violation;
+use super::super::controller::{leader_of, recover};
 use super::{Event, MS, Step, World, form};
 
 /// Time between two steps of the new group.
 const STEP: u64 = 50 * MS;
-
-/// Returns the answer of a region to a request for its next saved states.
-pub(crate) fn states_after(
-    acceptor: &Acceptor,
-    after: Option<ResourceId>,
-) -> Vec<(ResourceId, SavedState)> {
-    let request = Request {
-        binding: acceptor.binding().expect("it has formed"),
-        process: ProcessId(0),
-        seq: Seq(0),
-        kind: RequestKind::ListStates(after),
-    };
-    let decision = ApplyTimes::default().decide(acceptor, Time(0), &request);
-    let Decision::Answer(Reply::States(states)) = decision else {
-        panic!("states are listed without a log entry")
-    };
-    states
-}
 
 impl World {
     /// The regions have decided the next configuration. Each of the others adopts it at a time of
@@ -75,39 +57,43 @@ impl World {
 
     /// Takes the next step of a region's recovery.
     pub(super) fn recover(&mut self, new: usize) -> Step {
-        let region = &mut self.regions[new];
-        let replica = &mut region.replicas[region.leader];
+        let leader = self.regions[new].leader;
+        let replica = &mut self.regions[new].replicas[leader];
         if !replica.up {
             return Ok(());
         }
         let now = replica.clock.shows(self.now);
         let elapsed = replica.apply_times.recovery_elapsed(&replica.acceptor, now);
-        let commands = region
-            .recovery
-            .advance(now, &replica.acceptor, elapsed, BTreeSet::new());
-        for command in commands {
+        let (acceptor, view) = (&replica.acceptor, leader_of(&replica.acceptor));
+        for command in recover(&mut replica.recovery, now, &view, acceptor, elapsed) {
             match command {
-                RecoveryCommand::Propose(kind) => self.append_op(new, kind)?,
-                RecoveryCommand::Note(name, ballot) => {
+                ControllerCommand::Propose(op) => self.append(new, vec![op], Vec::new())?,
+                ControllerCommand::Ask(name, request) => {
                     let Some(other) = self.live_group(&name) else {
                         continue;
                     };
-                    self.append_op(other, OpKind::NoteBallot(ballot))?;
-                    let highest = self.regions[other].truth.highest_ballot();
-                    self.regions[new].recovery.handle_noted(name, highest);
+                    let reply = self.reply_at_once(other, &request)?;
+                    if let Some(answer) = RecoveryAnswer::of(request, reply) {
+                        let replica = &mut self.regions[new].replicas[leader];
+                        replica.recovery.handle_answer(name, answer);
+                    }
                 }
-                RecoveryCommand::ListStates(name, after) => {
-                    let Some(other) = self.live_group(&name) else {
-                        continue;
-                    };
-                    let states = states_after(&self.regions[other].truth, after.clone());
-                    self.regions[new]
-                        .recovery
-                        .handle_states(&name, after.as_ref(), states);
-                }
+                other => panic!("{other:?}"),
             }
         }
         Ok(())
+    }
+
+    /// Returns the reply of a region's whole log to a request that depends on no clock.
+    fn reply_at_once(&mut self, region: usize, request: &Request) -> Result<Reply, Violation> {
+        let (truth, log) = (&self.regions[region].truth, &self.regions[region].log);
+        let ops = match ApplyTimes::default().decide(truth, Time(0), request) {
+            Decision::Answer(reply) => return Ok(reply),
+            Decision::Propose(op) => vec![op],
+        };
+        let outcome = truth.clone().apply(log.len() as u64 + 1, &ops).remove(0);
+        self.append(region, ops, Vec::new())?;
+        Ok(Reply::Outcome(outcome))
     }
 
     /// Returns the group that a node reaches under this name: one of the two while both answer.

@@ -1,11 +1,14 @@
 //! The part of the regions and the nodes in a change: they hear of a set, settle, and end.
 
+use quorate_regions::Role;
+use quorate_regions::controller::{ControllerCommand, completed_removal};
 use quorate_regions::id::{ConfigVersion, RegionName};
 use quorate_regions::lease::{
     ChangeDecision, ChangeOp, ChangeReply, ChangeRequest, CopyCursor, CopyPage, OpKind, PageCopy,
-    RegionSet, SettleCommand, majority,
+    RegionSet, majority,
 };
 
+use super::super::controller::{leader_of, settle};
 use super::changes::ChangeEvent;
 use super::{Step, TERM, World};
 
@@ -23,17 +26,16 @@ impl World {
         let replicas = self.regions[region].replicas.iter_mut().enumerate();
         for (index, replica) in replicas.filter(|(_, it)| it.up) {
             let now = replica.clock.shows(self.now);
-            if index == at {
-                commands = replica.settling.advance(now, &replica.acceptor);
-            } else {
-                replica.settling.observe(now, &replica.acceptor);
-                replica.settling.reset();
+            let mut view = leader_of(&replica.acceptor);
+            if index != at {
+                view.role = Role::Follower { leader: None };
             }
+            commands.extend(settle(&mut replica.settling, now, &view, &replica.acceptor));
         }
         let leader = (at, self.regions[region].replicas[at].restarts);
         for command in commands {
             match command {
-                SettleCommand::Copy(copy) => {
+                ControllerCommand::Copy(copy) => {
                     let (page, delay) = (self.read_page(&copy), self.delay());
                     let import = ChangeEvent::Import {
                         region,
@@ -43,10 +45,11 @@ impl World {
                     };
                     self.change_after(delay, import);
                 }
-                SettleCommand::Settle(binding) if self.regions[region].has_quorum() => {
+                ControllerCommand::Settle(binding) if self.regions[region].has_quorum() => {
                     self.append_change(region, binding, ChangeOp::Settle)?;
                 }
-                SettleCommand::Settle(_) => {}
+                ControllerCommand::Settle(_) => {}
+                other => panic!("{other:?}"),
             }
         }
         Ok(())
@@ -77,16 +80,12 @@ impl World {
         if let Some((page, next)) = page.filter(|_| self.regions[region].has_quorum())
             && self.append_change(region, copy.own_binding, ChangeOp::Import(page))?
         {
-            copied = Some(next);
+            copied = Some((0, next));
         }
         let replica = &mut self.regions[region].replicas[at];
-        match copied {
-            _ if replica.restarts != restarts => {}
-            Some(next) => replica.settling.handle_copied(copy.number, 0, next),
-            None => {
-                let now = replica.clock.shows(self.now);
-                replica.settling.handle_failed(now, copy.number);
-            }
+        if replica.restarts == restarts {
+            let now = replica.clock.shows(self.now);
+            replica.settling.handle_copied(now, copy.number, copied);
         }
         Ok(())
     }
@@ -102,8 +101,10 @@ impl World {
             return Ok(());
         };
         if own.truth.is_removed() {
-            let has_settled = |name: &RegionName| self.uses(name, &newest, true);
-            if newest.version > report.current.version || newest.has_majority(has_settled) {
+            let others = self.regions.iter();
+            let others = others.filter(|it| !it.is_gone && it.name != own.name);
+            let reports = others.filter_map(|it| Some((it.name.clone(), it.truth.report()?)));
+            if completed_removal(&own.truth, &reports.collect()).is_some() {
                 self.end_region(region);
             }
             return Ok(());
@@ -113,7 +114,7 @@ impl World {
         } else {
             // The others have gone on without this new region, so it recovers.
             let (count, names) = (newest.regions.len(), newest.regions.keys());
-            let using = names.filter(|it| self.uses(it, &newest, false)).count();
+            let using = names.filter(|it| self.uses(it, &newest)).count();
             newest.regions.get(&own.name) == Some(&report.group)
                 && using >= majority(count).min(count - 1)
         };
@@ -123,10 +124,10 @@ impl World {
         Ok(())
     }
 
-    fn uses(&self, name: &RegionName, set: &RegionSet, must_have_settled: bool) -> bool {
+    fn uses(&self, name: &RegionName, set: &RegionSet) -> bool {
         let report = self.live_group(name);
         let report = report.and_then(|at| self.regions[at].truth.report());
-        report.is_some_and(|it| it.uses(name, set) && (it.is_settled || !must_have_settled))
+        report.is_some_and(|it| it.uses(name, set))
     }
 
     pub(super) fn inform(&mut self, node: usize) -> Step {
