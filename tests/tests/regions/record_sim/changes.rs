@@ -43,8 +43,7 @@ impl World {
         } else {
             self.deliver_import(request)
         };
-        let import = &mut self.regions[region].settling;
-        import.handle_answer(self.now, request.tag, answer);
+        self.regions[region].answer_settling(self.now, request.tag, answer);
     }
 
     /// Lets a region settle. The `silent` regions do not answer.
@@ -83,6 +82,23 @@ fn a_record_without_a_holder_reaches_the_regions_that_are_added() {
     play(1, &[Mutation::ImportsNothing], |world| {
         world.begin(A, &[A]);
         world.add_region();
+        world.settle_region(B, &[]);
+        world.add_region();
+        world.start_by(&[B, C]);
+    });
+}
+
+#[test]
+fn a_region_settles_only_after_its_import_however_long_that_takes() {
+    play(1, &[Mutation::SettlesEarly], |world| {
+        world.begin(A, &[A]);
+        world.add_region();
+        for _ in 0..4 {
+            for request in world.regions[B].settle(world.now) {
+                world.answer_settling(B, &request, true);
+            }
+            world.pass(TERM);
+        }
         world.settle_region(B, &[]);
         world.add_region();
         world.start_by(&[B, C]);

@@ -1,5 +1,5 @@
 //! Simulation of the [protocol of records](quorate_regions::docs::record_protocol), with the real
-//! holder, region and import. Leases are left out: any holder may be replaced at any step.
+//! holder, region and controller. Leases are left out: any holder may be replaced at any step.
 //!
 //! - `world`: holders and the network; `region`: one region; `history`: checks the invariants.
 //! - `schedules`: directed runs, each with its deliberate fault; `walk`: random ones.

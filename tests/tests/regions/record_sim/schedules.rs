@@ -1,8 +1,8 @@
 //! Schedules that break simpler protocols. Each runs with the real rules, and then with a fault.
 //!
 //! The numbers in the names count the 22 schedules. The 17th is about the map of format 1, and so
-//! stands in `regions/src/persistence/migration/tests.rs`. `K` is the key, and 10 its first state. The
-//! states 11 and 20 both come of 10, but not of each other.
+//! stands in `regions/src/persistence/migration/tests.rs`. `K` is the key, and 10 its first state.
+//! The states 11 and 20 both come of 10, but not of each other.
 
 use quorate_regions::lease::Mutation;
 use quorate_regions::records::{RecordOp, RecordRequest, ShardOp};
@@ -383,6 +383,16 @@ fn s22_a_replica_from_before_a_recovery_answers_no_load() {
 }
 
 #[test]
+fn a_recovery_ends_only_after_its_import() {
+    play(3, &[Mutation::EndsRecoveryEarly], |w| {
+        w.begin(A, &[A, C]);
+        w.wipe(C);
+        w.recover(C);
+        w.start_from(&[B, C]);
+    });
+}
+
+#[test]
 fn an_import_reads_no_replica_that_lags() {
     play(3, &[Mutation::ReadsStaleReplicas], |w| {
         w.begin(A, ALL);
@@ -393,9 +403,7 @@ fn an_import_reads_no_replica_that_lags() {
         for _ in 0..8 {
             for request in w.import_requests(C) {
                 let answer = w.deliver_import(&request);
-                w.regions[C]
-                    .import
-                    .handle_answer(w.now, request.tag, answer);
+                w.regions[C].answer_recovery(w.now, request.tag, answer);
             }
         }
         w.regions[A].lagging = None;

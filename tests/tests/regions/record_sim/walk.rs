@@ -21,8 +21,9 @@ struct Walk {
     /// The answers that are under way.
     answers: Vec<(Packet, RecordAnswer)>,
     /// The requests and the answers of imports that are under way, with the importing region.
-    imports: Vec<(usize, ImportRequest)>,
-    imported: Vec<(usize, ImportTag, ImportAnswer)>,
+    /// The region is `None` if its leader has restarted since the request.
+    imports: Vec<(Option<usize>, ImportRequest)>,
+    imported: Vec<(Option<usize>, ImportTag, ImportAnswer)>,
     /// An earlier state of each region.
     backups: Vec<Replica>,
     /// The region to which all requests fail.
@@ -133,11 +134,15 @@ impl Walk {
             0 if may_lose => {
                 world.replace(region);
                 self.backups[region] = world.regions[region].leader.clone();
-                self.imports.retain(|it| it.0 != region);
-                self.imported.retain(|it| it.0 != region);
+                self.imports.retain(|it| it.0 != Some(region));
+                self.imported.retain(|it| it.0 != Some(region));
             }
             1 | 2 if may_lose => {
                 world.regions[region].restore(world.now, self.backups[region].clone());
+                let askers = self.imports.iter_mut().map(|it| &mut it.0);
+                for asker in askers.chain(self.imported.iter_mut().map(|it| &mut it.0)) {
+                    asker.take_if(|it| *it == region);
+                }
             }
             _ => world.regions[region].begin_recovery(world.now),
         }
@@ -153,12 +158,12 @@ impl Walk {
             for request in world.import_requests(region) {
                 if request.region == world.regions[region].name {
                     self.imported
-                        .push((region, request.tag, answer(world, &request)));
+                        .push((Some(region), request.tag, answer(world, &request)));
                 } else {
-                    self.imports.push((region, request));
+                    self.imports.push((Some(region), request));
                 }
             }
-            if world.regions[region].has_imported() {
+            if world.regions[region].has_proposed_end() {
                 world.end_recovery(region);
                 self.recoveries += 1;
             }
@@ -168,9 +173,9 @@ impl Walk {
                 .push((region, request.tag, answer(world, &request)));
         }
         for (region, tag, answer) in self.imported.extract_if(.., |_| self.dice.percent(70)) {
-            world.regions[region]
-                .import
-                .handle_answer(world.now, tag, answer);
+            if let Some(region) = region {
+                world.regions[region].answer_recovery(world.now, tag, answer);
+            }
         }
     }
 }
@@ -241,6 +246,7 @@ fn walks_find_deliberate_faults() {
         Mutation::ReadsStaleReplicas,
         Mutation::ServesWhileRecovering,
         Mutation::ImportsNothing,
+        Mutation::EndsRecoveryEarly,
         Mutation::ConfirmsLaterSaves,
     ];
     let is_found = |fault| {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_regions::id::{
-    Ballot, ConfigVersion, Epoch, RaftGroupId, RegionName, ResourceId, ResourceName,
+    ConfigVersion, Epoch, RaftGroupId, RegionName, ResourceId, ResourceName,
 };
 use quorate_regions::lease::{
     Drift, Mutation, Mutations, Refusal, RegionSet, State, Time, Timing, majority,
@@ -260,7 +260,7 @@ impl World {
     pub(super) fn import(&mut self, region: usize, silent: &[usize]) {
         for _ in 0..100 * CALM_TICKS {
             let requests = self.import_requests(region);
-            if !self.regions[region].is_recovering() || self.regions[region].has_imported() {
+            if !self.regions[region].is_recovering() || self.regions[region].has_proposed_end() {
                 return;
             }
             if requests.is_empty() {
@@ -272,16 +272,14 @@ impl World {
                 } else {
                     self.deliver_import(&request)
                 };
-                let import = &mut self.regions[region].import;
-                import.handle_answer(self.now, request.tag, answer);
+                self.regions[region].answer_recovery(self.now, request.tag, answer);
             }
         }
         self.check(Err("an import does not end".to_owned()));
     }
 
     pub(super) fn end_recovery(&mut self, region: usize) {
-        let floor = Ballot(self.config.floor().0 + self.next_number());
-        self.regions[region].end_recovery(floor);
+        self.regions[region].end_recovery();
     }
 
     pub(super) fn recover(&mut self, region: usize) {
@@ -293,7 +291,7 @@ impl World {
     pub(super) fn calm(&mut self) {
         for region in &mut self.regions {
             (region.lagging, region.lacks_room) = (None, false);
-            region.import.reset();
+            region.recovery.reset_import();
         }
         (0..self.regions.len()).for_each(|region| self.recover(region));
         let (now, config) = (self.now, self.config.clone());
