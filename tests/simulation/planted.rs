@@ -24,11 +24,19 @@ pub(crate) fn is_found(fault: Mutation, scenario: impl AsyncFn() -> Outcome + Sy
 }
 
 #[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
 fn a_reply_before_its_save() {
-    is_found(Mutation::RepliesBeforeSave, sweeps::faults, "");
+    is_found(Mutation::RepliesBeforeSave, sweeps::faults, "was lost");
 }
 
 #[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
 fn a_missing_sync() {
-    is_found(Mutation::SkipsSync, sweeps::faults, "");
+    is_found(Mutation::SkipsSync, sweeps::faults, "was lost");
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn a_recovery_that_ends_too_early() {
+    is_found(Mutation::EndsRecoveryEarly, sweeps::restored_region, "was lost");
 }

@@ -36,6 +36,8 @@ pub(crate) enum Target {
 /// The keys that are called again and again. All others are used once.
 const WARM_KEYS: u32 = 4;
 
+const HASTE: Duration = Duration::from_millis(250);
+
 pub(crate) struct Workload<'a> {
     cluster: &'a TestCluster,
     program: Program,
@@ -78,18 +80,16 @@ impl<'a> Workload<'a> {
     /// Makes random calls until `events` are over.
     pub(crate) async fn during(&self, events: impl Future<Output = Outcome>) -> Outcome {
         let is_over = Cell::new(false);
-        let caller = async |_| {
-            while !is_over.get() {
-                self.step().await;
-                sleep(Duration::from_millis(random_below(1_500))).await;
-            }
-        };
+        let caller = async |number| { while !is_over.get() {
+// One caller keeps saves under way, and gives up too soon to be held up by a fault.
+let pause_max = if number == 0 { self.call(self.hot_target(), Way::Hasty).await; 100 } else { self.step().await; 1_500 };
+sleep(Duration::from_millis(random_below(pause_max))).await; } };
         let events = async {
             events.await?;
             is_over.set(true);
             Ok(())
         };
-        tokio::try_join!(events, async { Ok(join_all((0..4).map(caller)).await) }).map(drop)
+        tokio::try_join!(events, async { Ok(join_all((0..5).map(caller)).await) }).map(drop)
     }
 
     /// Saves so many keys that no later call will save again.
@@ -97,7 +97,9 @@ impl<'a> Workload<'a> {
         join_all((0..count).map(|_| self.call(Target::Key(self.next_id()), Way::Plain))).await;
     }
 
-    async fn step(&self) {
+    fn hot_target(&self) -> Target { match self.program { Program::Singleton => Target::Singleton, _ => Target::Key(0) } }
+
+async fn step(&self) {
         let has_keys = self.program != Program::Singleton;
         let target = match random_below(u64::from(WARM_KEYS) + 2) as u32 {
             key if has_keys && key < WARM_KEYS => Target::Key(key),
@@ -116,7 +118,7 @@ impl<'a> Workload<'a> {
                     .ping()
                     .await,
             ),
-            // A hot key.
+            
             3 => drop(join_all((0..12).map(|_| self.call(target, one_of(&quick)))).await),
             4..10 => self.call(target, one_of(&quick)).await,
             _ => {
@@ -152,7 +154,8 @@ impl<'a> Workload<'a> {
         let (id, began, actor) = (self.next_id(), elapsed(), self.actor(node, target));
         let answer = match (way, target) {
             (Way::Pipelined, _) => answer(actor.append_pipelined(id).await),
-            (Way::Reminder, _) => answer(actor.append_and_remind(id).await),
+            (Way::Hasty, _) => answer(actor.append_pipelined(id).timeout(HASTE).await),
+(Way::Reminder, _) => answer(actor.append_and_remind(id).await),
             (Way::Once | Way::PipelinedOnce, _) => self.repeat(target, id, way).await,
             // Only higher keys relay, so that no calls wait for each other in a circle.
             (Way::Relayed, Target::Key(key)) => {
@@ -340,7 +343,8 @@ impl<'a> Workload<'a> {
 pub(crate) enum Way {
     Plain,
     Pipelined,
-    Once,
+/// A pipelined save with a short timeout.
+Hasty, Once,
     PipelinedOnce,
     Reminder,
     /// Through another key.
