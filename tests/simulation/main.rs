@@ -4,14 +4,17 @@
 //! - `workload`: calls the `journal` actors in all the ways that users have.
 //! - `history`, `observer`: check the replies, and the instances that have acted.
 //! - `planted`: deliberate faults, which the sweeps must find.
+//! - `moves`, `settling`: directed scenarios for planned moves and for new regions.
 //! - `world`: the promises of `Simulation` itself.
 
 #![cfg(target_os = "linux")]
 
 mod history;
 mod journal;
+mod moves;
 mod observer;
 mod planted;
+mod settling;
 mod sweeps;
 mod workload;
 mod world;
