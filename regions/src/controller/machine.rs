@@ -17,6 +17,8 @@
 
 mod missing;
 mod pass;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -200,8 +202,9 @@ impl RegionController {
         self.settings.formation.may_form = false;
         (self.is_replaced, self.forms_if_lacking) = (false, false);
         self.settling.reset();
-        self.recovery.reset_vote();
-        self.recovery.reset_import();
+        // A recovery is known by its position in the log, and the next log may repeat that.
+        let own = &self.settings.cluster;
+        self.recovery = RegionRecovery::new(own.region.clone(), own.process);
         self.cluster = ClusterFormation::new(self.settings.cluster.clone(), now);
         vec![
             ControllerCommand::Log(reason),

@@ -149,14 +149,9 @@ impl RegionRecovery {
         self.import.is_complete(acceptor)
     }
 
-    /// Forgets the import, because the replica has lost its leader's role or its state.
+    /// Forgets the import, because the replica has lost its leader's  role.
     pub fn reset_import(&mut self) {
         self.import.reset();
-    }
-
-    /// Forgets the regained vote, because the replica that has it is discarded.
-    pub(super) fn reset_vote(&mut self) {
-        self.vote = VoteRecovery::new(self.process);
     }
 
     /// Returns when [`Self::advance`] must be called again while a recovery is in progress.
