@@ -1,7 +1,8 @@
 //! Checks that the calls to one journal are linearizable. Pure code.
 //!
 //! The state of a journal is the list of the ids that were appended, and each reply identifies a
-//! whole list. So the final list gives the only possible order of the calls, and no search is needed.
+//! whole list. So the final list gives the only possible order of the calls, and no search is
+//! needed.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};

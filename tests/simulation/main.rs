@@ -8,6 +8,7 @@
 //! - `world`: the promises of `Simulation` itself.
 
 #![cfg(target_os = "linux")]
+#![allow(clippy::large_futures, reason = "the world boxes its test")]
 
 mod history;
 mod journal;
@@ -21,7 +22,7 @@ mod world;
 
 quorate::testing::simulation_hooks!();
 
-type Outcome = Result<(), Box<dyn std::error::Error>>;
+type Outcome = Result<(), quorate::testing::SimulationError>;
 
 fn one_of<T: Clone>(items: &[T]) -> T {
     items[quorate::testing::random_below(items.len() as u64) as usize].clone()

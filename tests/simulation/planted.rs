@@ -38,5 +38,9 @@ fn a_missing_sync() {
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn a_recovery_that_ends_too_early() {
-    is_found(Mutation::EndsRecoveryEarly, sweeps::restored_region, "was lost");
+    is_found(
+        Mutation::EndsRecoveryEarly,
+        sweeps::restored_region,
+        "was lost",
+    );
 }

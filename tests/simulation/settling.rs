@@ -10,10 +10,10 @@ use quorate_regions::ClusterBuilder;
 use quorate_regions::lease::Mutation;
 use quorate_regions::testing::TestCluster;
 
-use crate::Outcome;
 use crate::journal::{Journal, KEYS};
 use crate::planted::is_found;
 use crate::sweeps::{join, operate};
+use crate::{Outcome, observer};
 
 /// Enough keys to give nearly each shard a record.
 const KEY_COUNT: u32 = 128;
@@ -37,6 +37,7 @@ fn finds_a_region_that_settles_early() {
 
 /// One region grows to three, and is lost as soon as the other two have settled.
 async fn first_region_lost() -> Outcome {
+    observer::watch_panics();
     let mut cluster = TestCluster::start_with(
         &[("east", 1)],
         |it| it.set("timings.lease_max", "2s"),
@@ -69,9 +70,10 @@ async fn first_region_lost() -> Outcome {
     let check = async |key: u32| {
         let ids = west.keyed(KEYS).get(&key.to_string()).ids().await?;
         assert_eq!(ids, [key], "the key {key} has lost its record");
-        Ok(())
+        Outcome::Ok(())
     };
-    try_join_all((0..KEY_COUNT).map(check)).await.map(drop)
+    try_join_all((0..KEY_COUNT).map(check)).await?;
+    Ok(observer::check()?)
 }
 
 fn only_in_east(node: ClusterBuilder) -> ClusterBuilder {

@@ -19,19 +19,19 @@ const REGIONS: [&str; 3] = ["east", "south", "west"];
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn promises_hold_under_faults() {
-    Simulation::new().seeds(4).run(faults);
+    Simulation::new().seeds(8).run(faults);
 }
 
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn promises_hold_when_a_region_is_restored_from_a_copy() {
-    Simulation::new().run(restored_region);
+    Simulation::new().seeds(2).run(restored_region);
 }
 
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn promises_hold_while_regions_are_added_and_removed() {
-    Simulation::new().run(changing_regions);
+    Simulation::new().seeds(2).run(changing_regions);
 }
 
 pub(crate) async fn faults() -> Outcome {
@@ -110,8 +110,12 @@ pub(crate) async fn changing_regions() -> Outcome {
                 operate(west, "add-region south west")
             )?;
             operate(west, "remove-region east --two").await?;
-            // The nodes of a removed region never settle.
-            faults.stop().await?;
+            match faults.stop().await {
+                // A node that was away while its region was removed may never learn of it.
+                Err(TestClusterError::TimedOut(why)) if why.starts_with("the node east/") => {}
+                stopped => stopped?,
+            }
+            assert!(west.is_running() && cluster.node("south", 0).is_running());
             cluster.kill("east").await;
             Ok(cluster.settle().await?)
         })
@@ -177,7 +181,7 @@ fn some_faults() -> Faults {
         Faults::JITTER,
         Faults::CLOCK_RATES,
     ];
-    (0..random_below(8)).fold(Faults::all(), |rest, _| rest - one_of(&kinds))
+    (0..random_below(7)).fold(Faults::all(), |rest, _| rest - one_of(&kinds))
 }
 
 /// Starts a node of a new region, which may have to wait long for its turn.

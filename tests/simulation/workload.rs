@@ -27,7 +27,7 @@ pub(crate) enum Program {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Target {
+enum Target {
     Singleton,
     /// A key, or a child.
     Key(u32),
@@ -80,10 +80,19 @@ impl<'a> Workload<'a> {
     /// Makes random calls until `events` are over.
     pub(crate) async fn during(&self, events: impl Future<Output = Outcome>) -> Outcome {
         let is_over = Cell::new(false);
-        let caller = async |number| { while !is_over.get() {
-// One caller keeps saves under way, and gives up too soon to be held up by a fault.
-let pause_max = if number == 0 { self.call(self.hot_target(), Way::Hasty).await; 100 } else { self.step().await; 1_500 };
-sleep(Duration::from_millis(random_below(pause_max))).await; } };
+        let caller = async |number| {
+            while !is_over.get() {
+                // One caller keeps saves under way, and gives up too soon to be held up by a fault.
+                let pause_max = if number == 0 {
+                    self.call(self.hot_target(), Way::Hasty).await;
+                    100
+                } else {
+                    self.step().await;
+                    1_500
+                };
+                sleep(Duration::from_millis(random_below(pause_max))).await;
+            }
+        };
         let events = async {
             events.await?;
             is_over.set(true);
@@ -92,14 +101,36 @@ sleep(Duration::from_millis(random_below(pause_max))).await; } };
         tokio::try_join!(events, async { Ok(join_all((0..5).map(caller)).await) }).map(drop)
     }
 
-    /// Saves so many keys that no later call will save again.
+    /// Saves so many keys that no later call will save again. There is no fault meanwhile.
     pub(crate) async fn save_cold_keys(&self, count: usize) {
-        join_all((0..count).map(|_| self.call(Target::Key(self.next_id()), Way::Plain))).await;
+        let keys: Vec<_> = (0..count).map(|_| self.next_id()).collect();
+        join_all(
+            keys.iter()
+                .map(|key| self.call(Target::Key(*key), Way::Plain)),
+        )
+        .await;
+        assert!(
+            keys.iter().any(|key| self.is_saved(*key)),
+            "no key is saved"
+        );
     }
 
-    fn hot_target(&self) -> Target { match self.program { Program::Singleton => Target::Singleton, _ => Target::Key(0) } }
+    /// Returns whether the first save of a key was confirmed.
+    fn is_saved(&self, key: u32) -> bool {
+        let calls = self.calls.borrow();
+        calls
+            .get(&Target::Key(key))
+            .is_some_and(|it| matches!(it[0].answer, Answer::Saw(_)))
+    }
 
-async fn step(&self) {
+    fn hot_target(&self) -> Target {
+        match self.program {
+            Program::Singleton => Target::Singleton,
+            _ => Target::Key(0),
+        }
+    }
+
+    async fn step(&self) {
         let has_keys = self.program != Program::Singleton;
         let target = match random_below(u64::from(WARM_KEYS) + 2) as u32 {
             key if has_keys && key < WARM_KEYS => Target::Key(key),
@@ -107,7 +138,7 @@ async fn step(&self) {
         };
         let quick = [Way::Pipelined, Way::PipelinedOnce, Way::Read];
         match random_below(16) {
-            0 if has_keys => self.save_cold_keys(1).await,
+            0 if has_keys => self.call(Target::Key(self.next_id()), Way::Plain).await,
             1 if has_keys => self.save_and_delete().await,
             2 => drop(
                 self.cluster
@@ -118,7 +149,7 @@ async fn step(&self) {
                     .ping()
                     .await,
             ),
-            
+
             3 => drop(join_all((0..12).map(|_| self.call(target, one_of(&quick)))).await),
             4..10 => self.call(target, one_of(&quick)).await,
             _ => {
@@ -132,12 +163,12 @@ async fn step(&self) {
                         Way::Stored,
                     ]),
                 )
-                .await
+                .await;
             }
         }
     }
 
-    pub(crate) async fn call(&self, target: Target, way: Way) {
+    async fn call(&self, target: Target, way: Way) {
         if let (Target::Key(key), Program::Children) = (target, self.program)
             && !self.calls.borrow().contains_key(&target)
         {
@@ -155,10 +186,10 @@ async fn step(&self) {
         let answer = match (way, target) {
             (Way::Pipelined, _) => answer(actor.append_pipelined(id).await),
             (Way::Hasty, _) => answer(actor.append_pipelined(id).timeout(HASTE).await),
-(Way::Reminder, _) => answer(actor.append_and_remind(id).await),
+            (Way::Reminder, _) => answer(actor.append_and_remind(id).await),
             (Way::Once | Way::PipelinedOnce, _) => self.repeat(target, id, way).await,
             // Only higher keys relay, so that no calls wait for each other in a circle.
-            (Way::Relayed, Target::Key(key)) => {
+            (Way::Relayed, Target::Key(key)) if key + 1 < WARM_KEYS => {
                 let relayed = self
                     .actor(node, Target::Key(key + 1))
                     .relay(id, actor)
@@ -209,7 +240,7 @@ async fn step(&self) {
             });
             match (known, new) {
                 (Answer::Saw(_), Answer::Saw(_)) if known != new => {
-                    observer::violate(format!("{id} has got two different replies"))
+                    observer::violate(format!("{id} has got two different replies"));
                 }
                 (Answer::Saw(_), _) | (_, Answer::Refused) => {}
                 _ => known = new,
@@ -221,9 +252,10 @@ async fn step(&self) {
     async fn save_and_delete(&self) {
         let key = self.next_id();
         self.call(Target::Key(key), Way::Plain).await;
-        let calls = self.calls.borrow_mut().remove(&Target::Key(key));
+
         // A save in doubt may still arrive after the delete.
-        if calls.is_some_and(|it| matches!(it[0].answer, Answer::Saw(_))) {
+        if self.is_saved(key) {
+            self.calls.borrow_mut().remove(&Target::Key(key));
             let (node, name) = (self.cluster.any_node().await, key.to_string());
             let is_deleted = match self.program {
                 Program::Children => node.supervisor(CHILDREN).stop(&name).await.is_ok(),
@@ -279,7 +311,7 @@ async fn step(&self) {
     }
 
     /// Compares the calls to each actor with its present state.
-    pub(crate) async fn check_histories(&self) -> Outcome {
+    async fn check_histories(&self) -> Outcome {
         let histories = self.calls.borrow().clone();
         let all = || histories.values().flatten();
         let answered = all()
@@ -340,11 +372,12 @@ async fn step(&self) {
 
 /// The ways to append to a journal, or to read it.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Way {
+enum Way {
     Plain,
     Pipelined,
-/// A pipelined save with a short timeout.
-Hasty, Once,
+    /// A pipelined save with a short timeout.
+    Hasty,
+    Once,
     PipelinedOnce,
     Reminder,
     /// Through another key.

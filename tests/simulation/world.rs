@@ -62,14 +62,14 @@ fn a_failure_names_its_seed_and_shows_its_time_line() {
 fn a_real_clock_is_found_by_the_replay() {
     // The line has the id of the process, and the real time of its start.
     fails_with("two runs differ", async || {
-        note(std::fs::read_to_string("/proc/self/stat").unwrap())
+        note(std::fs::read_to_string("/proc/self/stat").unwrap());
     });
 }
 
 #[test]
 fn a_thread_fails_the_run() {
     fails_with("started a thread", async || {
-        tokio::task::spawn_blocking(|| ()).await.unwrap()
+        tokio::task::spawn_blocking(|| ()).await.unwrap();
     });
 }
 

@@ -10,6 +10,8 @@ mod framework_layers;
 mod layers;
 #[path = "tidy/rules.rs"]
 mod rules;
+#[path = "tidy/seams.rs"]
+mod seams;
 #[path = "tidy/sources.rs"]
 mod sources;
 #[path = "tidy/type_names.rs"]

@@ -54,3 +54,33 @@ pub fn is_in_stopping_actor() -> bool {
 pub mod world {
     pub use crate::world::*;
 }
+
+/// Lets a [`Simulation`](crate::testing::Simulation) control the clocks and the random numbers of
+/// this program. Write it once in a test binary, outside of any function.
+///
+/// It replaces libc's `clock_gettime` and `getrandom`. Tests without a simulation still get the
+/// real time and real random numbers. Do not use it in a program that you deploy.
+#[cfg(feature = "test-util")]
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __simulation_hooks {
+    () => {
+        #[cfg(target_os = "linux")]
+        const _: () = {
+            use ::std::ffi::{c_int, c_uint, c_void};
+            use $crate::__private::world::hooks;
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut c_void) -> c_int {
+                // SAFETY: the callers of libc's function pass a writable `timespec`.
+                unsafe { hooks::clock_gettime(clock, time.cast()) }
+            }
+
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn getrandom(bytes: *mut u8, count: usize, flags: c_uint) -> isize {
+                // SAFETY: the callers of libc's function pass `count` writable bytes.
+                unsafe { hooks::getrandom(bytes, count, flags) }
+            }
+        };
+    };
+}

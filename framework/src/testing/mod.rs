@@ -70,7 +70,7 @@ pub use self::actor_watch::ActorWatch;
 pub use self::lease::TestLease;
 pub use self::log::{LOG_MAX, Log};
 pub use self::probe::{PROBE_MAX, Probe};
-pub use self::simulation::{Simulation, SimulationFailure, SimulationOutcome};
+pub use self::simulation::{Simulation, SimulationError, SimulationFailure, SimulationOutcome};
 #[doc(inline)]
 pub use crate::__simulation_hooks as simulation_hooks;
 use crate::runtime::inline::{self, InlinePolicy};

@@ -19,35 +19,6 @@ pub(super) const UPTIME: Duration = Duration::from_hours(1_000);
 /// The reading of the wall clock when the world begins: 1 January 2030.
 const UNIX_TIME: Duration = Duration::from_hours(525_960);
 
-/// Lets a [`Simulation`](crate::testing::Simulation) control the clocks and the random numbers of
-/// this program. Write it once in a test binary, outside of any function.
-///
-/// It replaces libc's `clock_gettime` and `getrandom`. Tests without a simulation still get the
-/// real time and real random numbers. Do not use it in a program that you deploy.
-#[doc(hidden)]
-#[macro_export]
-macro_rules! __simulation_hooks {
-    () => {
-        #[cfg(target_os = "linux")]
-        const _: () = {
-            use ::std::ffi::{c_int, c_uint, c_void};
-            use $crate::__private::world::hooks;
-
-            #[unsafe(no_mangle)]
-            unsafe extern "C" fn clock_gettime(clock: c_int, time: *mut c_void) -> c_int {
-                // SAFETY: the callers of libc's function pass a writable `timespec`.
-                unsafe { hooks::clock_gettime(clock, time.cast()) }
-            }
-
-            #[unsafe(no_mangle)]
-            unsafe extern "C" fn getrandom(bytes: *mut u8, count: usize, flags: c_uint) -> isize {
-                // SAFETY: the callers of libc's function pass `count` writable bytes.
-                unsafe { hooks::getrandom(bytes, count, flags) }
-            }
-        };
-    };
-}
-
 /// Starts the clock and the random numbers of this thread.
 pub(super) fn enable(seed: u64) {
     ELAPSED.set(Some(Duration::ZERO));

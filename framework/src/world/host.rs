@@ -83,7 +83,7 @@ impl SimulatedHost {
 
     /// Lets the process miss its turns for this long. Its clocks go on.
     pub fn freeze(self, time: Duration) {
-        self.change(|it| it.frozen_until = elapsed().saturating_add(time));
+        self.change(|it| it.frozen_until = it.frozen_until.max(elapsed().saturating_add(time)));
     }
 
     /// Reads the machine's own clock, which may run fast or slow.

@@ -27,6 +27,7 @@ use std::time::Duration;
 pub use self::hooks::{elapsed, is_simulated, random_below};
 pub use self::host::{SimulatedHost, SimulatedProcess};
 pub use self::network::LinkQuality;
+pub(crate) use self::stepper::has_started_thread;
 
 use self::host::HostState;
 use self::network::Network;

@@ -21,6 +21,7 @@ thread_local! {
     /// Ends the step that runs.
     static END: RefCell<Option<Waker>> = const { RefCell::new(None) };
     static READINGS: Cell<u32> = const { Cell::new(0) };
+    static HAS_STARTED_THREAD: Cell<bool> = const { Cell::new(false) };
 }
 
 pub(super) struct Stepper {
@@ -34,6 +35,10 @@ struct WakeFlag(AtomicBool);
 impl Stepper {
     pub(super) fn new() -> Self {
         let mut builder = Builder::new_current_thread();
+        builder.thread_name_fn(|| {
+            HAS_STARTED_THREAD.set(true);
+            "blocking".to_owned()
+        });
         let runtime = builder.enable_time().on_thread_park(end_step).build();
         Self {
             runtime: runtime.expect("a runtime without I/O needs nothing of the system"),
@@ -75,6 +80,11 @@ pub(super) fn count_clock_reading() {
     if READINGS.replace(READINGS.get().wrapping_add(1)) == READINGS_MAX {
         end_step();
     }
+}
+
+/// Returns whether a runtime has started a thread for blocking work.
+pub(crate) fn has_started_thread() -> bool {
+    HAS_STARTED_THREAD.get()
 }
 
 fn end_step() {

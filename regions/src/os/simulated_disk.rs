@@ -1,8 +1,8 @@
 //! The disk of a simulated machine: real files, and a note of all that a loss of power may undo.
 //!
-//! Each sector that was written since the last sync of its file is kept or lost by chance. So are
-//! the length of the file, and the names that have changed since the last sync of the directory.
-//! A sector is never torn, and synced data never rots.
+//! Each sector that redb has written since the last sync of its file is kept or lost by chance. So
+//! are the growth of the file, and the names that have changed since the last sync of the
+//! directory. A sector is never torn, a truncation is never undone, and synced data never rots.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -3,7 +3,7 @@
 //! Two series of faults run side by side, so that one fault can fall into the repair of another.
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -48,6 +48,9 @@ struct Targets {
     network: Arc<Network>,
     /// The regions that have lost a disk. A second loss could take their majority.
     weakened: Mutex<BTreeSet<String>>,
+    /// The numbers of cuts and of times of jitter that go on. Those that overlap end together.
+    cuts: AtomicUsize,
+    jitters: AtomicUsize,
 }
 
 struct Target {
@@ -64,11 +67,23 @@ impl TestCluster {
     ///
     /// # Panics
     ///
-    /// Outside of a [`Simulation`](quorate::testing::Simulation).
+    /// Outside of a [`Simulation`](quorate::testing::Simulation), and when none of these faults can
+    /// happen to this cluster.
+    #[track_caller]
     pub fn disturb(&self, faults: Faults) -> Disturbance<'_> {
         assert!(
             is_simulated(),
             "`disturb` needs a cluster that runs in a `Simulation`"
+        );
+        let can_lose_disks = self.regions.values().any(|it| it.len() >= 3);
+        let faults = if can_lose_disks {
+            faults
+        } else {
+            faults - Faults::LOST_DISKS
+        };
+        assert!(
+            !faults.kinds().is_empty(),
+            "no fault can happen; `LOST_DISKS` needs a region of three nodes"
         );
         let target = |node: &Arc<TestNode>| Target {
             node: Arc::clone(node),
@@ -82,6 +97,8 @@ impl TestCluster {
                 .collect(),
             network: Arc::clone(&self.site.network),
             weakened: Mutex::default(),
+            cuts: AtomicUsize::new(0),
+            jitters: AtomicUsize::new(0),
         });
         let (is_ending, mut series) = (Arc::<AtomicBool>::default(), JoinSet::new());
         for _ in 0..2 {
@@ -90,7 +107,7 @@ impl TestCluster {
                 let kinds = faults.kinds();
                 loop {
                     sleep(random_time(PAUSE_MAX)).await;
-                    if is_ending.load(Ordering::Relaxed) || kinds.is_empty() {
+                    if is_ending.load(Ordering::Relaxed) {
                         return Ok(());
                     }
                     targets.suffer(*one_of(&kinds)).await?;
@@ -124,11 +141,13 @@ impl Disturbance<'_> {
     /// [`TestClusterError`], if a node has not come back.
     pub async fn stop(mut self) -> Result<(), TestClusterError> {
         self.is_ending.store(true, Ordering::Relaxed);
+        let mut result = Ok(());
         while let Some(ended) = self.series.join_next().await {
-            ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
+            let ended = ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
+            result = result.and(ended);
         }
         note("the faults have ended");
-        Ok(())
+        result
     }
 }
 
@@ -147,11 +166,15 @@ impl Targets {
                 try_join_all(some.iter().map(|it| it.restart_after(kind, length))).await?;
             }
             Faults::PLANNED_STOPS => one.restart_after(kind, length).await?,
-            Faults::LOST_DISKS if region.len() >= 3 && self.weaken(one.region()) => {
+            Faults::LOST_DISKS
+                if region.len() >= 3 && one.node.is_running() && self.weaken(one.region()) =>
+            {
                 one.restart_after(kind, length).await?;
             }
             Faults::FREEZES => {
-                some.iter().for_each(|it| it.node.freeze(length));
+                for target in some {
+                    target.node.freeze(length);
+                }
                 sleep(length).await;
             }
             Faults::CUTS => {
@@ -168,8 +191,9 @@ impl Targets {
                         node.cut();
                     }
                 }
-                sleep(length).await;
-                some.iter().for_each(|it| it.node.heal());
+                if ends_last(&self.cuts, length).await {
+                    all.for_each(|it| it.node.heal());
+                }
             }
             Faults::JITTER => {
                 let jitter = random_time(JITTER_MAX);
@@ -177,13 +201,15 @@ impl Targets {
                     "messages take up to {jitter:.0?} longer for {length:.1?}"
                 ));
                 self.network.set_jitter(jitter);
-                sleep(length).await;
-                self.network.set_jitter(Duration::ZERO);
+                if ends_last(&self.jitters, length).await {
+                    self.network.set_jitter(Duration::ZERO);
+                }
             }
             Faults::CLOCK_RATES => {
                 let drift = one.node.config()?.timings.clock_drift_ppm.cast_signed();
-                some.iter()
-                    .for_each(|it| it.node.set_clock_rate(*one_of(&[drift, -drift])));
+                for target in some {
+                    target.node.set_clock_rate(*one_of(&[drift, -drift]));
+                }
             }
             _ => {}
         }
@@ -218,7 +244,10 @@ impl Target {
             Faults::KILLS => node.kill().await,
             Faults::POWER_LOSSES => node.lose_power().await,
             Faults::LOST_DISKS => node.lose_disk().await,
-            _ if node.is_borrowed() => return Ok(()),
+            _ if node.is_borrowed() => {
+                node.note("cannot leave, because the test has its `cluster()`");
+                return Ok(());
+            }
             // A stop may fail because of the other fault. The node has ended nevertheless.
             _ => drop(node.leave().await),
         }
@@ -236,6 +265,13 @@ impl Target {
             joined => joined,
         }
     }
+}
+
+/// Counts a fault for this long. Returns whether no other fault of its kind goes on then.
+async fn ends_last(faults: &AtomicUsize, length: Duration) -> bool {
+    faults.fetch_add(1, Ordering::Relaxed);
+    sleep(length).await;
+    faults.fetch_sub(1, Ordering::Relaxed) == 1
 }
 
 fn one_of<T>(items: &[T]) -> &T {

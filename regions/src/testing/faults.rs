@@ -2,8 +2,8 @@
 
 use std::ops::{BitOr, Sub};
 
-/// A set of kinds of faults, for [`TestCluster::disturb`](super::TestCluster::disturb). Combine sets
-/// with `|`, and take one from another with `-`.
+/// A set of kinds of faults, for [`TestCluster::disturb`](super::TestCluster::disturb). Combine
+/// sets with `|`, and take one from another with `-`.
 ///
 /// All guarantees of Quorate hold under all of them. Calls may fail meanwhile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,7 +22,8 @@ impl Faults {
     pub const LOST_DISKS: Self = Self(1 << 3);
     /// A node, a region or all nodes [freeze](super::TestNode::freeze).
     pub const FREEZES: Self = Self(1 << 4);
-    /// A node or a region is cut off, or some nodes no longer hear it.
+    /// A node or a region is cut off, or some nodes no longer hear it. The end of such a fault also
+    /// heals the cuts that the test has made.
     pub const CUTS: Self = Self(1 << 5);
     /// All messages take longer, each by a random time of up to 300 ms.
     pub const JITTER: Self = Self(1 << 6);

@@ -39,7 +39,9 @@ fn modules_of_the_framework_use_only_lower_ones() {
         let depth = path.matches('/').count() + usize::from(!path.ends_with("mod.rs"));
         let to_root = format!("use {}", "super::".repeat(depth));
         source.lines_with(|line| {
-            names_other_modules(&line.replace(&to_root, "crate::"), &LAYERS[..=own])
+            // An exported macro has no other path than the root of its crate.
+            !line.contains("crate::__simulation_hooks")
+                && names_other_modules(&line.replace(&to_root, "crate::"), &LAYERS[..=own])
         })
     };
     let path = "framework/src/header/x.rs";

@@ -73,24 +73,22 @@ impl RunOrder {
             if self.is_traced {
                 world::record_trace();
             }
-            let check_threads = || {
-                if self::threads() > threads {
+            let check_threads = |counts: bool| {
+                if world::has_started_thread() || counts && self::threads() > threads {
                     end(Some("it has started a thread, which no seed can repeat; look for `spawn_blocking`, `tokio::fs` and `std::thread`".into()));
                 }
             };
             let on_tick = || {
                 has_ticked.store(true, Ordering::Relaxed);
-                if world::elapsed().subsec_millis() == 0 {
-                    check_threads();
-                }
+                check_threads(world::elapsed().subsec_millis() == 0);
                 if world::elapsed() > time_limit {
                     end(Some(format!(
-                        "it has not ended within its `time_limit` of {time_limit:?}"
+                        "it has not ended after {time_limit:?} of virtual time; it hangs, or needs a longer `Simulation::time_limit`"
                     )));
                 }
             };
             let error = world::run(self.seed, async { test().await.into_error() }, on_tick);
-            check_threads();
+            check_threads(true);
             error
         };
         std::thread::scope(|scope| {

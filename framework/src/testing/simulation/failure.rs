@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// The most lines of a time line that a failure shows.
+/// The most lines of a time line that a failure shows, unless its seed was asked for.
 const SHOWN_LINES_MAX: usize = 60;
 
 /// A seed of a [`Simulation`](super::Simulation) that has failed. Its text has the seed, the reason
@@ -39,7 +39,8 @@ impl fmt::Display for SimulationFailure {
             time_line,
         } = self;
         writeln!(f, "the time line of seed {seed}:")?;
-        let hidden = time_line.lines().count().saturating_sub(SHOWN_LINES_MAX);
+        let shown = super::variable("QUORATE_SEED").map_or(SHOWN_LINES_MAX, |_| usize::MAX);
+        let hidden = time_line.lines().count().saturating_sub(shown);
         if hidden > 0 {
             writeln!(f, "     ({hidden} earlier lines)")?;
         }

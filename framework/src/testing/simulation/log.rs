@@ -11,13 +11,18 @@ use crate::world::SimulatedHost;
 
 struct TimeLineLog(LevelFilter);
 
+pub(super) fn level() -> LevelFilter {
+    let Ok(text) = std::env::var("QUORATE_LOG") else {
+        return LevelFilter::ERROR;
+    };
+    text.parse().unwrap_or_else(|_| {
+        panic!("QUORATE_LOG must be off, error, warn, info, debug or trace, and is {text:?}")
+    })
+}
+
 pub(super) fn install() -> Option<DefaultGuard> {
-    let level = std::env::var("QUORATE_LOG").map_or(LevelFilter::ERROR, |it| {
-        it.parse()
-            .expect("QUORATE_LOG is off, error, warn, info, debug or trace")
-    });
     let has_none = tracing::dispatcher::get_default(Dispatch::is::<NoSubscriber>);
-    has_none.then(|| tracing::subscriber::set_default(TimeLineLog(level)))
+    has_none.then(|| tracing::subscriber::set_default(TimeLineLog(level())))
 }
 
 impl Subscriber for TimeLineLog {

@@ -2,12 +2,13 @@
 //!
 //! - `parent`: starts a process for each run, so that no run sees the statics of another.
 //! - `child`: plays one seed in such a process.
-//! - `failure`: the report of a seed that has failed.
+//! - `outcome`, `failure`: the result of a test, and the report of a seed that has failed.
 //! - `log`: puts the log of the nodes on the time line.
 
 mod child;
 mod failure;
 mod log;
+mod outcome;
 mod parent;
 
 use std::cell::Cell;
@@ -17,6 +18,7 @@ use std::time::Duration;
 
 use self::child::RunOrder;
 pub use self::failure::SimulationFailure;
+pub use self::outcome::{SimulationError, SimulationOutcome};
 use self::parent::TestProgram;
 use crate::runtime::machine::parallelism;
 
@@ -47,7 +49,7 @@ use crate::runtime::machine::parallelism;
 ///
 /// | Variable | Effect |
 /// | --- | --- |
-/// | `QUORATE_SEED=17` | Plays only this seed, and prints its whole time line. |
+/// | `QUORATE_SEED=17` | Plays only this seed, and shows its whole time line if it fails. |
 /// | `QUORATE_SEEDS=1000` | Plays so many seeds, from a random one on. |
 /// | `QUORATE_REPLAYS=1000` | Replaces [`replays`](Self::replays). |
 /// | `QUORATE_LOG=info` | Sets the level of the log in the time line. The default is `error`. |
@@ -61,12 +63,6 @@ pub struct Simulation {
     seeds: u64,
     replays: u64,
     time_limit: Duration,
-}
-
-/// The result of a simulated test: `()`, or a `Result` whose error fails the test.
-pub trait SimulationOutcome {
-    /// Returns the text of the error, if the test has failed.
-    fn into_error(self) -> Option<String>;
 }
 
 impl Simulation {
@@ -110,8 +106,8 @@ impl Simulation {
         }
     }
 
-    /// As [`run`](Self::run), but returns the first seed that fails. Let this be the last simulation
-    /// of its test: in the processes of a later one, it is skipped and returns `None`.
+    /// As [`run`](Self::run), but returns the first seed that fails. Let this be the last
+    /// simulation of its test: in the processes of a later one, it is skipped and returns `None`.
     ///
     /// # Panics
     ///
@@ -137,6 +133,8 @@ impl Simulation {
     }
 
     fn sweep(&self, program: &TestProgram) -> Option<SimulationFailure> {
+        // A wrong level is no failure of a seed.
+        log::level();
         let seeds = self.chosen_seeds();
         let replays = variable("QUORATE_REPLAYS").unwrap_or(self.replays);
         let progress = Mutex::new((seeds.clone(), Duration::ZERO, Vec::new()));
@@ -189,18 +187,5 @@ fn variable(name: &str) -> Option<u64> {
 impl Default for Simulation {
     fn default() -> Self {
         Self::new()
-    }
-}
-
-impl SimulationOutcome for () {
-    fn into_error(self) -> Option<String> {
-        None
-    }
-}
-
-/// The error type is fixed, so that `?` and `Ok(())` in a closure need no annotation.
-impl SimulationOutcome for Result<(), Box<dyn std::error::Error>> {
-    fn into_error(self) -> Option<String> {
-        self.err().map(|error| error.to_string())
     }
 }

@@ -43,7 +43,7 @@ impl TestProgram {
             time_line,
             trace,
         } = play();
-        if variable("QUORATE_SEED").is_some() {
+        if variable("QUORATE_SEED").is_some() && result.is_ok() {
             println!("{time_line}");
         }
         let result = result.and_then(|time| {

@@ -17,7 +17,7 @@ const WRITE_AWAITED_MAX: Duration = Duration::from_millis(100);
 
 const USABLE: &str = "the temporary folder can be used";
 
-pub(super) struct Machine {
+pub(super) struct NodeMachine {
     pub(super) host: SimulatedHost,
     disk: SimulatedDisk,
 }
@@ -26,7 +26,7 @@ pub(super) struct Machine {
 #[derive(Clone)]
 pub struct DiskCopy(Vec<(PathBuf, Vec<u8>)>);
 
-impl Machine {
+impl NodeMachine {
     /// Adds a machine to the simulation, if there is one.
     pub(super) fn new(
         name: &str,
@@ -57,8 +57,9 @@ impl TestNode {
         self.note(format_args!("freezes for {time:.1?}"));
     }
 
-    /// Lets the clock by which the node measures leases gain `ppm` millionths, or lose them if `ppm`
-    /// is negative. Beyond `timings.clock_drift_ppm`, two instances of an actor may act at once.
+    /// Lets the clock by which the node measures leases gain `ppm` millionths, or lose them if
+    /// `ppm` is negative. Beyond `timings.clock_drift_ppm`, two instances of an actor may act at
+    /// once.
     pub fn set_clock_rate(&self, ppm: i32) {
         self.machine().host.set_clock_rate(ppm);
         self.note(format_args!("has a clock rate of {ppm:+} ppm"));
@@ -74,10 +75,10 @@ impl TestNode {
             .change(&self.name, |it| it.unreached.extend([other.name.clone()]));
     }
 
-    /// Turns the node's machine off, in the middle of its next write or after 100 ms. The disk loses
-    /// a random part of what was not synced, and the connections fall silent without closing.
+    /// Turns the node's machine off, in the middle of its next write or after 100 ms. The disk
+    /// loses a random part of what was not synced, and the connections fall silent without closing.
     pub async fn lose_power(&self) {
-        let Machine { host, disk } = self.machine();
+        let NodeMachine { host, disk } = self.machine();
         self.note("loses power");
         disk.fail_at_next_sync();
         tokio::time::sleep(WRITE_AWAITED_MAX).await;
@@ -110,7 +111,7 @@ impl TestNode {
         disk.replace_files(files).expect(USABLE);
     }
 
-    fn machine(&self) -> &Machine {
+    fn machine(&self) -> &NodeMachine {
         self.machine
             .as_ref()
             .expect("this fault needs a cluster that runs in a `Simulation`")

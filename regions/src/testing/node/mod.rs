@@ -16,7 +16,7 @@ use crate::node::{Cluster, ClusterBuilder, JoinOptions};
 use crate::sharding::{ClusterSupervisor, KeyedActors};
 
 pub use self::machine::DiskCopy;
-use self::machine::Machine;
+use self::machine::NodeMachine;
 use super::WAIT_MAX;
 use super::error::TestClusterError;
 use super::network::Network;
@@ -36,7 +36,7 @@ pub struct TestNode {
     skipped: watch::Sender<Duration>,
     state: Mutex<NodeState>,
     /// `None` outside of a simulation.
-    machine: Option<Machine>,
+    machine: Option<NodeMachine>,
 }
 
 struct NodeState {
@@ -54,7 +54,7 @@ impl TestNode {
     ) -> std::io::Result<Self> {
         let running = None;
         Ok(Self {
-            machine: Machine::new(&name, file.with_extension(""), &network)?,
+            machine: NodeMachine::new(&name, file.with_extension(""), &network)?,
             name,
             file,
             network,
@@ -84,22 +84,28 @@ impl TestNode {
     /// # Panics
     ///
     /// When the node does not run.
+    #[track_caller]
     pub fn cluster(&self) -> Arc<Cluster> {
-        let cluster = self.running();
-        cluster.unwrap_or_else(|| panic!("the node {} does not run; restart it", self.name))
+        let Some(cluster) = self.running() else {
+            panic!("the node {} does not run; restart it", self.name);
+        };
+        cluster
     }
 
     /// Calls [`Cluster::singleton`] on this node. The ref works until the node ends.
+    #[track_caller]
     pub fn singleton<A: Actor>(&self, name: Name<A>) -> ActorRef<A> {
         self.cluster().singleton(name)
     }
 
     /// Calls [`Cluster::keyed`] on this node.
+    #[track_caller]
     pub fn keyed<A: Actor>(&self, name: Name<A>) -> KeyedActors<A> {
         self.cluster().keyed(name)
     }
 
     /// Calls [`Cluster::supervisor`] on this node.
+    #[track_caller]
     pub fn supervisor<A: Actor, T: Message>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
@@ -108,6 +114,7 @@ impl TestNode {
     }
 
     /// Calls [`Cluster::group`] on this node.
+    #[track_caller]
     pub fn group<A: Addressable>(&self, name: GroupName<A>) -> Group<A> {
         self.cluster().group(name)
     }

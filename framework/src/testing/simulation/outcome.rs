@@ -1,0 +1,43 @@
+//! The results that a simulated test can have.
+
+use std::fmt;
+use std::panic::Location;
+
+/// The result of a simulated test: `()`, or `Result<(), SimulationError>`.
+#[diagnostic::on_unimplemented(
+    note = "return `()`, or pass errors on with `?` and end with `Ok(())`"
+)]
+pub trait SimulationOutcome {
+    /// Returns the text of the error, if the test has failed.
+    fn into_error(self) -> Option<String>;
+}
+
+/// Any error that ends a simulated test, with the place of its `?`.
+///
+/// A test has this one type of error, so that its closure needs no annotation.
+pub struct SimulationError(String);
+
+impl SimulationOutcome for () {
+    fn into_error(self) -> Option<String> {
+        None
+    }
+}
+
+impl SimulationOutcome for Result<(), SimulationError> {
+    fn into_error(self) -> Option<String> {
+        self.err().map(|error| error.0)
+    }
+}
+
+impl<E: fmt::Display> From<E> for SimulationError {
+    #[track_caller]
+    fn from(error: E) -> Self {
+        Self(format!("{error:#} (at {})", Location::caller()))
+    }
+}
+
+impl fmt::Debug for SimulationError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
