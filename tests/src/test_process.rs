@@ -77,7 +77,13 @@ fn test_name<Test: Fn()>() -> &'static str {
 fn command(test_name: &str) -> std::process::Command {
     let program = env::current_exe().expect("this program");
     let mut command = std::process::Command::new(program);
-    command.args(["--exact", test_name, "--nocapture", "--test-threads=1"]);
+    command.args([
+        "--exact",
+        test_name,
+        "--nocapture",
+        "--include-ignored",
+        "--test-threads=1",
+    ]);
     command
 }
 

@@ -131,8 +131,8 @@ fn only_a_delete_causes_an_erasure_also_that_of_a_state_alone() {
             write(node, "ann", SECRET).await;
             site.pass(PAUSE).await;
         }
-        let links = opened.metadata().expect("it is open").nlink();
-        assert_eq!(links, 1, "the file was replaced");
+        let files = [opened.metadata(), log.metadata()].map(|it| it.expect("it is there").ino());
+        assert_eq!(files[0], files[1], "the file was replaced");
 
         // The idempotency key keeps the record.
         let note = node.keyed(NOTES).get("ann");

@@ -6,6 +6,7 @@ use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::testing::TestCluster;
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, TERM, until};
 
 static WRITER: Name<Writer> = Name::new("writer");
@@ -40,40 +41,42 @@ async fn first_epoch_after(lost: u64) -> u64 {
     epoch(&site.await.expect("it starts")).await
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_epoch_from_before_a_change_of_regions_is_too_low_and_the_values_of_the_page_are_safe() {
-    let lost = TestCluster::start_with(
-        &ONE_NODE_EACH,
-        |it| it.set("timings.lease_max", TERM),
-        program,
-    );
-    let lost = lost.await.expect("it starts");
-    let (east, early) = (lost.node("east", 0), epoch(&lost).await);
-    let file = east.config_file().to_str().expect("a name in Unicode");
-    until("two regions are removed", async || {
-        let command = [
-            "quorate",
-            "--config",
-            file,
-            "remove-region",
-            "south",
-            "west",
-        ];
-        let exit = cli::run(command.map(OsString::from), &mut Vec::new(), false).await;
-        (exit == Exit::Well).then_some(())
-    })
-    .await;
-    east.restart().await.expect("it joins");
-    let highest = epoch(&lost).await;
-    let status = east.cluster().status().await.expect("it runs");
-    drop(lost);
+#[test]
+fn an_epoch_from_before_a_change_of_regions_is_too_low_and_the_values_of_the_page_are_safe() {
+    simulate(async || {
+        let lost = TestCluster::start_with(
+            &ONE_NODE_EACH,
+            |it| it.set("timings.lease_max", TERM),
+            program,
+        );
+        let lost = lost.await.expect("it starts");
+        let (east, early) = (lost.node("east", 0), epoch(&lost).await);
+        let file = east.config_file().to_str().expect("a name in Unicode");
+        until("two regions are removed", async || {
+            let command = [
+                "quorate",
+                "--config",
+                file,
+                "remove-region",
+                "south",
+                "west",
+            ];
+            let exit = cli::run(command.map(OsString::from), &mut Vec::new(), false).await;
+            (exit == Exit::Well).then_some(())
+        })
+        .await;
+        east.restart().await.expect("it joins");
+        let highest = epoch(&lost).await;
+        let status = east.cluster().status().await.expect("it runs");
+        drop(lost);
 
-    let (too_low, of_fence, of_status, with_margin) = tokio::join!(
-        first_epoch_after(early),
-        first_epoch_after(highest),
-        first_epoch_after(u64::from(status.config.0) << 40),
-        first_epoch_after(early + 1_000_000_000_000_000),
-    );
-    assert!(too_low < highest);
-    assert!(highest < of_fence.min(of_status).min(with_margin));
+        let (too_low, of_fence, of_status, with_margin) = tokio::join!(
+            first_epoch_after(early),
+            first_epoch_after(highest),
+            first_epoch_after(u64::from(status.config.0) << 40),
+            first_epoch_after(early + 1_000_000_000_000_000),
+        );
+        assert!(too_low < highest);
+        assert!(highest < of_fence.min(of_status).min(with_margin));
+    });
 }

@@ -144,12 +144,14 @@ fn a_state_ends_at_its_lifetime_unless_its_actor_runs_and_idempotency_keys_stay(
     });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restart_by_an_operator_does_not_end_the_lifetime_of_a_running_key() {
-    let site = start().await;
-    let node = site.node("solo", 0);
-    visit(&node.keyed(SESSIONS), "ann").await;
-    site.pass(2 * LIFETIME).await;
-    until_it_says(node, "restart sessions ann", "was restarted").await;
-    assert_eq!(visits(&node.keyed(SESSIONS), "ann").await, 1);
+#[test]
+fn a_restart_by_an_operator_does_not_end_the_lifetime_of_a_running_key() {
+    simulate(async || {
+        let site = start().await;
+        let node = site.node("solo", 0);
+        visit(&node.keyed(SESSIONS), "ann").await;
+        site.pass(2 * LIFETIME).await;
+        until_it_says(node, "restart sessions ann", "was restarted").await;
+        assert_eq!(visits(&node.keyed(SESSIONS), "ann").await, 1);
+    });
 }

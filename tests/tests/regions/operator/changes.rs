@@ -39,29 +39,31 @@ fn a_hand_off_to_a_region_that_cannot_run_the_singleton_stops_nothing() {
     });
 }
 
-#[tokio::test]
-async fn a_drain_that_would_end_a_singleton_needs_force_and_shows_in_the_status() {
-    let cluster = start(&ONE_NODE_EACH, only_in_east).await;
-    let (west, counter) = (
-        cluster.node("west", 0),
-        cluster.node("south", 0).singleton(COUNTER),
-    );
-    let before = counter.count().await.unwrap();
-    let (outcome, text) = ask(west, "drain east/n0").await;
-    assert_eq!(outcome, Exit::Problem, "{text}");
-    assert!(
-        text.contains("global/counter") && text.contains("--force"),
-        "{text}"
-    );
-    assert_eq!(counter.count().await, Ok(before + 1));
+#[test]
+fn a_drain_that_would_end_a_singleton_needs_force_and_shows_in_the_status() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE_EACH, only_in_east).await;
+        let (west, counter) = (
+            cluster.node("west", 0),
+            cluster.node("south", 0).singleton(COUNTER),
+        );
+        let before = counter.count().await.unwrap();
+        let (outcome, text) = ask(west, "drain east/n0").await;
+        assert_eq!(outcome, Exit::Problem, "{text}");
+        assert!(
+            text.contains("global/counter") && text.contains("--force"),
+            "{text}"
+        );
+        assert_eq!(counter.count().await, Ok(before + 1));
 
-    let (outcome, text) = ask(west, "drain east/n0 --force").await;
-    assert_eq!(outcome, Exit::Well, "{text}");
-    assert!(text.contains("global/counter"), "{text}");
-    let (_, text) = ask(cluster.node("east", 0), "status").await;
-    assert!(!text.contains("All is well"), "{text}");
-    let cause = "east/n0: global/counter does not run: this node is drained";
-    assert_eq!(until_it_says(west, "status", cause).await, Exit::Problem);
+        let (outcome, text) = ask(west, "drain east/n0 --force").await;
+        assert_eq!(outcome, Exit::Well, "{text}");
+        assert!(text.contains("global/counter"), "{text}");
+        let (_, text) = ask(cluster.node("east", 0), "status").await;
+        assert!(!text.contains("All is well"), "{text}");
+        let cause = "east/n0: global/counter does not run: this node is drained";
+        assert_eq!(until_it_says(west, "status", cause).await, Exit::Problem);
+    });
 }
 
 #[tokio::test]
@@ -97,17 +99,20 @@ async fn the_last_node_that_has_a_retired_name_may_stop() {
     assert_eq!(ask(old, "history counters").await.0, Exit::Well);
 }
 
-#[tokio::test]
-async fn a_drain_names_the_singleton_that_its_next_node_fails_to_start() {
-    let cluster = start(&ONE_NODE_EACH, |node| {
-        let failing = ChildSpec::new(|| Err::<Counter, _>(std::io::Error::other("no database")));
-        let is_east = node.config().node.region.as_str() == "east";
-        node.singleton(COUNTER, if is_east { Counter::spec() } else { failing })
+#[test]
+fn a_drain_names_the_singleton_that_its_next_node_fails_to_start() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE_EACH, |node| {
+            let failing =
+                ChildSpec::new(|| Err::<Counter, _>(std::io::Error::other("no database")));
+            let is_east = node.config().node.region.as_str() == "east";
+            node.singleton(COUNTER, if is_east { Counter::spec() } else { failing })
+        });
+        let cluster = cluster.await;
+        let (outcome, text) = ask(cluster.node("west", 0), "drain east/n0").await;
+        assert_eq!(outcome, Exit::Problem, "{text}");
+        assert!(text.contains("no node runs global/counter"), "{text}");
     });
-    let cluster = cluster.await;
-    let (outcome, text) = ask(cluster.node("west", 0), "drain east/n0").await;
-    assert_eq!(outcome, Exit::Problem, "{text}");
-    assert!(text.contains("no node runs global/counter"), "{text}");
 }
 
 /// Stops only when it is allowed to.
@@ -144,59 +149,63 @@ impl std::io::Write for Terminal {
     }
 }
 
-#[tokio::test]
-async fn a_hand_off_waits_for_a_slow_actor_and_shows_that_it_waits() {
-    static SLOW: Name<Slow> = Name::new("slow");
-    let mut terminal = Terminal(String::new(), Arc::default());
-    let spec = Slow::spec(Arc::clone(&terminal.1));
-    let cluster = start(&ONE_NODE_EACH, move |node| {
-        node.singleton(SLOW, spec.clone())
-    })
-    .await;
-    let (file, arguments) = (
-        cluster.node("south", 0).config_file(),
-        ["hand-off", "slow", "west"],
-    );
-    let outcome = quorate_at(file, &arguments, &mut terminal, true).await;
-    let Terminal(text, _) = terminal;
-    assert_eq!(outcome, Exit::Well, "{text}");
-    assert!(
-        text.contains("waiting") && text.contains("west/n0"),
-        "{text}"
-    );
+#[test]
+fn a_hand_off_waits_for_a_slow_actor_and_shows_that_it_waits() {
+    simulate(async || {
+        static SLOW: Name<Slow> = Name::new("slow");
+        let mut terminal = Terminal(String::new(), Arc::default());
+        let spec = Slow::spec(Arc::clone(&terminal.1));
+        let cluster = start(&ONE_NODE_EACH, move |node| {
+            node.singleton(SLOW, spec.clone())
+        })
+        .await;
+        let (file, arguments) = (
+            cluster.node("south", 0).config_file(),
+            ["hand-off", "slow", "west"],
+        );
+        let outcome = quorate_at(file, &arguments, &mut terminal, true).await;
+        let Terminal(text, _) = terminal;
+        assert_eq!(outcome, Exit::Well, "{text}");
+        assert!(
+            text.contains("waiting") && text.contains("west/n0"),
+            "{text}"
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_singleton_goes_back_to_its_preferred_region_only_if_its_file_says_so() {
-    static STAYS: Name<Counter> = Name::new("stays");
-    let configure = |config: quorate_regions::config::ConfigBuilder| {
-        config
-            .set("singletons.counter.failback", "auto")
-            .set("singletons.counter.failback_after", "2s")
-    };
-    let program = |node: ClusterBuilder| {
-        node.singleton(COUNTER, Counter::spec())
-            .singleton(STAYS, Counter::spec())
-    };
-    let cluster = TestCluster::start_with(&ONE_NODE_EACH, configure, program).await;
-    let cluster = cluster.expect("it starts");
-    cluster.kill("east").await;
-    cluster.settle().await.expect("both run elsewhere");
-    let west = cluster.node("west", 0);
-    let begun = std::time::Instant::now();
-    cluster.restart("east").await.expect("it starts");
-    until_it_says(west, "history counter", "went back to a preferred region").await;
-    assert!(begun.elapsed() >= Duration::from_secs(2));
-    // The command may ask a node that has not heard of the move yet.
-    let is_home = |(name, place): &(String, String)| (name.clone(), place == "east/n0");
-    let has_moved = async || {
-        let places = holders(west.config_file()).await?;
-        places.iter().any(|it| is_home(it).1).then_some(places)
-    };
-    let places = until("a holder in east", has_moved).await;
-    let expected = [
-        ("global/counter".to_owned(), true),
-        ("global/stays".to_owned(), false),
-    ];
-    assert_eq!(places.iter().map(is_home).collect::<Vec<_>>(), expected);
+#[test]
+fn a_singleton_goes_back_to_its_preferred_region_only_if_its_file_says_so() {
+    simulate(async || {
+        static STAYS: Name<Counter> = Name::new("stays");
+        let configure = |config: quorate_regions::config::ConfigBuilder| {
+            config
+                .set("singletons.counter.failback", "auto")
+                .set("singletons.counter.failback_after", "2s")
+        };
+        let program = |node: ClusterBuilder| {
+            node.singleton(COUNTER, Counter::spec())
+                .singleton(STAYS, Counter::spec())
+        };
+        let cluster = TestCluster::start_with(&ONE_NODE_EACH, configure, program).await;
+        let cluster = cluster.expect("it starts");
+        cluster.kill("east").await;
+        cluster.settle().await.expect("both run elsewhere");
+        let west = cluster.node("west", 0);
+        let begun = std::time::Instant::now();
+        cluster.restart("east").await.expect("it starts");
+        until_it_says(west, "history counter", "went back to a preferred region").await;
+        assert!(begun.elapsed() >= Duration::from_secs(2));
+        // The command may ask a node that has not heard of the move yet.
+        let is_home = |(name, place): &(String, String)| (name.clone(), place == "east/n0");
+        let has_moved = async || {
+            let places = holders(west.config_file()).await?;
+            places.iter().any(|it| is_home(it).1).then_some(places)
+        };
+        let places = until("a holder in east", has_moved).await;
+        let expected = [
+            ("global/counter".to_owned(), true),
+            ("global/stays".to_owned(), false),
+        ];
+        assert_eq!(places.iter().map(is_home).collect::<Vec<_>>(), expected);
+    });
 }

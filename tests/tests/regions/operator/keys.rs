@@ -7,6 +7,7 @@ use quorate_regions::cli::Exit;
 use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{Client, ClusterBuilder, ClusterSupervisor, Config};
 use tests::PATIENCE;
+use tests::simulate;
 use tests::test_process::TestProcess;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
@@ -173,20 +174,22 @@ async fn a_hanging_reminder_is_named_on_all_nodes_until_it_is_cancelled() {
     until("a gauge of 0", async || gauge("0").await).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_reminders_of_singletons_and_children_are_named_too() {
-    let cluster = start(&ONE_NODE, program).await;
-    let node = cluster.node("east", 0);
-    let child = node.supervisor(FITTED).start("hall", ()).await;
-    let child = child.expect("it starts");
-    set(&child, "hangs").await;
-    set(&node.singleton(BEACON), "hangs").await;
-    cluster.pass(2 * HOUR).await;
-    until_problem(node, "global/beacon did not finish the reminder").await;
-    until_problem(node, "the key \"hall\" of global/fitted did not finish").await;
+#[test]
+fn the_reminders_of_singletons_and_children_are_named_too() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        let child = node.supervisor(FITTED).start("hall", ()).await;
+        let child = child.expect("it starts");
+        set(&child, "hangs").await;
+        set(&node.singleton(BEACON), "hangs").await;
+        cluster.pass(2 * HOUR).await;
+        until_problem(node, "global/beacon did not finish the reminder").await;
+        until_problem(node, "the key \"hall\" of global/fitted did not finish").await;
 
-    succeeds(node, "cancel-reminder fitted hall hangs").await;
-    assert_eq!(read(&child).await, (7, 1));
+        succeeds(node, "cancel-reminder fitted hall hangs").await;
+        assert_eq!(read(&child).await, (7, 1));
+    });
 }
 
 /// Runs `forget` in a process whose input the test chooses.
@@ -229,28 +232,30 @@ async fn a_reminder_that_keeps_failing_is_named_and_forget_asks_before_it_delete
     until_well(node).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_key_or_a_child_that_hangs_starts_anew_from_its_state_and_serves_waiting_calls() {
-    let cluster = start(&ONE_NODE, program).await;
-    let node = cluster.node("east", 0);
-    let fitted = node.supervisor(FITTED);
-    let child = fitted.start("ann", ()).await.expect("it starts");
-    for (name, lamp) in [("lamps", node.keyed(LAMPS).get("ann")), ("fitted", child)] {
-        set(&lamp, "later").await;
-        assert_eq!(read(&lamp).await, (7, 1));
-        lamp.hang().cast().expect("it has room");
-        let behind = lamp.read().timeout(Duration::from_millis(200)).await;
-        assert_eq!(behind, Err(CallError::Timeout));
-        let restart = format!("restart {name} ann");
-        let (waiting, ()) = tokio::join!(read(&lamp), succeeds(node, &restart));
-        assert_eq!(waiting, (7, 1));
-    }
-    for mistyped in ["restart lamps eve", "forget lamps eve --yes"] {
-        is_refused(node, mistyped, "no record and no running actor").await;
-    }
-    is_refused(node, "restart fitted eve", "no child with this id").await;
-    succeeds(node, "forget fitted ann --yes").await;
-    assert!(fitted.children().await.expect("a list").is_empty());
+#[test]
+fn a_key_or_a_child_that_hangs_starts_anew_from_its_state_and_serves_waiting_calls() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        let fitted = node.supervisor(FITTED);
+        let child = fitted.start("ann", ()).await.expect("it starts");
+        for (name, lamp) in [("lamps", node.keyed(LAMPS).get("ann")), ("fitted", child)] {
+            set(&lamp, "later").await;
+            assert_eq!(read(&lamp).await, (7, 1));
+            lamp.hang().cast().expect("it has room");
+            let behind = lamp.read().timeout(Duration::from_millis(200)).await;
+            assert_eq!(behind, Err(CallError::Timeout));
+            let restart = format!("restart {name} ann");
+            let (waiting, ()) = tokio::join!(read(&lamp), succeeds(node, &restart));
+            assert_eq!(waiting, (7, 1));
+        }
+        for mistyped in ["restart lamps eve", "forget lamps eve --yes"] {
+            is_refused(node, mistyped, "no record and no running actor").await;
+        }
+        is_refused(node, "restart fitted eve", "no child with this id").await;
+        succeeds(node, "forget fitted ann --yes").await;
+        assert!(fitted.children().await.expect("a list").is_empty());
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
@@ -277,66 +282,72 @@ async fn a_key_whose_handler_does_not_yield_is_refused_named_and_keeps_its_recor
     assert!(ask(node, "state lamps ann").await.1.contains("\"later\""));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_that_fail_to_start_or_keep_crashing_are_named_for_a_while() {
-    let cluster = start(&ONE_NODE, program).await;
-    let node = cluster.node("east", 0);
-    let lamps = node.keyed(LAMPS);
-    assert!(lamps.get("broken").read().await.is_err());
-    until_problem(node, "the key \"broken\" of global/lamps cannot start").await;
-    let (_, status) = ask(node, "status").await;
-    assert!(status.contains("no bulb\\u{1b}[2J"), "{status}");
-    until("a crash loop", async || {
-        assert!(lamps.get("ann").burst().await.is_err());
-        let problems = node.cluster().status().await?.problems().concat();
-        let named = "the key \"ann\" of global/lamps failed too often";
-        problems.contains(named).then_some(())
-    })
-    .await;
-    until("the end of both problems", async || {
+#[test]
+fn keys_that_fail_to_start_or_keep_crashing_are_named_for_a_while() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        let lamps = node.keyed(LAMPS);
+        assert!(lamps.get("broken").read().await.is_err());
+        until_problem(node, "the key \"broken\" of global/lamps cannot start").await;
+        let (_, status) = ask(node, "status").await;
+        assert!(status.contains("no bulb\\u{1b}[2J"), "{status}");
+        until("a crash loop", async || {
+            assert!(lamps.get("ann").burst().await.is_err());
+            let problems = node.cluster().status().await?.problems().concat();
+            let named = "the key \"ann\" of global/lamps failed too often";
+            problems.contains(named).then_some(())
+        })
+        .await;
+        until("the end of both problems", async || {
+            cluster.pass(HOUR).await;
+            let problems = node.cluster().status().await?.problems();
+            problems.is_empty().then_some(())
+        })
+        .await;
+    });
+}
+
+#[test]
+fn a_key_with_a_state_of_an_unknown_type_is_named_until_it_is_deleted() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        set(&node.keyed(LAMPS).get("ann"), "later").await;
+        node.leave().await.expect("it leaves");
+        let others = Name::<OtherLamp>::new("lamps");
+        let other = move |node: ClusterBuilder| node.keyed(others, |_| OtherLamp::spec());
+        node.restart_with(other).await.expect("it joins");
+        let lamp = node.keyed(others).get("ann");
+        assert!(lamp.read().timeout(PATIENCE).await.is_err());
+
+        cluster.pass(HOUR / 2).await;
+        let named = "the key \"ann\" of global/lamps cannot start, because no node's program reads";
+        until_problem(node, named).await;
+        succeeds(node, "forget lamps ann --yes").await;
+        until_well(node).await;
+    });
+}
+
+#[test]
+fn a_method_that_callers_have_with_other_types_is_named_while_they_call_it() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE, program).await;
+        let node = cluster.node("east", 0);
+        let config = Config::load(node.config_file()).expect("a valid file");
+        let client = Client::connect(config).await.expect("it connects");
+        let beacon = client.singleton(Name::<OtherLamp>::new("beacon"));
+        let read = beacon.read().timeout(PATIENCE).await;
+        assert!(matches!(read, Err(CallError::SchemaMismatch { .. })));
+        until_problem(
+            node,
+            "calls of `tests::Lamp::read` fail with SchemaMismatch",
+        )
+        .await;
+        beacon.dim().cast().expect("it has room");
+        until_problem(node, "calls of `tests::Lamp` fail with UnknownMessage").await;
+
         cluster.pass(HOUR).await;
-        let problems = node.cluster().status().await?.problems();
-        problems.is_empty().then_some(())
-    })
-    .await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_key_with_a_state_of_an_unknown_type_is_named_until_it_is_deleted() {
-    let cluster = start(&ONE_NODE, program).await;
-    let node = cluster.node("east", 0);
-    set(&node.keyed(LAMPS).get("ann"), "later").await;
-    node.leave().await.expect("it leaves");
-    let others = Name::<OtherLamp>::new("lamps");
-    let other = move |node: ClusterBuilder| node.keyed(others, |_| OtherLamp::spec());
-    node.restart_with(other).await.expect("it joins");
-    let lamp = node.keyed(others).get("ann");
-    assert!(lamp.read().timeout(PATIENCE).await.is_err());
-
-    cluster.pass(HOUR / 2).await;
-    let named = "the key \"ann\" of global/lamps cannot start, because no node's program reads";
-    until_problem(node, named).await;
-    succeeds(node, "forget lamps ann --yes").await;
-    until_well(node).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_method_that_callers_have_with_other_types_is_named_while_they_call_it() {
-    let cluster = start(&ONE_NODE, program).await;
-    let node = cluster.node("east", 0);
-    let config = Config::load(node.config_file()).expect("a valid file");
-    let client = Client::connect(config).await.expect("it connects");
-    let beacon = client.singleton(Name::<OtherLamp>::new("beacon"));
-    let read = beacon.read().timeout(PATIENCE).await;
-    assert!(matches!(read, Err(CallError::SchemaMismatch { .. })));
-    until_problem(
-        node,
-        "calls of `tests::Lamp::read` fail with SchemaMismatch",
-    )
-    .await;
-    beacon.dim().cast().expect("it has room");
-    until_problem(node, "calls of `tests::Lamp` fail with UnknownMessage").await;
-
-    cluster.pass(HOUR).await;
-    until_well(node).await;
+        until_well(node).await;
+    });
 }

@@ -18,6 +18,7 @@ use quorate_regions::testing::{TestCluster, TestNode};
 use quorate_regions::{Cluster, ClusterBuilder};
 use serde_json::Value;
 use tests::counter::Counter;
+use tests::simulate;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, ThreeRegions, until};
 
 static COUNTER: Name<Counter> = Name::new("counter");
@@ -89,137 +90,141 @@ async fn holders(file: &Path) -> Option<Vec<(String, String)>> {
     singletons.map(holder).collect()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
-    let cluster = start(&ONE_NODE_EACH, program).await;
-    let file = cluster.node("west", 0).config_file().to_owned();
-    let well = "All is well. The cluster survives the loss of any one region.";
-    assert_eq!(
-        until_it_says(cluster.node("west", 0), "status", well).await,
-        Exit::Well
-    );
-    // Wait until each shard is at its best node.
-    let settled = until("all singletons at their places", async || {
-        let before = holders(&file).await?;
-        tokio::time::sleep(Duration::from_millis(700)).await;
-        (holders(&file).await? == before && before.len() == 65).then_some(before)
-    })
-    .await;
-
-    let counter = settled.iter().find(|(name, _)| name == "global/counter");
-    let (_, holder) = counter.expect("it runs").clone();
-    let (region, _) = holder.split_once('/').expect("a region and a node");
-    let index = REGIONS.iter().position(|it| *it == region);
-    let index = index.expect("a region of the cluster");
-
-    let (outcome, tree) = quorate(&file, &["tree", &holder]).await;
-    assert_eq!(outcome, Exit::Well, "{tree}");
-    assert!(tree.contains("counter [tests::Counter] running"), "{tree}");
-
-    // The prediction, and then the loss. The file must be that of a node that stays.
-    let other = REGIONS[(index + 1) % 3];
-    let file = cluster.node(other, 0).config_file().to_owned();
-    let (outcome, planned) = quorate(&file, &["plan", "--without", region]).await;
-    assert_eq!(outcome, Exit::Well, "{planned}");
-    cluster.kill(region).await;
-    let moved = until("all lost singletons at other nodes", async || {
-        let now = holders(&file).await?;
-        (now.len() == 65 && now.iter().all(|(_, at)| *at != holder)).then_some(now)
-    })
-    .await;
-    let mut shards = std::collections::BTreeMap::<_, usize>::new();
-    for ((name, from), (_, to)) in settled.iter().zip(&moved) {
-        if name == "global/counter" {
-            assert!(
-                planned.contains(&format!("{name}\t{from}\t{to}\n")),
-                "{planned}"
-            );
-        } else if *from == holder {
-            *shards.entry(to).or_default() += 1;
-        }
-    }
-    assert!(!shards.is_empty());
-    for (to, count) in shards {
-        assert!(
-            planned.contains(&format!("{to} ({count})")),
-            "{count} at {to}: {planned}"
+#[test]
+fn the_command_shows_a_cluster_and_predicts_the_loss_of_a_region() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE_EACH, program).await;
+        let file = cluster.node("west", 0).config_file().to_owned();
+        let well = "All is well. The cluster survives the loss of any one region.";
+        assert_eq!(
+            until_it_says(cluster.node("west", 0), "status", well).await,
+            Exit::Well
         );
-    }
+        // Wait until each shard is at its best node.
+        let settled = until("all singletons at their places", async || {
+            let before = holders(&file).await?;
+            tokio::time::sleep(Duration::from_millis(700)).await;
+            (holders(&file).await? == before && before.len() == 65).then_some(before)
+        })
+        .await;
 
-    let history = until("the cause of the move", async || {
-        let (_, history) = quorate(&file, &["history", "counter"]).await;
-        let first = history.lines().next()?.to_owned();
-        (first.contains("was lost")).then_some(first)
-    })
-    .await;
-    assert!(history.contains(&format!("\t{holder}\t")), "{history}");
-    let (outcome, output) = quorate(&file, &["status"]).await;
-    assert_eq!(outcome, Exit::Problem, "{output}");
-    assert!(
-        output.contains(&format!("the region {region} has not answered for")),
-        "{output}"
-    );
+        let counter = settled.iter().find(|(name, _)| name == "global/counter");
+        let (_, holder) = counter.expect("it runs").clone();
+        let (region, _) = holder.split_once('/').expect("a region and a node");
+        let index = REGIONS.iter().position(|it| *it == region);
+        let index = index.expect("a region of the cluster");
 
-    // With another loss, no majority would remain.
-    let (outcome, output) = quorate(&file, &["plan", "--without", other]).await;
-    assert_eq!(outcome, Exit::Problem, "{output}");
-    assert!(
-        output.contains("all global singletons would stop"),
-        "{output}"
-    );
+        let (outcome, tree) = quorate(&file, &["tree", &holder]).await;
+        assert_eq!(outcome, Exit::Well, "{tree}");
+        assert!(tree.contains("counter [tests::Counter] running"), "{tree}");
+
+        // The prediction, and then the loss. The file must be that of a node that stays.
+        let other = REGIONS[(index + 1) % 3];
+        let file = cluster.node(other, 0).config_file().to_owned();
+        let (outcome, planned) = quorate(&file, &["plan", "--without", region]).await;
+        assert_eq!(outcome, Exit::Well, "{planned}");
+        cluster.kill(region).await;
+        let moved = until("all lost singletons at other nodes", async || {
+            let now = holders(&file).await?;
+            (now.len() == 65 && now.iter().all(|(_, at)| *at != holder)).then_some(now)
+        })
+        .await;
+        let mut shards = std::collections::BTreeMap::<_, usize>::new();
+        for ((name, from), (_, to)) in settled.iter().zip(&moved) {
+            if name == "global/counter" {
+                assert!(
+                    planned.contains(&format!("{name}\t{from}\t{to}\n")),
+                    "{planned}"
+                );
+            } else if *from == holder {
+                *shards.entry(to).or_default() += 1;
+            }
+        }
+        assert!(!shards.is_empty());
+        for (to, count) in shards {
+            assert!(
+                planned.contains(&format!("{to} ({count})")),
+                "{count} at {to}: {planned}"
+            );
+        }
+
+        let history = until("the cause of the move", async || {
+            let (_, history) = quorate(&file, &["history", "counter"]).await;
+            let first = history.lines().next()?.to_owned();
+            (first.contains("was lost")).then_some(first)
+        })
+        .await;
+        assert!(history.contains(&format!("\t{holder}\t")), "{history}");
+        let (outcome, output) = quorate(&file, &["status"]).await;
+        assert_eq!(outcome, Exit::Problem, "{output}");
+        assert!(
+            output.contains(&format!("the region {region} has not answered for")),
+            "{output}"
+        );
+
+        // With another loss, no majority would remain.
+        let (outcome, output) = quorate(&file, &["plan", "--without", other]).await;
+        assert_eq!(outcome, Exit::Problem, "{output}");
+        assert!(
+            output.contains("all global singletons would stop"),
+            "{output}"
+        );
+    });
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_command_hands_singletons_over_and_drains_nodes() {
-    let cluster = start(&ONE_NODE_EACH, program).await;
-    let file = cluster.node("east", 0).config_file().to_owned();
-    let counter = async || {
-        let holders = holders(&file).await?;
-        let counter = holders
-            .into_iter()
-            .find(|(name, _)| name == "global/counter");
-        counter.map(|(_, at)| at)
-    };
-    until("the singleton runs", counter).await;
-    let moved = until("a hand-off", async || {
-        let (outcome, output) = quorate(&file, &["hand-off", "counter", "west"]).await;
-        (outcome == Exit::Well).then_some(output)
-    })
-    .await;
-    assert_eq!(moved, "west/n0\n");
-    let (outcome, output) = quorate(&file, &["drain", "west/n0"]).await;
-    assert_eq!((outcome, &*output), (Exit::Well, "drained\n"));
-    let at = until("the singleton runs elsewhere", async || {
-        counter().await.filter(|at| at != "west/n0")
-    })
-    .await;
-    let history = until("both moves", async || {
-        let (_, history) = quorate(&file, &["history", "counter"]).await;
-        history.contains("was drained").then_some(history)
-    })
-    .await;
-    let mut lines = history.lines();
-    let (last, before) = (
-        lines.next().expect("a move"),
-        lines.next().expect("another"),
-    );
-    assert!(last.contains(&format!("\twest/n0\t{at}\t")), "{history}");
-    assert!(
-        before.ends_with("\twest/n0\ta hand-off was requested"),
-        "{history}"
-    );
+#[test]
+fn the_command_hands_singletons_over_and_drains_nodes() {
+    simulate(async || {
+        let cluster = start(&ONE_NODE_EACH, program).await;
+        let file = cluster.node("east", 0).config_file().to_owned();
+        let counter = async || {
+            let holders = holders(&file).await?;
+            let counter = holders
+                .into_iter()
+                .find(|(name, _)| name == "global/counter");
+            counter.map(|(_, at)| at)
+        };
+        until("the singleton runs", counter).await;
+        let moved = until("a hand-off", async || {
+            let (outcome, output) = quorate(&file, &["hand-off", "counter", "west"]).await;
+            (outcome == Exit::Well).then_some(output)
+        })
+        .await;
+        assert_eq!(moved, "west/n0\n");
+        let (outcome, output) = quorate(&file, &["drain", "west/n0"]).await;
+        assert_eq!((outcome, &*output), (Exit::Well, "drained\n"));
+        let at = until("the singleton runs elsewhere", async || {
+            counter().await.filter(|at| at != "west/n0")
+        })
+        .await;
+        let history = until("both moves", async || {
+            let (_, history) = quorate(&file, &["history", "counter"]).await;
+            history.contains("was drained").then_some(history)
+        })
+        .await;
+        let mut lines = history.lines();
+        let (last, before) = (
+            lines.next().expect("a move"),
+            lines.next().expect("another"),
+        );
+        assert!(last.contains(&format!("\twest/n0\t{at}\t")), "{history}");
+        assert!(
+            before.ends_with("\twest/n0\ta hand-off was requested"),
+            "{history}"
+        );
 
-    for (arguments, outcome, reason) in [
-        (&["tree", "west/n7"][..], Exit::Problem, "west/n7"),
-        (&["tree", "n7"], Exit::Problem, "write REGION/NODE"),
-        (&["hand-off", "sums", "west"], Exit::Problem, "\"sums\""),
-        (&["plan", "--without", "north"], Exit::Problem, "\"north\""),
-        (&["statu"], Exit::Usage, "status"),
-    ] {
-        let (found, output) = quorate(&file, arguments).await;
-        assert_eq!(found, outcome, "{arguments:?}: {output}");
-        assert!(output.contains(reason), "{arguments:?}: {output}");
-    }
+        for (arguments, outcome, reason) in [
+            (&["tree", "west/n7"][..], Exit::Problem, "west/n7"),
+            (&["tree", "n7"], Exit::Problem, "write REGION/NODE"),
+            (&["hand-off", "sums", "west"], Exit::Problem, "\"sums\""),
+            (&["plan", "--without", "north"], Exit::Problem, "\"north\""),
+            (&["statu"], Exit::Usage, "status"),
+        ] {
+            let (found, output) = quorate(&file, arguments).await;
+            assert_eq!(found, outcome, "{arguments:?}: {output}");
+            assert!(output.contains(reason), "{arguments:?}: {output}");
+        }
+    });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

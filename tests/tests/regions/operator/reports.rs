@@ -13,54 +13,58 @@ use tests::three_regions::{ONE_NODE_EACH, until};
 use super::admin::get;
 use super::{COUNTER, COUNTERS, ask, program, start, until_it_says};
 
-#[tokio::test]
-async fn plan_and_history_know_the_singletons_of_other_programs() {
-    let cluster = TestCluster::start_with(
-        &[("east", 2), ("south", 1), ("west", 1)],
-        |config| config.set("singletons.counter.scope", "region"),
-        |node| match node.config().node.name.as_str() {
-            "n1" => program(node),
-            _ => node,
-        },
-    );
-    let cluster = cluster.await.unwrap();
-    cluster.settle().await.unwrap();
-    let asked = cluster.node("west", 0);
-    let (outcome, text) = ask(asked, "plan --without east/n1").await;
-    assert_eq!(outcome, Exit::Problem, "{text}");
-    assert_eq!(
-        text.matches("\tstops").count(),
-        2,
-        "one line a name: {text}"
-    );
-    // The only voter runs nothing, but the regional singleton of the other node needs it.
-    let (_, text) = ask(asked, "plan --without east/n0").await;
-    assert!(text.contains("/counter\teast/n1\tstops"), "{text}");
-    assert!(!text.contains("counters"), "{text}");
+#[test]
+fn plan_and_history_know_the_singletons_of_other_programs() {
+    simulate(async || {
+        let cluster = TestCluster::start_with(
+            &[("east", 2), ("south", 1), ("west", 1)],
+            |config| config.set("singletons.counter.scope", "region"),
+            |node| match node.config().node.name.as_str() {
+                "n1" => program(node),
+                _ => node,
+            },
+        );
+        let cluster = cluster.await.unwrap();
+        cluster.settle().await.unwrap();
+        let asked = cluster.node("west", 0);
+        let (outcome, text) = ask(asked, "plan --without east/n1").await;
+        assert_eq!(outcome, Exit::Problem, "{text}");
+        assert_eq!(
+            text.matches("\tstops").count(),
+            2,
+            "one line a name: {text}"
+        );
+        // The only voter runs nothing, but the regional singleton of the other node needs it.
+        let (_, text) = ask(asked, "plan --without east/n0").await;
+        assert!(text.contains("/counter\teast/n1\tstops"), "{text}");
+        assert!(!text.contains("counters"), "{text}");
 
-    let (outcome, text) = ask(asked, "history counter").await;
-    assert!(outcome == Exit::Well && text.contains("east/n1"), "{text}");
-    let (outcome, text) = ask(asked, "history cuonter").await;
-    assert_eq!(outcome, Exit::Problem, "{text}");
-    assert!(text.contains("did you mean \"counter\""), "{text}");
+        let (outcome, text) = ask(asked, "history counter").await;
+        assert!(outcome == Exit::Well && text.contains("east/n1"), "{text}");
+        let (outcome, text) = ask(asked, "history cuonter").await;
+        assert_eq!(outcome, Exit::Problem, "{text}");
+        assert!(text.contains("did you mean \"counter\""), "{text}");
+    });
 }
 
-#[tokio::test]
-async fn a_name_that_does_not_run_is_a_problem_with_its_cause() {
-    let cluster = TestCluster::start(&[("east", 1)], |node| {
-        let failing = ChildSpec::new(|| Err::<Counter, _>(io::Error::other("no database")));
-        node.singleton(COUNTER, failing).follow_keyed(COUNTERS)
+#[test]
+fn a_name_that_does_not_run_is_a_problem_with_its_cause() {
+    simulate(async || {
+        let cluster = TestCluster::start(&[("east", 1)], |node| {
+            let failing = ChildSpec::new(|| Err::<Counter, _>(io::Error::other("no database")));
+            node.singleton(COUNTER, failing).follow_keyed(COUNTERS)
+        });
+        let cluster = cluster.await.unwrap();
+        let node = cluster.node("east", 0);
+        let (_, text) = ask(node, "status").await;
+        assert!(!text.contains("All is well"), "{text}");
+        for cause in [
+            "no database",
+            "global/counters does not run: this node only calls it",
+        ] {
+            assert_eq!(until_it_says(node, "status", cause).await, Exit::Problem);
+        }
     });
-    let cluster = cluster.await.unwrap();
-    let node = cluster.node("east", 0);
-    let (_, text) = ask(node, "status").await;
-    assert!(!text.contains("All is well"), "{text}");
-    for cause in [
-        "no database",
-        "global/counters does not run: this node only calls it",
-    ] {
-        assert_eq!(until_it_says(node, "status", cause).await, Exit::Problem);
-    }
 }
 
 #[test]

@@ -67,7 +67,7 @@ async fn a_node_with_an_emptied_disk_returns_as_a_new_voter() {
     let admitted = loop {
         match leader.admit(id, raft_node(&name), 3, TIMEOUT).await {
             Err(RaftGroupError::NameInUse { .. } | RaftGroupError::Busy) => {
-                tokio::task::yield_now().await
+                tokio::task::yield_now().await;
             }
             admitted => break admitted,
         }

@@ -59,6 +59,10 @@ fn every_number_is_given_out_once_while_nodes_are_killed() {
             |node| node.singleton(INVOICES, Invoices::spec()),
         );
         let site = site.await.expect("it starts");
+        // With a distance, each kill still meets a save, and far fewer saves fill the time.
+        for (a, b) in [("east", "south"), ("east", "west"), ("south", "west")] {
+            site.set_round_trip(a, b, Duration::from_millis(80));
+        }
         let client = config_file::connect(site.node("east", 0)).await;
         let client = client.expect("a node answers");
         let invoices = client.singleton(INVOICES);

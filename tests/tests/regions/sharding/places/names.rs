@@ -6,28 +6,30 @@ use tests::simulate;
 
 use super::{NOTES, Note, until_it_is, until_it_prints, write};
 
-#[tokio::test]
-async fn unplaced_keeps_the_old_keys_and_a_singleton_may_be_named_like_a_shard() {
-    static LOOKALIKE: Name<Note> = Name::new("a.shard-3");
-    let site = TestCluster::start(&[("solo", 1)], |node| {
-        node.keyed(NOTES, |_| Note::spec())
-            .singleton(LOOKALIKE, Note::spec())
-    });
-    let site = site.await.expect("it starts");
-    let node = site.node("solo", 0);
-    write(&node.keyed(NOTES).get("ann"), "tea", None).await;
-    node.leave().await.expect("it leaves");
-    let mut file = std::fs::read_to_string(node.config_file()).expect("a file");
-    file.push_str("singletons.notes = { places.eu = ['solo'], unplaced = true }");
-    std::fs::write(node.config_file(), file).expect("a file");
-    node.restart().await.expect("it starts");
-    until_it_is(&node.keyed(NOTES).get("ann"), "tea of none").await;
-    until_it_is(&node.keyed(NOTES).at("eu").get("ann"), " of eu").await;
+#[test]
+fn unplaced_keeps_the_old_keys_and_a_singleton_may_be_named_like_a_shard() {
+    simulate(async || {
+        static LOOKALIKE: Name<Note> = Name::new("a.shard-3");
+        let site = TestCluster::start(&[("solo", 1)], |node| {
+            node.keyed(NOTES, |_| Note::spec())
+                .singleton(LOOKALIKE, Note::spec())
+        });
+        let site = site.await.expect("it starts");
+        let node = site.node("solo", 0);
+        write(&node.keyed(NOTES).get("ann"), "tea", None).await;
+        node.leave().await.expect("it leaves");
+        let mut file = std::fs::read_to_string(node.config_file()).expect("a file");
+        file.push_str("singletons.notes = { places.eu = ['solo'], unplaced = true }");
+        std::fs::write(node.config_file(), file).expect("a file");
+        node.restart().await.expect("it starts");
+        until_it_is(&node.keyed(NOTES).get("ann"), "tea of none").await;
+        until_it_is(&node.keyed(NOTES).at("eu").get("ann"), " of eu").await;
 
-    until_it_is(&node.singleton(LOOKALIKE), " of none").await;
-    let status = node.cluster().status().await.expect("it runs").to_string();
-    assert!(status.contains("singleton global/a.shard-3:"), "{status}");
-    until_it_prints(node, &["status"], "global/a.shard-3").await;
+        until_it_is(&node.singleton(LOOKALIKE), " of none").await;
+        let status = node.cluster().status().await.expect("it runs").to_string();
+        assert!(status.contains("singleton global/a.shard-3:"), "{status}");
+        until_it_prints(node, &["status"], "global/a.shard-3").await;
+    });
 }
 
 #[test]

@@ -33,63 +33,65 @@ impl Shop {
 
 static SHOP: Name<Shop> = Name::new("shop");
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn fail_back_waits_twice_as_long_after_each_failure_and_status_and_history_say_why() {
-    let is_down = Arc::new(AtomicBool::new(false));
-    let in_east = Arc::clone(&is_down);
-    let program = move |node: ClusterBuilder| {
-        let region = node.config().node.region.to_string();
-        let is_down = Some(Arc::clone(&in_east)).filter(|_| region == "east");
-        node.singleton(SHOP, Shop::spec(region, is_down.unwrap_or_default()))
-    };
-    let configure = |config: ConfigBuilder| {
-        config
-            .set("singletons.shop.home", ["east", "west"])
-            .set("singletons.shop.failback", "auto")
-            .set("singletons.shop.failback_after", "1s")
-    };
-    let regions = [("east", 1), ("south", 1), ("west", 1)];
-    let cluster = TestCluster::start_with(&regions, configure, program).await;
-    let cluster = cluster.expect("it starts");
-    cluster.settle().await.expect("it settles");
-    is_down.store(true, Ordering::Relaxed);
-    let west = cluster.node("west", 0);
-    let to_west = || HandOffTarget::Region("west".parse().expect("a name"));
-    until("the hand-off", async || {
-        west.cluster().hand_off("shop", to_west()).await.ok()
-    })
-    .await;
-    until_it_says(
-        west,
-        "history shop",
-        "it had failed in the preferred region",
-    )
-    .await;
-    until_it_says(west, "status", "the database does not answer").await;
-    let has_doubled = |text: &String| {
-        (2..6).any(|it| {
-            text.contains(&format!(
-                "(attempts: {it}); the next attempt comes after {}s",
-                1 << it
-            ))
+#[test]
+fn fail_back_waits_twice_as_long_after_each_failure_and_status_and_history_say_why() {
+    simulate(async || {
+        let is_down = Arc::new(AtomicBool::new(false));
+        let in_east = Arc::clone(&is_down);
+        let program = move |node: ClusterBuilder| {
+            let region = node.config().node.region.to_string();
+            let is_down = Some(Arc::clone(&in_east)).filter(|_| region == "east");
+            node.singleton(SHOP, Shop::spec(region, is_down.unwrap_or_default()))
+        };
+        let configure = |config: ConfigBuilder| {
+            config
+                .set("singletons.shop.home", ["east", "west"])
+                .set("singletons.shop.failback", "auto")
+                .set("singletons.shop.failback_after", "1s")
+        };
+        let regions = [("east", 1), ("south", 1), ("west", 1)];
+        let cluster = TestCluster::start_with(&regions, configure, program).await;
+        let cluster = cluster.expect("it starts");
+        cluster.settle().await.expect("it settles");
+        is_down.store(true, Ordering::Relaxed);
+        let west = cluster.node("west", 0);
+        let to_west = || HandOffTarget::Region("west".parse().expect("a name"));
+        until("the hand-off", async || {
+            west.cluster().hand_off("shop", to_west()).await.ok()
         })
-    };
-    until("a longer wait", async || {
-        let members = west.cluster().members().await;
-        members
-            .into_iter()
-            .flat_map(|it| it.problems)
-            .find(has_doubled)
-    })
-    .await;
-    is_down.store(false, Ordering::Relaxed);
-    until("its return, and the end of the problems", async || {
-        let is_home = west.singleton(SHOP).node().await.ok()? == "east";
-        let members = west.cluster().members().await;
-        let mut problems = members.iter().flat_map(|it| &it.problems);
-        (is_home && !problems.any(|it| it.contains("shop"))).then_some(())
-    })
-    .await;
+        .await;
+        until_it_says(
+            west,
+            "history shop",
+            "it had failed in the preferred region",
+        )
+        .await;
+        until_it_says(west, "status", "the database does not answer").await;
+        let has_doubled = |text: &String| {
+            (2..6).any(|it| {
+                text.contains(&format!(
+                    "(attempts: {it}); the next attempt comes after {}s",
+                    1 << it
+                ))
+            })
+        };
+        until("a longer wait", async || {
+            let members = west.cluster().members().await;
+            members
+                .into_iter()
+                .flat_map(|it| it.problems)
+                .find(has_doubled)
+        })
+        .await;
+        is_down.store(false, Ordering::Relaxed);
+        until("its return, and the end of the problems", async || {
+            let is_home = west.singleton(SHOP).node().await.ok()? == "east";
+            let members = west.cluster().members().await;
+            let mut problems = members.iter().flat_map(|it| &it.problems);
+            (is_home && !problems.any(|it| it.contains("shop"))).then_some(())
+        })
+        .await;
+    });
 }
 
 #[test]
