@@ -48,6 +48,9 @@ mod saved_state {}
 #[doc = include_str!("../../docs/how-to/service.md")]
 mod service {}
 
+#[doc = include_str!("../../docs/how-to/simulation.md")]
+mod simulation {}
+
 #[doc = include_str!("../../docs/how-to/testing.md")]
 mod testing {}
 
