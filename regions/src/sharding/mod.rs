@@ -35,7 +35,10 @@ pub(crate) use caller::{
 };
 pub(crate) use children::{ChildrenFactory, OlderArguments};
 pub(crate) use hosted_shard::HostedShard;
+#[cfg(feature = "admin")]
 pub(crate) use key_action::KeyAction;
 pub(crate) use keyed::{KeyedFactory, MakeSpec};
 pub(crate) use name::{HostedName, NodeStores};
-pub(crate) use shard::{Shard, ShardFactory};
+#[cfg(any(test, feature = "admin"))]
+pub(crate) use shard::Shard;
+pub(crate) use shard::ShardFactory;
