@@ -188,6 +188,8 @@ fn a_singleton_goes_back_to_its_preferred_region_only_if_its_file_says_so() {
         };
         let cluster = TestCluster::start_with(&ONE_NODE_EACH, configure, program).await;
         let cluster = cluster.expect("it starts");
+        // Otherwise east could be back before the others have missed it.
+        cluster.settle().await.expect("both run in east");
         cluster.kill("east").await;
         cluster.settle().await.expect("both run elsewhere");
         let west = cluster.node("west", 0);
