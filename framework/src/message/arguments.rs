@@ -7,6 +7,7 @@ use rkyv::api::high::HighValidator;
 use rkyv::bytecheck::CheckBytes;
 use rkyv::rancor::{BoxedError, Error, Source};
 
+use super::schema::Schema;
 use super::{Archive, Archiver, Body, Bytes, DecodeError, EncodeError, FrameBuf, Message, Text};
 use crate::message::shape;
 
@@ -23,6 +24,8 @@ pub trait Argument:
 {
     /// See [`Message::SHAPE`].
     const SHAPE: u64;
+    #[doc(hidden)]
+    const SCHEMA: &'static Schema = &Schema::Opaque(Self::SHAPE);
 
     /// Reads the argument from the validated tuple that `body` holds.
     ///
@@ -33,6 +36,7 @@ pub trait Argument:
 
 impl<T: Message> Argument for T {
     const SHAPE: u64 = <T as Message>::SHAPE;
+    const SCHEMA: &'static Schema = <T as Message>::SCHEMA;
 
     fn take(archived: &T::Archived, _: &Body) -> Result<T, DecodeError> {
         rkyv::deserialize::<T, Error>(archived).map_err(DecodeError)
@@ -41,6 +45,7 @@ impl<T: Message> Argument for T {
 
 impl<T: Message> Argument for Archive<T> {
     const SHAPE: u64 = shape::number(shape::start("archive"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("archive", &[T::SCHEMA]);
 
     fn take(archived: &Self::Archived, body: &Body) -> Result<Self, DecodeError> {
         Self::validate(body.part(archived.as_slice()))
@@ -49,6 +54,7 @@ impl<T: Message> Argument for Archive<T> {
 
 impl Argument for Text {
     const SHAPE: u64 = <String as Message>::SHAPE;
+    const SCHEMA: &'static Schema = <String as Message>::SCHEMA;
 
     fn take(archived: &Self::Archived, body: &Body) -> Result<Self, DecodeError> {
         Self::received(body.bytes_of(archived.as_str().as_bytes()))
@@ -58,6 +64,7 @@ impl Argument for Text {
 
 impl Argument for Bytes {
     const SHAPE: u64 = <Vec<u8> as Message>::SHAPE;
+    const SCHEMA: &'static Schema = <Vec<u8> as Message>::SCHEMA;
 
     fn take(archived: &Self::Archived, body: &Body) -> Result<Self, DecodeError> {
         Ok(Self(body.bytes_of(archived.as_slice())))
@@ -68,6 +75,8 @@ impl Argument for Bytes {
 pub trait Arguments: Sized {
     /// The shapes of the arguments in their order.
     const SHAPE: u64;
+    #[doc(hidden)]
+    const SCHEMAS: &'static [&'static Schema] = &[];
 
     /// Appends the archive of the tuple. On an error, the buffer is unchanged.
     ///
@@ -90,6 +99,7 @@ macro_rules! arguments {
                 $(let hash = shape::number(hash, $name::SHAPE);)*
                 hash
             };
+            const SCHEMAS: &'static [&'static Schema] = &[$($name::SCHEMA),*];
 
             fn encode(&self, buf: &mut FrameBuf<'_>) -> Result<(), EncodeError> {
                 encode(self, buf)

@@ -41,6 +41,11 @@ impl<'b> FrameBuf<'b> {
         self.append(|mut buf| parts.into_iter().try_for_each(|part| buf.write(part)))
     }
 
+    /// Appends an archive that is written already.
+    pub(crate) fn append_archive(&mut self, archive: &Body) -> Result<(), EncodeError> {
+        self.append(|mut buf| buf.write(archive.as_bytes()))
+    }
+
     /// Runs `write` on this buffer. Takes back what was appended when `write` fails.
     #[inline]
     pub(super) fn append(

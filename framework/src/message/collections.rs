@@ -7,6 +7,7 @@ use rkyv::Place;
 use rkyv::rancor::{BoxedError, Fallible};
 use rkyv::with::{ArchiveWith, AsVec, DeserializeWith, SerializeWith};
 
+use super::schema::Schema;
 use super::{Archiver, Message};
 use crate::message::shape;
 
@@ -14,22 +15,28 @@ use crate::message::shape;
 pub trait Collection: Sized {
     /// See [`Message::SHAPE`].
     const SHAPE: u64;
+    /// See [`Message::SCHEMA`].
+    const SCHEMA: &'static Schema;
 }
 
 impl<K: Message, V: Message> Collection for BTreeMap<K, V> {
     const SHAPE: u64 = map_shape::<K, V>();
+    const SCHEMA: &'static Schema = &Schema::Of("map", &[K::SCHEMA, V::SCHEMA]);
 }
 
 impl<K: Message, V: Message, H> Collection for HashMap<K, V, H> {
     const SHAPE: u64 = map_shape::<K, V>();
+    const SCHEMA: &'static Schema = &Schema::Of("map", &[K::SCHEMA, V::SCHEMA]);
 }
 
 impl<T: Message> Collection for BTreeSet<T> {
     const SHAPE: u64 = shape::number(shape::start("set"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("set", &[T::SCHEMA]);
 }
 
 impl<T: Message, H> Collection for HashSet<T, H> {
     const SHAPE: u64 = shape::number(shape::start("set"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("set", &[T::SCHEMA]);
 }
 
 const fn map_shape<K: Message, V: Message>() -> u64 {

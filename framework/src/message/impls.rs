@@ -7,12 +7,14 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use super::Message;
+use super::schema::Schema;
 use crate::message::shape::{number, start};
 
 macro_rules! plain {
     ($($type:ty = $tag:literal),* $(,)?) => {
         $(impl Message for $type {
             const SHAPE: u64 = start($tag);
+            const SCHEMA: &'static Schema = &Schema::Word($tag);
         })*
     };
 }
@@ -27,23 +29,28 @@ plain! {
 
 impl<T: Message> Message for Option<T> {
     const SHAPE: u64 = number(start("option"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("option", &[T::SCHEMA]);
 }
 
 impl<T: Message> Message for Vec<T> {
     const SHAPE: u64 = number(start("vec"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("vec", &[T::SCHEMA]);
 }
 
 /// The archive of a box is a relative pointer to that of its content.
 impl<T: Message> Message for Box<T> {
     const SHAPE: u64 = number(start("box"), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("box", &[T::SCHEMA]);
 }
 
 impl<T: Message, const N: usize> Message for [T; N] {
     const SHAPE: u64 = number(number(start("array"), N as u64), T::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Array(N, T::SCHEMA);
 }
 
 impl<T: Message, E: Message> Message for Result<T, E> {
     const SHAPE: u64 = number(number(start("result"), T::SHAPE), E::SHAPE);
+    const SCHEMA: &'static Schema = &Schema::Of("result", &[T::SCHEMA, E::SCHEMA]);
 }
 
 macro_rules! tuple {
@@ -54,6 +61,7 @@ macro_rules! tuple {
                 $(let hash = number(hash, $name::SHAPE);)*
                 hash
             };
+            const SCHEMA: &'static Schema = &Schema::Of("tuple", &[$($name::SCHEMA),*]);
         }
     };
 }

@@ -17,6 +17,8 @@
 //! | `slices` | [`Text`] and [`Bytes`], for `&str` and `&[u8]` |
 //! | `body` | The buffers that archives are written to and read from |
 //! | `form` | The form of the refs in an archive |
+//! | `storable` | [`Storable`]: the types that can be saved |
+//! | `schema/` | The structure of types, and the conversion of archives between versions |
 //! | `shape`, `fingerprint` | Hashes by which two versions of a program are told apart |
 
 mod archive;
@@ -26,8 +28,10 @@ pub(crate) mod collections;
 pub mod fingerprint;
 pub(crate) mod form;
 mod impls;
+pub(crate) mod schema;
 pub mod shape;
 mod slices;
+mod storable;
 #[cfg(test)]
 mod tests;
 
@@ -36,11 +40,14 @@ pub use self::arguments::{Argument, Arguments, decode, decode_reply, encode, enc
 pub(crate) use self::body::TooLong;
 pub use self::body::{Body, DecodeError, EncodeError, FrameBuf};
 pub use self::slices::{Bytes, Text};
+pub use self::storable::Storable;
 
 use rkyv::api::high::{HighDeserializer, HighSerializer, HighValidator};
 use rkyv::bytecheck::CheckBytes;
 use rkyv::rancor::{BoxedError, Error};
 use rkyv::ser::allocator::ArenaHandle;
+
+use self::schema::Schema;
 
 /// The longest archive that a frame has room for.
 pub(crate) const ARCHIVE_BYTES_MAX: usize = (8 << 20) - 64;
@@ -82,4 +89,8 @@ pub trait Message:
     /// variants, in order. The name of the type is not part of it. Two nodes exchange a message
     /// only if both have the same shape.
     const SHAPE: u64;
+
+    /// The structure itself. A hand-written impl has none, so its archives are never converted.
+    #[doc(hidden)]
+    const SCHEMA: &'static Schema = &Schema::Opaque(Self::SHAPE);
 }

@@ -30,6 +30,7 @@ use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName, SEPARATOR};
 use crate::id::NodeId;
 use crate::message::form::Form;
+use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -279,10 +280,12 @@ impl std::error::Error for RefError {}
 
 impl Message for ActorAddress {
     const SHAPE: u64 = shape::start("address");
+    const SCHEMA: &'static Schema = &Schema::Word("address");
 }
 
 impl<A: Addressable> Message for ActorRef<A> {
     const SHAPE: u64 = shape::text(shape::start("actor"), A::NAME);
+    const SCHEMA: &'static Schema = &Schema::Actor(A::NAME);
 }
 
 impl<A: Actor> Archive for ActorRef<A> {
