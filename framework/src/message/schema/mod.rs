@@ -6,9 +6,20 @@
 //!
 //! ```text
 //! tree       the constant that the annotations generate
+//! layout     a schema with its shape, and the offsets of its fields
+//! text       writing and parsing the text of a schema
+//! own        the layout and the text of a type of this program, computed once
+//! plan       compares two layouts, without a value
 //! ```
 #![forbid(unsafe_code)]
 
+mod layout;
+mod own;
+mod plan;
+mod text;
 mod tree;
 
+pub use self::layout::Layout;
+pub use self::own::OwnSchema;
+pub use self::plan::{Conversion, Mismatch};
 pub use self::tree::{Schema, SchemaField, SchemaVariant};

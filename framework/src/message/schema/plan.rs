@@ -1,0 +1,363 @@
+//! [`Conversion`]: compares the type of a writer with that of a reader, and plans the steps that
+//! turn each archive of the first into one of the second (rules E2 to E4).
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use super::layout::{Kind, LaidField, LaidVariant, Layout};
+
+/// The way from the archives of one type to those of another.
+#[derive(Debug)]
+pub struct Conversion {
+    /// `None` if the archives stay as they are.
+    pub(super) root: Option<Values>,
+    /// The paths of the variants that the reader lacks. A value with one of them is refused.
+    pub(crate) unknown_variants: Vec<String>,
+    /// The paths of the optional fields that the reader lacks. A value that sets one is refused.
+    pub(crate) unknown_fields: Vec<String>,
+    /// The paths of the ignorable fields that the reader lacks.
+    pub(crate) dropped_fields: Vec<String>,
+    /// The differences for which all values are refused. Empty in a plan that is given out.
+    mismatches: Vec<Mismatch>,
+}
+
+/// The conversion of values that lie side by side.
+#[derive(Debug)]
+pub(super) struct Values {
+    pub(super) old_size: usize,
+    pub(super) new_size: usize,
+    pub(super) new_align: usize,
+    pub(super) step: Step,
+}
+
+#[derive(Debug)]
+pub(super) enum Step {
+    /// Copies so many bytes.
+    Copy(usize),
+    Text,
+    Ref,
+    List(Box<Values>),
+    Boxed(Box<Values>),
+    Nested(Box<Values>),
+    Array(usize, Box<Values>),
+    /// The old and the new offset of each field, in the reader's order.
+    Fields(Vec<(usize, usize, Step)>),
+    /// The new tag and the step for each old tag.
+    Variants(BTreeMap<u8, (u8, Step)>),
+    EmptyText,
+    /// An empty list of elements with this alignment.
+    EmptyList(usize),
+    /// Refuses a `Some`. The number is an index of [`Conversion::unknown_fields`].
+    UnknownField(usize),
+    /// Refuses the value. The number is an index of [`Conversion::unknown_variants`].
+    UnknownVariant(usize),
+}
+
+/// The reason why a type or a value is not converted.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mismatch {
+    /// The path of the field, such as `.lines.sku`. Empty for the whole value.
+    pub(crate) path: String,
+    /// Continues a sentence that begins with the path.
+    pub(crate) problem: String,
+    /// Says what the author of the reader can write instead. May be empty.
+    pub(crate) remedy: &'static str,
+}
+
+impl Conversion {
+    /// Compares two types.
+    ///
+    /// # Errors
+    /// They differ in a way that no value survives, or that could be misread.
+    pub fn between(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
+        if writer.has_same_archives(reader) {
+            check_argument_names(writer, reader).map(|()| Self::identity())
+        } else {
+            Self::rewriting(writer, reader)
+        }
+    }
+
+    /// As [`between`](Self::between), but rewrites the archives of equal types too.
+    ///
+    /// # Errors
+    /// As for `between`.
+    pub fn rewriting(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
+        let plan = Self::plan(writer, reader)?;
+        plan.mismatches.first().cloned().map_or(Ok(plan), Err)
+    }
+
+    /// Returns each reason for which a value of the writer may be refused.
+    pub fn refusals(writer: &Layout, reader: &Layout) -> Vec<Mismatch> {
+        match Self::between(writer, reader).or_else(|_| Self::plan(writer, reader)) {
+            Ok(plan) => (plan.mismatches.into_iter())
+                .chain(plan.unknown_fields.iter().map(|it| Mismatch::gone(it)))
+                .chain(
+                    plan.unknown_variants
+                        .iter()
+                        .map(|it| Mismatch::unknown_variant(it)),
+                )
+                .collect(),
+            Err(mismatch) => vec![mismatch],
+        }
+    }
+
+    fn plan(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
+        check_argument_names(writer, reader)?;
+        if writer.contains(Kind::is_opaque) || reader.contains(Kind::is_opaque) {
+            return Err(Mismatch::new(
+                "has changed, and is opaque: it contains a hand-written `Message`, or exceeds the \
+                 limits of a schema",
+            ));
+        }
+        let mut conversion = Self::identity();
+        conversion.root = Some(conversion.values(writer, reader, "")?);
+        Ok(conversion)
+    }
+
+    fn identity() -> Self {
+        Self {
+            root: None,
+            unknown_variants: Vec::new(),
+            unknown_fields: Vec::new(),
+            dropped_fields: Vec::new(),
+            mismatches: Vec::new(),
+        }
+    }
+
+    /// Returns whether the reader can take the writer's archives as they are.
+    pub(crate) fn is_identity(&self) -> bool {
+        self.root.is_none()
+    }
+
+    /// Returns whether the reader has room for each value of the writer.
+    pub fn takes_all_values(&self) -> bool {
+        self.unknown_variants.is_empty() && self.unknown_fields.is_empty()
+    }
+
+    fn values(&mut self, old: &Layout, new: &Layout, path: &str) -> Result<Values, Mismatch> {
+        Ok(Values {
+            old_size: old.size,
+            new_size: new.size,
+            new_align: new.align,
+            step: self.step(old, new, path)?,
+        })
+    }
+
+    fn step(&mut self, old: &Layout, new: &Layout, path: &str) -> Result<Step, Mismatch> {
+        let other_type = || {
+            let name = |it: &Layout| match it.kind {
+                Kind::Array(length, _) => format!("array<{length}>"),
+                _ => it.word.clone(),
+            };
+            let problem = format!(
+                "was written as `{}`, and is read as `{}`",
+                name(old),
+                name(new)
+            );
+            Mismatch::at(
+                path,
+                problem,
+                "keep its type, and add an `Option` field with the new one",
+            )
+        };
+        if old.word != new.word {
+            return Err(other_type());
+        }
+        if old.has_same_archives(new) && old.size == new.size && !old.contains(Kind::is_pointer) {
+            return Ok(Step::Copy(old.size));
+        }
+        let word = old.word.as_str();
+        Ok(match (&old.kind, &new.kind) {
+            _ if old.is_ref() => Step::Ref,
+            (Kind::Text, Kind::Text) => Step::Text,
+            (Kind::StoredAs(old), Kind::StoredAs(new)) => self.step(old, new, path)?,
+            (Kind::List(old), Kind::List(new)) => {
+                let dropped_before = self.dropped_fields.len();
+                let entries = self.values(old, new, path)?;
+                // Two keys may become equal without a field, and one of their values would be lost.
+                let (key, mut dropped) = (
+                    extended(path, ".", "0"),
+                    self.dropped_fields[dropped_before..].iter(),
+                );
+                if word == "map"
+                    && let Some(field) = dropped.find(|it| it.starts_with(&key))
+                {
+                    let problem = "cannot be dropped, because it is in the key of a map";
+                    return Err(Mismatch::at(
+                        field,
+                        problem,
+                        "make it an `Option` without `#[ignorable]`",
+                    ));
+                }
+                Step::List(entries.into())
+            }
+            (Kind::Boxed(old), Kind::Boxed(new)) => {
+                Step::Boxed(self.values(old, new, path)?.into())
+            }
+            (Kind::Nested(old), Kind::Nested(new)) => {
+                Step::Nested(self.values(old, new, path)?.into())
+            }
+            (Kind::Array(length, old), Kind::Array(new_length, new)) if length == new_length => {
+                Step::Array(*length, self.values(old, new, path)?.into())
+            }
+            (Kind::Record(old), Kind::Record(new)) => self.fields(word, old, new, path),
+            (Kind::Union(old), Kind::Union(new)) => self.variants(word, old, new, path),
+            _ => return Err(other_type()),
+        })
+    }
+
+    fn variants(
+        &mut self,
+        word: &str,
+        old: &[LaidVariant],
+        new: &[LaidVariant],
+        path: &str,
+    ) -> Step {
+        let mut steps = BTreeMap::new();
+        for old in old {
+            let path = if word == "option" {
+                path.to_owned()
+            } else {
+                extended(path, "::", &old.name)
+            };
+            let step = if let Some(new) = new.iter().find(|it| it.name == old.name) {
+                (new.tag, self.fields(word, &old.fields, &new.fields, &path))
+            } else {
+                self.unknown_variants.push(path);
+                (0, Step::UnknownVariant(self.unknown_variants.len() - 1))
+            };
+            steps.insert(old.tag, step);
+        }
+        Step::Variants(steps)
+    }
+
+    fn fields(&mut self, word: &str, old: &[LaidField], new: &[LaidField], path: &str) -> Step {
+        let key = |index: usize, field: &LaidField| match word {
+            "arguments" => index.to_string(),
+            _ => field.name.clone(),
+        };
+        let path_of = |field: &LaidField| match word {
+            "option" | "result" => path.to_owned(),
+            _ => extended(path, ".", &field.name),
+        };
+        let mut unmatched: BTreeMap<_, _> = (0..)
+            .zip(old)
+            .map(|(index, it)| (key(index, it), it))
+            .collect();
+        let pairs: Vec<_> = (0..)
+            .zip(new)
+            .map(|(index, it)| (unmatched.remove(&key(index, it)), it))
+            .collect();
+        let mut steps = Vec::new();
+        for gone in unmatched.into_values() {
+            if gone.is_ignorable {
+                self.dropped_fields.push(path_of(gone));
+            } else if gone.layout.word == "option" {
+                steps.push((
+                    gone.offset,
+                    0,
+                    Step::UnknownField(self.unknown_fields.len()),
+                ));
+                self.unknown_fields.push(path_of(gone));
+            } else {
+                self.mismatches.push(Mismatch::gone(&path_of(gone)));
+            }
+        }
+        for (old, new) in pairs {
+            let path = path_of(new);
+            let step = match old {
+                Some(old) => self.step(&old.layout, &new.layout, &path),
+                None => empty(new, &path),
+            };
+            match step {
+                Ok(step) => steps.push((old.map_or(0, |it| it.offset), new.offset, step)),
+                Err(mismatch) => self.mismatches.push(mismatch),
+            }
+        }
+        steps.retain(|(.., step)| !matches!(step, Step::Copy(0)));
+        Step::Fields(steps)
+    }
+}
+
+/// Returns the step that fills a field which the writer lacks. Zeros are `None`, 0 and `false`.
+fn empty(field: &LaidField, path: &str) -> Result<Step, Mismatch> {
+    match &field.layout.kind {
+        _ if field.layout.word == "option" => Ok(Step::Copy(0)),
+        Kind::Plain if field.is_ignorable => Ok(Step::Copy(0)),
+        Kind::Text if field.is_ignorable => Ok(Step::EmptyText),
+        Kind::List(element) if field.is_ignorable => Ok(Step::EmptyList(element.align)),
+        _ => Err(Mismatch::at(
+            path,
+            "is required, and the writer's type lacks it",
+            "make it an `Option`, or mark it `#[ignorable]`",
+        )),
+    }
+}
+
+/// Arguments match by position, so that they can be renamed. A name at another position shows that
+/// their meanings have moved.
+fn check_argument_names(old: &Layout, new: &Layout) -> Result<(), Mismatch> {
+    let ("arguments", Kind::Record(old), Kind::Record(new)) = (&*old.word, &old.kind, &new.kind)
+    else {
+        return Ok(());
+    };
+    let positions: BTreeMap<_, _> = new.iter().map(|it| &it.name).zip(0..).collect();
+    let has_moved =
+        |(index, it): &(usize, &LaidField)| positions.get(&it.name).is_some_and(|new| new != index);
+    old.iter()
+        .enumerate()
+        .find(has_moved)
+        .map_or(Ok(()), |(_, moved)| {
+            let remedy = "keep the order of the arguments, and add new ones at the end";
+            Err(Mismatch::at(
+                &extended("", ".", &moved.name),
+                "has another position",
+                remedy,
+            ))
+        })
+}
+
+/// Appends a name to a path. A path stops growing, because a plan keeps one for each lacking field.
+fn extended(path: &str, separator: &str, name: &str) -> String {
+    const PATH_BYTES_MAX: usize = 512;
+    let whole = format!("{path}{separator}{name}");
+    whole[..whole.floor_char_boundary(PATH_BYTES_MAX)].to_owned()
+}
+
+impl Mismatch {
+    pub(crate) fn new(problem: impl Into<String>) -> Self {
+        Self::at("", problem, "")
+    }
+
+    pub(crate) fn at(path: &str, problem: impl Into<String>, remedy: &'static str) -> Self {
+        Self {
+            path: path.to_owned(),
+            problem: problem.into(),
+            remedy,
+        }
+    }
+
+    pub(crate) fn gone(path: &str) -> Self {
+        let remedy = "mark it `#[ignorable]` in one version, and remove it in the next";
+        Self::at(path, "is a field that the reader's type lacks", remedy)
+    }
+
+    pub(crate) fn unknown_variant(path: &str) -> Self {
+        Self::at(
+            path,
+            "is a variant that the reader's type lacks",
+            "keep the variant",
+        )
+    }
+}
+
+impl fmt::Display for Mismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &*self.path {
+            "" => write!(f, "the value {}", self.problem),
+            path => write!(f, "`{path}` {}", self.problem),
+        }
+    }
+}
+
+impl std::error::Error for Mismatch {}
