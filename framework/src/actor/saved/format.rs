@@ -4,9 +4,7 @@
 //! not computed, because rkyv only promises to read old archives: a later release may write other
 //! bytes, and all saved states would then seem to have another type.
 
-use std::any::TypeId;
-
-use rkyv::rend::u16_le;
+use crate::message::schema::is_little_endian;
 
 const LITTLE_ENDIAN: u64 = 0x26f2_e388;
 /// Any dependency of a program can choose this format, by rkyv's feature `big_endian`.
@@ -14,7 +12,7 @@ const BIG_ENDIAN: u64 = 0xc0b9_8ce2;
 
 /// Returns the number of the format that this build reads and writes.
 pub(super) fn own() -> u64 {
-    if TypeId::of::<rkyv::Archived<u16>>() == TypeId::of::<u16_le>() {
+    if is_little_endian() {
         LITTLE_ENDIAN
     } else {
         BIG_ENDIAN

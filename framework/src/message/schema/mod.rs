@@ -10,15 +10,20 @@
 //! text       writing and parsing the text of a schema
 //! own        the layout and the text of a type of this program, computed once
 //! plan       compares two layouts, without a value
+//! input      reads an archive that nobody has validated
+//! convert    carries out a plan on an archive
 //! ```
 #![forbid(unsafe_code)]
 
+mod convert;
+mod input;
 mod layout;
 mod own;
 mod plan;
 mod text;
 mod tree;
 
+pub(crate) use self::input::is_little_endian;
 pub use self::layout::Layout;
 pub use self::own::OwnSchema;
 pub use self::plan::{Conversion, Mismatch};

@@ -1,0 +1,228 @@
+//! Carries out a [`Conversion`] on one archive.
+//!
+//! The result has exactly the bytes that rkyv would write for the reader's value, because calls
+//! with an idempotency key compare hashes of archives. It is validated like any other archive.
+
+use rkyv::util::AlignedVec;
+
+use super::input::{Budget, INLINE_BYTES, Input, damaged, is_little_endian};
+use super::plan::{Conversion, Mismatch, Step, Values};
+use crate::message::Body;
+use crate::message::body::BODY_ALIGN;
+use crate::message::form::Form;
+
+impl Conversion {
+    /// Returns the reader's archive for an archive of the writer.
+    ///
+    /// # Errors
+    /// The reader has no room for a part of the value, or the archive is damaged.
+    pub fn apply(&self, archive: &Body) -> Result<Body, Mismatch> {
+        self.apply_in(Form::Message, archive)
+    }
+
+    /// As [`apply`](Self::apply). With [`Form::Saved`], the rewritten refs keep only their names.
+    pub(crate) fn apply_in(&self, form: Form, archive: &Body) -> Result<Body, Mismatch> {
+        let Some(root) = &self.root else {
+            return Ok(archive.clone());
+        };
+        let input = Input(archive.as_bytes());
+        let mut writer = Writer {
+            conversion: self,
+            form,
+            steps: Budget::of_steps(input.0),
+            room: Budget::of_output(input.0),
+            output: AlignedVec::with_capacity(input.0.len()),
+        };
+        writer.values(root, input, input.root(root.old_size)?, 1)?;
+        Ok(Body::from_buf(writer.output))
+    }
+}
+
+struct Writer<'a> {
+    conversion: &'a Conversion,
+    form: Form,
+    steps: Budget,
+    room: Budget,
+    output: AlignedVec<BODY_ALIGN>,
+}
+
+/// Values that have no position yet, because all that they point to is written before them.
+struct Pending {
+    bytes: Vec<u8>,
+    pointers: Vec<Pointer>,
+}
+
+struct Pointer {
+    /// The position of the pointer in [`Pending::bytes`], and the one from which it counts.
+    at: u32,
+    base: u32,
+    /// A position in the output.
+    target: u32,
+}
+
+impl Writer<'_> {
+    /// Converts `count` values that begin at `from`. Returns their position in the output.
+    fn values(
+        &mut self,
+        values: &Values,
+        input: Input<'_>,
+        from: usize,
+        count: usize,
+    ) -> Result<usize, Mismatch> {
+        let old = input.bytes(from, count.saturating_mul(values.old_size))?;
+        self.room.spend(count.saturating_mul(values.new_size))?;
+        if let Step::Copy(_) = values.step {
+            return self.append(old, values.new_align);
+        }
+        let mut pending = Pending {
+            bytes: vec![0; count * values.new_size],
+            pointers: Vec::new(),
+        };
+        self.each(values, count, input, from, &mut pending, 0)?;
+        let start = self.append(&pending.bytes, values.new_align)?;
+        for Pointer { at, base, target } in pending.pointers {
+            put(
+                &mut self.output,
+                start + at as usize,
+                target.wrapping_sub(start as u32 + base),
+            );
+        }
+        Ok(start)
+    }
+
+    fn each(
+        &mut self,
+        values: &Values,
+        count: usize,
+        input: Input<'_>,
+        from: usize,
+        to: &mut Pending,
+        at: usize,
+    ) -> Result<(), Mismatch> {
+        (0..count).try_for_each(|index| {
+            let (from, at) = (from + index * values.old_size, at + index * values.new_size);
+            self.value(&values.step, input, from, to, at)
+        })
+    }
+
+    /// Converts the value at `from`, and writes it at `at`, where there are only zeros so far.
+    fn value(
+        &mut self,
+        step: &Step,
+        input: Input<'_>,
+        from: usize,
+        to: &mut Pending,
+        at: usize,
+    ) -> Result<(), Mismatch> {
+        self.steps.spend(1)?;
+        match step {
+            Step::Copy(size) => to.copy(at, input.bytes(from, *size)?),
+            Step::Text => self.text(input.text(from)?, to, at)?,
+            Step::EmptyText => self.text("", to, at)?,
+            Step::Ref if self.form == Form::Saved => {
+                self.steps.spend(input.text(from)?.len())?;
+                let name = input.ref_name(from)?.map(|name| format!("\0n{name}"));
+                self.text(&name.unwrap_or_default(), to, at)?;
+            }
+            Step::Ref => {
+                self.text(input.text(from)?, to, at)?;
+                to.copy(at + 8, input.bytes(from + 8, 16)?);
+            }
+            Step::List(elements) => {
+                let (from, count) = input.list(from)?;
+                to.list(at, self.values(elements, input, from, count)?, count);
+            }
+            Step::EmptyList(align) => to.list(at, self.append(&[], *align)?, 0),
+            Step::Boxed(content) => {
+                to.point(
+                    at,
+                    at,
+                    self.values(content, input, input.target(from, from)?, 1)?,
+                );
+            }
+            Step::Nested(root) => {
+                let (input, start) = (Input(input.byte_list(from)?), self.append(&[], BODY_ALIGN)?);
+                self.values(root, input, input.root(root.old_size)?, 1)?;
+                to.list(at, start, self.output.len() - start);
+            }
+            Step::Array(length, elements) => self.each(elements, *length, input, from, to, at)?,
+            Step::Fields(fields) => {
+                for (old, new, step) in fields {
+                    self.value(step, input, from + old, to, at + new)?;
+                }
+            }
+            Step::Variants(variants) => {
+                let (tag, step) = variants.get(&input.tag(from)?).ok_or_else(damaged)?;
+                to.copy(at, &[*tag]);
+                self.value(step, input, from, to, at)?;
+            }
+            Step::UnknownField(_) if input.tag(from)? == 0 => {}
+            Step::UnknownField(index) => {
+                let path = &self.conversion.unknown_fields[*index];
+                return Err(Mismatch::at(
+                    path,
+                    "is set, and the reader's type lacks it",
+                    "",
+                ));
+            }
+            Step::UnknownVariant(index) => {
+                return Err(Mismatch::unknown_variant(
+                    &self.conversion.unknown_variants[*index],
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn text(&mut self, text: &str, to: &mut Pending, at: usize) -> Result<(), Mismatch> {
+        if text.len() <= INLINE_BYTES {
+            to.copy(at, &[0xff; INLINE_BYTES]);
+            to.copy(at, text.as_bytes());
+            return Ok(());
+        }
+        self.room.spend(text.len())?;
+        let length = text.len() as u32;
+        let marked = if is_little_endian() {
+            (length & 0x3f) | 0x80 | (length >> 6 << 8)
+        } else {
+            length | 1 << 31
+        };
+        put(&mut to.bytes, at, marked);
+        to.point(at + 4, at, self.append(text.as_bytes(), 1)?);
+        Ok(())
+    }
+
+    /// Appends bytes that the caller has paid for, and returns their position.
+    fn append(&mut self, bytes: &[u8], align: usize) -> Result<usize, Mismatch> {
+        let start = self.output.len().next_multiple_of(align);
+        self.room.spend(start - self.output.len())?;
+        self.output.resize(start, 0);
+        self.output.extend_from_slice(bytes);
+        Ok(start)
+    }
+}
+
+impl Pending {
+    fn copy(&mut self, at: usize, bytes: &[u8]) {
+        self.bytes[at..][..bytes.len()].copy_from_slice(bytes);
+    }
+
+    fn point(&mut self, at: usize, base: usize, target: usize) {
+        let [at, base, target] = [at, base, target].map(|it| it as u32);
+        self.pointers.push(Pointer { at, base, target });
+    }
+
+    fn list(&mut self, at: usize, target: usize, count: usize) {
+        self.point(at, at, target);
+        put(&mut self.bytes, at + 4, count as u32);
+    }
+}
+
+fn put(bytes: &mut [u8], at: usize, number: u32) {
+    let number = if is_little_endian() {
+        number.to_le_bytes()
+    } else {
+        number.to_be_bytes()
+    };
+    bytes[at..][..4].copy_from_slice(&number);
+}
