@@ -12,11 +12,14 @@
 //! plan       compares two layouts, without a value
 //! input      reads an archive that nobody has validated
 //! convert    carries out a plan on an archive
+//! json       an archive as JSON; `display` has the texts of times, ids and bytes
 //! ```
 #![forbid(unsafe_code)]
 
 mod convert;
+mod display;
 mod input;
+mod json;
 mod layout;
 mod own;
 mod plan;

@@ -1,0 +1,201 @@
+//! An archive as JSON, for people and for SQL (rule E10). Nothing ever reads this JSON back.
+
+use std::fmt::{Display, Write as _};
+
+use super::display;
+use super::input::{Budget, Input, damaged};
+use super::layout::{Kind, LaidField, LaidVariant, Layout};
+use super::plan::Mismatch;
+
+impl Layout {
+    /// Returns the value in an archive of this type as JSON.
+    ///
+    /// # Errors
+    /// The type is opaque, or the archive is damaged.
+    pub fn json(&self, archive: &[u8]) -> Result<String, Mismatch> {
+        if self.contains(Kind::is_opaque) {
+            return Err(Mismatch::new("is opaque"));
+        }
+        let input = Input(archive);
+        let mut json = Json {
+            input,
+            budget: Budget::of_output(archive),
+            text: String::new(),
+        };
+        json.value(self, input.root(self.size)?)?;
+        Ok(json.text)
+    }
+}
+
+struct Json<'a> {
+    input: Input<'a>,
+    budget: Budget,
+    text: String,
+}
+
+impl Json<'_> {
+    fn value(&mut self, layout: &Layout, at: usize) -> Result<(), Mismatch> {
+        let input = self.input;
+        self.budget.spend(1)?;
+        match (&layout.kind, &*layout.word) {
+            (Kind::Opaque, _) | (_, "()") => self.raw("null"),
+            (Kind::Plain, _) => self.plain(layout, at),
+            (Kind::Text, _) => self.string(input.text(at)?),
+            (_, "json" | "serde") => self.raw(input.text(at)?),
+            _ if layout.is_ref() => self.actor_ref(at),
+            (Kind::StoredAs(form), word) => match display::text_of(word, input, at)? {
+                Some(text) => self.string(&text),
+                None => self.value(form, at),
+            },
+            (Kind::List(element), "vec") if element.word == "u8" => {
+                self.string(&display::base64(input.byte_list(at)?))
+            }
+            (Kind::List(element), word) => {
+                let (start, count) = input.list(at)?;
+                self.elements(word, element, start, count)
+            }
+            (Kind::Array(length, element), word) => self.elements(word, element, at, *length),
+            (Kind::Boxed(content), _) => self.value(content, input.target(at, at)?),
+            (Kind::Nested(root), _) => {
+                self.input = Input(input.byte_list(at)?);
+                self.value(root, self.input.root(root.size)?)?;
+                self.input = input;
+                Ok(())
+            }
+            (Kind::Record(fields), "tuple") => self.tuple(fields, at),
+            (Kind::Record(fields), _) => self.fields(fields, at),
+            (Kind::Union(variants), word) => self.variant(word, variants, at),
+        }
+    }
+
+    fn plain(&mut self, layout: &Layout, at: usize) -> Result<(), Mismatch> {
+        let bits = self.input.unsigned(at, layout.size)?;
+        let float = match &*layout.word {
+            "f32" => format!("{:?}", f32::from_bits(bits as u32)),
+            "f64" => format!("{:?}", f64::from_bits(bits as u64)),
+            "bool" => return self.raw(bits != 0),
+            "char" => {
+                return self.string(&char::from_u32(bits as u32).ok_or_else(damaged)?.to_string());
+            }
+            word if word.starts_with('i') => return self.raw(self.input.signed(at, layout.size)?),
+            _ => return self.raw(bits),
+        };
+        match &*float {
+            "NaN" | "inf" | "-inf" => self.string(&float),
+            _ => self.raw(float),
+        }
+    }
+
+    fn actor_ref(&mut self, at: usize) -> Result<(), Mismatch> {
+        self.budget.spend(self.input.text(at)?.len())?;
+        let Some((name, key)) = self.input.ref_name(at)?.and_then(|it| it.split_once('\0')) else {
+            return self.raw("null");
+        };
+        self.list(
+            ['{', '}'],
+            [("name", name), ("key", key)],
+            |json, (key, text)| {
+                json.key(key)?;
+                json.string(text)
+            },
+        )
+    }
+
+    fn elements(
+        &mut self,
+        word: &str,
+        element: &Layout,
+        start: usize,
+        count: usize,
+    ) -> Result<(), Mismatch> {
+        self.input
+            .bytes(start, count.saturating_mul(element.size))?;
+        let positions = (0..count).map(|index| start + index * element.size);
+        if let ("map", Kind::Record(entry)) = (word, &element.kind)
+            && let [key, value] = &entry[..]
+            && key.layout.word == "string"
+        {
+            return self.list(['{', '}'], positions, |json, at| {
+                json.key(json.input.text(at)?)?;
+                json.value(&value.layout, at + value.offset)
+            });
+        }
+        self.list(['[', ']'], positions, |json, at| json.value(element, at))
+    }
+
+    fn variant(&mut self, word: &str, variants: &[LaidVariant], at: usize) -> Result<(), Mismatch> {
+        let tag = self.input.tag(at)?;
+        let variant = variants
+            .iter()
+            .find(|it| it.tag == tag)
+            .ok_or_else(damaged)?;
+        match (word, &variant.fields[..]) {
+            ("option", []) => self.raw("null"),
+            ("option", fields) => self.fields(fields, at),
+            (_, []) => self.string(&variant.name),
+            (_, fields) => self.list(['{', '}'], [fields], |json, fields| {
+                json.key(&variant.name)?;
+                json.fields(fields, at)
+            }),
+        }
+    }
+
+    /// Writes the fields of a struct or a variant. As with serde, a newtype is its content.
+    fn fields(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {
+        match fields {
+            [only] if only.name == "0" => self.value(&only.layout, at + only.offset),
+            [first, ..] if first.name == "0" => self.tuple(fields, at),
+            _ => self.list(['{', '}'], fields, |json, field| {
+                json.key(&field.name)?;
+                json.value(&field.layout, at + field.offset)
+            }),
+        }
+    }
+
+    fn tuple(&mut self, fields: &[LaidField], at: usize) -> Result<(), Mismatch> {
+        self.list(['[', ']'], fields, |json, it| {
+            json.value(&it.layout, at + it.offset)
+        })
+    }
+
+    fn list<T>(
+        &mut self,
+        [open, close]: [char; 2],
+        items: impl IntoIterator<Item = T>,
+        mut write: impl FnMut(&mut Self, T) -> Result<(), Mismatch>,
+    ) -> Result<(), Mismatch> {
+        self.raw(open)?;
+        for (index, item) in items.into_iter().enumerate() {
+            if index > 0 {
+                self.raw(',')?;
+            }
+            write(self, item)?;
+        }
+        self.raw(close)
+    }
+
+    fn key(&mut self, key: &str) -> Result<(), Mismatch> {
+        self.string(key)?;
+        self.raw(':')
+    }
+
+    fn string(&mut self, text: &str) -> Result<(), Mismatch> {
+        self.raw(std::fmt::from_fn(|f| {
+            f.write_char('"')?;
+            for letter in text.chars() {
+                match letter {
+                    '"' | '\\' | '\n' | '\r' | '\t' => write!(f, "{}", letter.escape_default())?,
+                    _ if letter.is_control() => write!(f, "\\u{:04x}", u32::from(letter))?,
+                    _ => f.write_char(letter)?,
+                }
+            }
+            f.write_char('"')
+        }))
+    }
+
+    fn raw(&mut self, text: impl Display) -> Result<(), Mismatch> {
+        let before = self.text.len();
+        let _ = write!(self.text, "{text}");
+        self.budget.spend(self.text.len() - before)
+    }
+}
