@@ -13,21 +13,30 @@
 //! input      reads an archive that nobody has validated
 //! convert    carries out a plan on an archive
 //! json       an archive as JSON; `display` has the texts of times, ids and bytes
+//! signature  the arguments and the reply of a method, and their conversion for a caller
+//! file       the schema file, which lists the earlier types of a program
 //! ```
 #![forbid(unsafe_code)]
 
 mod convert;
 mod display;
+mod file;
 mod input;
 mod json;
 mod layout;
 mod own;
 mod plan;
+mod signature;
 mod text;
 mod tree;
 
+#[cfg(feature = "test-util")]
+pub(crate) use self::file::SchemaLine;
+pub(crate) use self::file::Subject;
+pub use self::file::{SchemaFile, SchemaFileError};
 pub(crate) use self::input::is_little_endian;
 pub use self::layout::Layout;
 pub use self::own::OwnSchema;
 pub use self::plan::{Conversion, Mismatch};
+pub(crate) use self::signature::{CallConversion, CallConversions, OwnMethod, Signature};
 pub use self::tree::{Schema, SchemaField, SchemaVariant};

@@ -1,0 +1,129 @@
+//! [`SchemaFile`]: all types that the versions of a program have stored or sent, one in each line.
+//!
+//! ```text
+//! state ACTOR TYPE
+//! children SUPERVISOR TYPE
+//! method ACTOR.METHOD ARGUMENTS REPLY
+//! ```
+//! Empty lines, and lines that begin with `#`, have no meaning.
+
+use std::fmt;
+
+use super::Layout;
+
+/// The contents of a schema file.
+#[derive(Clone, Debug, Default)]
+pub struct SchemaFile(pub(crate) Vec<SchemaLine>);
+
+/// One version of a type.
+#[derive(Clone, Debug)]
+pub(crate) struct SchemaLine {
+    /// Counts from 1.
+    #[cfg_attr(not(feature = "test-util"), allow(dead_code))]
+    pub(crate) number: usize,
+    pub(crate) subject: Subject,
+    /// The stored type. For a method these are its arguments, which reminders store.
+    pub(crate) stored: Layout,
+    pub(crate) reply: Option<Layout>,
+}
+
+/// The use of a type: the words before the types of a line.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Subject(String);
+
+/// A line of a schema file is not valid.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SchemaFileError {
+    line: usize,
+    problem: String,
+}
+
+impl SchemaFile {
+    /// Parses a schema file.
+    ///
+    /// # Errors
+    /// The first line that is not valid.
+    pub fn parse(text: &str) -> Result<Self, SchemaFileError> {
+        let lines = (1..).zip(text.trim_start_matches('\u{feff}').lines().map(str::trim));
+        let lines = lines.filter(|(_, text)| !text.is_empty() && !text.starts_with('#'));
+        let parse = |(line, text)| {
+            SchemaLine::parse(line, text).map_err(|problem| SchemaFileError { line, problem })
+        };
+        lines.map(parse).collect::<Result<_, _>>().map(Self)
+    }
+
+    pub(crate) fn lines_of(&self, subject: &Subject) -> impl Iterator<Item = &SchemaLine> {
+        self.0.iter().filter(move |it| it.subject == *subject)
+    }
+}
+
+impl SchemaLine {
+    fn parse(number: usize, text: &str) -> Result<Self, String> {
+        let words: Vec<_> = text.split_ascii_whitespace().collect();
+        let (kind, name, stored, reply) = match words[..] {
+            [kind @ ("state" | "children"), name, stored] => (kind, name, stored, None),
+            [kind @ "method", name, arguments, reply] => (kind, name, arguments, Some(reply)),
+            _ => {
+                return Err(
+                    "is not `state`, `children` or `method` with a name and its types".into(),
+                );
+            }
+        };
+        let layout = |text| Layout::parse(text).map_err(|it| it.problem);
+        Ok(Self {
+            number,
+            subject: Subject::new(kind, name),
+            stored: layout(stored)?,
+            reply: reply.map(layout).transpose()?,
+        })
+    }
+}
+
+impl Subject {
+    pub(crate) fn state(actor: &str) -> Self {
+        Self::new("state", actor)
+    }
+
+    pub(crate) fn children(supervisor: &str) -> Self {
+        Self::new("children", supervisor)
+    }
+
+    pub(crate) fn method(actor: &str, method: &str) -> Self {
+        Self::new("method", &format!("{actor}.{method}"))
+    }
+
+    fn new(kind: &str, name: &str) -> Self {
+        Self(format!(
+            "{kind} {}",
+            name.replace(char::is_whitespace, "%20")
+        ))
+    }
+}
+
+impl fmt::Display for Subject {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+impl fmt::Display for SchemaLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.subject, self.stored)?;
+        self.reply
+            .iter()
+            .try_for_each(|reply| write!(f, " {reply}"))
+    }
+}
+
+impl fmt::Display for SchemaFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { line, problem } = self;
+        write!(
+            f,
+            "line {line} of the schema file {problem}; restore it from version control, and after \
+             a merge conflict keep the lines of both sides"
+        )
+    }
+}
+
+impl std::error::Error for SchemaFileError {}

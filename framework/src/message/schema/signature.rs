@@ -1,0 +1,98 @@
+//! [`Signature`]: the types of a method. Its text is that of the arguments, a space, and that of
+//! the reply.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::{Conversion, Layout, Mismatch, OwnSchema};
+use crate::message::shape;
+
+/// A method of this program.
+#[derive(Clone, Copy)]
+pub(crate) struct OwnMethod {
+    pub(crate) name: &'static str,
+    pub(crate) id: u64,
+    pub(crate) shape: u64,
+    pub(crate) arguments: &'static OwnSchema,
+    pub(crate) reply: &'static OwnSchema,
+}
+
+/// The types that a method has in some version of the program.
+#[derive(Clone)]
+pub(crate) struct Signature {
+    pub(crate) arguments: Layout,
+    pub(crate) reply: Layout,
+}
+
+/// The conversions for a caller whose version of a method differs from that of the actor.
+pub(crate) struct CallConversion {
+    pub(crate) caller: Signature,
+    pub(crate) arguments: Conversion,
+    pub(crate) reply: Conversion,
+}
+
+/// The methods of one type of actor that differ for a peer, by the id and the shape that it sends.
+pub(crate) type CallConversions = BTreeMap<(u64, u64), Result<Arc<CallConversion>, Mismatch>>;
+
+impl OwnMethod {
+    /// Returns the text of the signature.
+    pub(crate) fn text(&self) -> String {
+        format!("{} {}", self.arguments.text, self.reply.text)
+    }
+
+    /// Returns a short text by which the signature is recognised, but cannot be converted.
+    pub(crate) fn opaque_text(&self) -> String {
+        format!(
+            "{} {}",
+            self.arguments.layout.collapsed(),
+            self.reply.layout.collapsed()
+        )
+    }
+
+    pub(crate) fn signature(&self) -> Signature {
+        Signature {
+            arguments: self.arguments.layout.clone(),
+            reply: self.reply.layout.clone(),
+        }
+    }
+
+    /// Compares this method with the text of a caller's signature. `None` if they have the same
+    /// archives.
+    pub(crate) fn conversion_for(&self, caller: &str) -> Result<Option<CallConversion>, Mismatch> {
+        if caller.split_once(' ') == Some((&self.arguments.text, &self.reply.text)) {
+            return Ok(None);
+        }
+        let caller = Signature::parse(caller)?;
+        let arguments = Conversion::between(&caller.arguments, &self.arguments.layout)?;
+        let reply =
+            Conversion::between(&self.reply.layout, &caller.reply).map_err(Mismatch::in_reply)?;
+        let differs = !arguments.is_identity() || !reply.is_identity();
+        Ok(differs.then_some(CallConversion {
+            caller,
+            arguments,
+            reply,
+        }))
+    }
+}
+
+impl Signature {
+    pub(crate) fn parse(text: &str) -> Result<Self, Mismatch> {
+        let (arguments, reply) = text.split_once(' ').unwrap_or((text, ""));
+        Ok(Self {
+            arguments: Layout::parse(arguments)?,
+            reply: Layout::parse(reply)?,
+        })
+    }
+
+    pub(crate) fn shape(&self) -> u64 {
+        shape::message_shape(self.arguments.shape, self.reply.shape)
+    }
+}
+
+impl Mismatch {
+    /// Says that the path begins at the reply of a method.
+    pub(crate) fn in_reply(mut self) -> Self {
+        self.path.insert_str(0, "reply");
+        self
+    }
+}
