@@ -21,6 +21,7 @@ use crate::actor::context::Context;
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::spec::{ChildSpec, Spec};
 use crate::message::collections::{Collected, Collection};
+use crate::message::schema::Schema;
 use crate::message::{
     Archiver, Argument, Arguments, Body, DecodeError, EncodeError, FrameBuf, Message,
 };
@@ -49,6 +50,8 @@ pub trait HasReply {
 
     /// The shape of the reply.
     const SHAPE: u64 = <Self::Reply as RemoteReply>::SHAPE;
+    /// The schema of the reply.
+    const SCHEMA: &'static Schema = <Self::Reply as RemoteReply>::SCHEMA;
 }
 
 /// Appends the archive of a reply of the method `M`.
@@ -206,6 +209,7 @@ impl<'a, 'b, M: HasArgument<INDEX>, const INDEX: usize> rkyv::Serialize<Archiver
 
 impl<M: HasArgument<INDEX>, const INDEX: usize> Argument for ArgumentOf<M, INDEX> {
     const SHAPE: u64 = <M::Argument as RemoteArgument>::SHAPE;
+    const SCHEMA: &'static Schema = <M::Argument as RemoteArgument>::SCHEMA;
 
     fn take(archived: &Self::Archived, body: &Body) -> Result<Self, DecodeError> {
         M::Argument::take(archived, body).map(Self)
@@ -227,6 +231,8 @@ pub trait RemoteArgument: Sized {
     type Resolver;
     /// See [`Message::SHAPE`].
     const SHAPE: u64;
+    /// See [`Message::SCHEMA`].
+    const SCHEMA: &'static Schema;
 
     /// See [`rkyv::Archive::resolve`].
     fn resolve(&self, resolver: Self::Resolver, out: Place<Self::Archived>);
@@ -249,6 +255,7 @@ impl<T: Argument> RemoteArgument for T {
     type Archived = <T as rkyv::Archive>::Archived;
     type Resolver = <T as rkyv::Archive>::Resolver;
     const SHAPE: u64 = <T as Argument>::SHAPE;
+    const SCHEMA: &'static Schema = <T as Argument>::SCHEMA;
 
     fn resolve(&self, resolver: Self::Resolver, out: Place<Self::Archived>) {
         rkyv::Archive::resolve(self, resolver, out);
@@ -273,6 +280,8 @@ impl<T: Argument> RemoteArgument for T {
 pub trait RemoteReply: Sized {
     /// See [`Message::SHAPE`].
     const SHAPE: u64;
+    /// See [`Message::SCHEMA`].
+    const SCHEMA: &'static Schema;
 
     /// See [`encode_reply`](crate::message::encode_reply).
     ///
@@ -290,6 +299,7 @@ pub trait RemoteReply: Sized {
 #[diagnostic::do_not_recommend]
 impl<T: Message> RemoteReply for T {
     const SHAPE: u64 = <T as Message>::SHAPE;
+    const SCHEMA: &'static Schema = <T as Message>::SCHEMA;
 
     fn encode(&self, buf: &mut FrameBuf<'_>) -> Result<(), EncodeError> {
         crate::message::encode_reply(self, buf)
@@ -351,17 +361,23 @@ pub struct FieldShape<T>(PhantomData<T>);
 impl<T: Message> FieldShape<T> {
     /// See [`Message::SHAPE`].
     pub const SHAPE: u64 = T::SHAPE;
+    /// See [`Message::SCHEMA`].
+    pub const SCHEMA: &'static Schema = T::SCHEMA;
 }
 
 impl<T: Collection> FieldShape<Collected<T>> {
     /// See [`Message::SHAPE`].
     pub const SHAPE: u64 = T::SHAPE;
+    /// See [`Message::SCHEMA`].
+    pub const SCHEMA: &'static Schema = T::SCHEMA;
 }
 
 /// Gives a shape to a type that is not a message. See [`FieldShape`].
 pub trait NoShape {
     /// Never used: the program does not compile.
     const SHAPE: u64 = 0;
+    /// Never used: the program does not compile.
+    const SCHEMA: &'static Schema = &Schema::Opaque(0);
 }
 
 impl<T> NoShape for FieldShape<T> {}

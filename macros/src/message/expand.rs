@@ -22,6 +22,7 @@ use crate::types;
 pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream {
     let errors = problems.into_tokens();
     let (cfgs, hash) = (cfgs(&input.attrs), hash(&input.data));
+    let schema = schema(&input.data);
     let unknown = wrap_fields(&mut input.data);
     let mut ident = input.ident.clone();
     // With several such fields, only the compiler knows which of them is wrong. Its text names the
@@ -32,6 +33,7 @@ pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream 
     let message = quote_spanned! {ident.span()=>
         impl ::quorate::Message for #ident {
             const SHAPE: u64 = #hash;
+            const SCHEMA: &'static ::quorate::__private::Schema = #schema;
         }
     };
     quote! {
@@ -60,6 +62,7 @@ fn wrap_fields(data: &mut Data) -> Vec<Span> {
     };
     let mut unknown = Vec::new();
     for field in fields {
+        field.attrs.retain(|it| !it.path().is_ident("ignorable"));
         let part = types::unknown(&field.ty);
         let with: Attribute = if types::local_only_field(&field.ty).is_some() {
             parse_quote!(#[rkyv(with = ::quorate::__private::RefusedField)])
@@ -113,15 +116,54 @@ fn hash_fields(fields: &Fields) -> TokenStream {
         .collect()
 }
 
-fn hash_field(index: usize, field: &Field) -> TokenStream {
-    let (cfgs, mut ty) = (cfgs(&field.attrs), field.ty.to_token_stream());
+/// Returns the constant expression of the schema.
+fn schema(data: &Data) -> TokenStream {
+    let kind = match data {
+        Data::Struct(data) => {
+            let fields = schema_fields(&data.fields);
+            quote!(Struct(#fields))
+        }
+        Data::Enum(data) => {
+            let variants = data.variants.iter().map(|variant| {
+                let (cfgs, name) = (cfgs(&variant.attrs), variant.ident.unraw().to_string());
+                let tag = variant.discriminant.as_ref();
+                let tag = tag.map_or_else(|| quote!(None), |(_, tag)| quote!(Some(#tag)));
+                let fields = schema_fields(&variant.fields);
+                quote!(#cfgs (#name, ::core::option::Option::#tag, #fields))
+            });
+            quote!(Enum(&[#(#variants),*]))
+        }
+        Data::Union(_) => TokenStream::new(),
+    };
+    quote!({
+        use ::quorate::__private::NoShape as _;
+        &::quorate::__private::Schema::#kind
+    })
+}
+
+fn schema_fields(fields: &Fields) -> TokenStream {
+    let fields = fields.iter().enumerate().map(|(index, field)| {
+        let (cfgs, (name, ty)) = (cfgs(&field.attrs), name_and_type(index, field));
+        let is_ignorable = field.attrs.iter().any(|it| it.path().is_ident("ignorable"));
+        quote!(#cfgs (#name, #is_ignorable, <::quorate::__private::FieldShape<#ty>>::SCHEMA))
+    });
+    quote!(&[#(#fields),*])
+}
+
+fn name_and_type(index: usize, field: &Field) -> (String, TokenStream) {
+    let mut ty = field.ty.to_token_stream();
     if types::collection(&field.ty).is_some() {
         ty = quote!(::quorate::__private::Collected<#ty>);
     }
-    let name = field
-        .ident
-        .as_ref()
-        .map_or_else(|| index.to_string(), |ident| ident.unraw().to_string());
+    let name = field.ident.as_ref();
+    (
+        name.map_or_else(|| index.to_string(), |ident| ident.unraw().to_string()),
+        ty,
+    )
+}
+
+fn hash_field(index: usize, field: &Field) -> TokenStream {
+    let (cfgs, (name, ty)) = (cfgs(&field.attrs), name_and_type(index, field));
     quote! {
         #cfgs
         let __hash = ::quorate::remote::shape::number(
