@@ -13,6 +13,7 @@ use crate::error::Error;
 use crate::header::panics;
 use crate::header::signals::Signal;
 use crate::id::{NodeId, random};
+use crate::message::schema::SchemaFile;
 use crate::metrics;
 use crate::remote::node_table::NodeTable;
 use crate::runtime::inline::{self, InlinePolicy};
@@ -27,6 +28,7 @@ pub struct SystemBuilder {
     name: Arc<str>,
     node: Option<NodeId>,
     inline_calls: InlinePolicy,
+    schema_file: Arc<SchemaFile>,
 }
 
 impl SystemBuilder {
@@ -39,6 +41,29 @@ impl SystemBuilder {
     /// Sets where actors may run inline. By default each actor's own setting decides.
     pub fn inline_calls(mut self, policy: InlinePolicy) -> Self {
         self.inline_calls = policy;
+        self
+    }
+
+    /// Sets the contents of the program's schema file, as in
+    /// `.schemas(include_str!("../quorate.schema"))`. `testing::SchemaCheck` writes that file.
+    ///
+    /// The file describes states and reminders that were saved without their schemas, by earlier
+    /// releases of Quorate. It also says which fields of older data may be dropped.
+    ///
+    /// # Panics
+    /// If a line of the file is not valid, which the check reports first.
+    #[track_caller]
+    pub fn schemas(self, file: &str) -> Self {
+        match SchemaFile::parse(file) {
+            Ok(file) => self.parsed_schemas(file),
+            Err(error) => panic!("{error}"),
+        }
+    }
+
+    /// As [`schemas`](Self::schemas), for a caller that reports the errors of the file itself.
+    #[doc(hidden)]
+    pub fn parsed_schemas(mut self, file: SchemaFile) -> Self {
+        self.schema_file = Arc::new(file);
         self
     }
 
@@ -56,7 +81,14 @@ impl SystemBuilder {
             incarnation: random(),
         });
         let node_table = Box::new(NodeTable::default());
-        System::from_parts(name, node, self.inline_calls, root, node_table)
+        System::from_parts(
+            name,
+            node,
+            self.inline_calls,
+            self.schema_file,
+            root,
+            node_table,
+        )
     }
 }
 
@@ -75,6 +107,7 @@ impl System {
             name: name.into(),
             node: None,
             inline_calls: inline::default_policy(),
+            schema_file: Arc::default(),
         }
     }
 

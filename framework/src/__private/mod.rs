@@ -19,7 +19,9 @@ pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
-pub use crate::actor::saved::{ReminderFacts, StartWatch, StateView, pause_after_death};
+pub use crate::actor::saved::{
+    ReminderFacts, StartWatch, StateView, StoredTypes, pause_after_death, read_state,
+};
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
@@ -29,6 +31,7 @@ pub use crate::header::monitor::Down;
 pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::lease::shared_log::SharedLog;
 pub use crate::message::collections::{Collected, Collection};
+pub use crate::message::schema::*;
 pub use crate::message::{
     Archive, Archived, Argument, Arguments, Body, Bytes, DecodeError, EncodeError, FrameBuf,
     IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,

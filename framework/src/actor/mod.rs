@@ -48,6 +48,7 @@ use crate::header::exit::ExitReason;
 use crate::header::link::Info;
 use crate::header::monitor::Down;
 use crate::header::policy::Policy;
+use crate::message::schema::Schema;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The settings of an actor's type. `#[actor]` on the struct implements this.
@@ -103,9 +104,9 @@ pub trait Actor: Sized + Send + 'static {
     #[doc(hidden)]
     const METHODS: &'static [&'static str] = &[];
 
-    /// The [shapes](crate::Message::SHAPE) of the states that the actor reads. It saves the first.
+    /// The types of the states that the actor reads. It saves the first.
     #[doc(hidden)]
-    const SAVED_SHAPES: &'static [u64] = &[];
+    const SAVED_SCHEMAS: &'static [&'static Schema] = &[];
 
     /// The periods of the `#[tick(every = "...")]` methods.
     const TICKS: &'static [Duration] = &[];

@@ -14,7 +14,7 @@ use crate::actor::pipeline;
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
-use crate::actor::request::{CastError, Method};
+use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::spec::type_of;
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
@@ -52,6 +52,7 @@ impl<A: Actor> RawRef<A> {
     }
 
     pub(crate) fn remote(cell: RemoteActor) -> Self {
+        cell.link.announce(Interface::of::<A>());
         metrics::register(type_of::<A>());
         Self {
             to: To::Remote(Arc::new(cell)),

@@ -23,7 +23,7 @@ use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 use crate::header::ref_name::RefName;
 use crate::id::ActorType;
 use crate::lease::Lease;
-use crate::message::Message;
+use crate::message::Storable;
 use crate::runtime::inline::InlineCalls;
 
 /// The future of an async start.
@@ -145,12 +145,12 @@ impl<A: Actor> ChildSpec<A> {
     #[doc(hidden)]
     pub fn with_saved_state<S, F>(start: F) -> Self
     where
-        S: Message,
+        S: Storable,
         A: Stateful<S>,
         F: for<'c> Fn(&'c mut Context<A>, Option<S>) -> StartFuture<'c, A> + Send + Sync + 'static,
     {
         Self::with_start(StartFn::saved(move |cx, saved| {
-            match cx.system().read_saved(|| saved::decode::<A, S>(saved)) {
+            match saved::decode::<A, S>(cx.system(), saved) {
                 Ok(saved) => start(cx, saved),
                 Err(reason) => Box::pin(std::future::ready(Err(reason))),
             }
@@ -159,7 +159,7 @@ impl<A: Actor> ChildSpec<A> {
 
     /// Sets where the actor's saved state is. A singleton of `quorate-regions` needs none: its
     /// state is in the regions.
-    pub fn store<S: Message>(self, store: impl StateStore) -> Self
+    pub fn store<S: Storable>(self, store: impl StateStore) -> Self
     where
         A: Stateful<S>,
     {
@@ -220,7 +220,7 @@ impl<A: Actor> ChildSpec<A> {
     /// `view` must display as JSON: `.view(|items| serde_json::json!({ "items": items }))`.
     ///
     /// The actor never reads the view. Other stores do not call the function.
-    pub fn view<S: Message, V: fmt::Display>(
+    pub fn view<S: Storable, V: fmt::Display>(
         mut self,
         view: impl Fn(&S) -> V + Send + Sync + 'static,
     ) -> Self
@@ -228,6 +228,12 @@ impl<A: Actor> ChildSpec<A> {
         A: Stateful<S>,
     {
         self.custom().view = Some(StateView::new::<A, S, V>(view));
+        self
+    }
+
+    /// As [`view`](Self::view), with all of the state as JSON, the way `quorate state` prints it.
+    pub fn json_view(mut self) -> Self {
+        self.custom().view = Some(StateView::whole::<A>());
         self
     }
 

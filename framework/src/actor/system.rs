@@ -26,6 +26,7 @@ use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
 use crate::message::form::Form;
+use crate::message::schema::SchemaFile;
 use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy, budget};
 use crate::runtime::scheduler::Scheduler;
 use crate::trace;
@@ -52,6 +53,7 @@ struct Inner {
     runtime: tokio::runtime::Handle,
     scheduler: Arc<Scheduler>,
     inline_calls: InlinePolicy,
+    schema_file: Arc<SchemaFile>,
     names: Names,
     highest: Arc<FencingTable>,
     root: Arc<dyn RootSupervisor>,
@@ -70,6 +72,7 @@ impl System {
         name: Arc<str>,
         node: NodeId,
         inline_calls: InlinePolicy,
+        schema_file: Arc<SchemaFile>,
         root: Arc<dyn RootSupervisor>,
         node_table: Box<dyn Any + Send + Sync>,
     ) -> Self {
@@ -79,6 +82,7 @@ impl System {
             runtime: root.runtime().clone(),
             scheduler: Scheduler::of(root.runtime()),
             inline_calls,
+            schema_file,
             names: Names::default(),
             highest: Arc::default(),
             root,
@@ -225,6 +229,10 @@ impl System {
     #[inline]
     pub(crate) fn shared_root(&self) -> &Arc<dyn RootSupervisor> {
         &self.0.root
+    }
+
+    pub(crate) fn schema_file(&self) -> &Arc<SchemaFile> {
+        &self.0.schema_file
     }
 
     pub(crate) fn node_table(&self) -> &dyn Any {

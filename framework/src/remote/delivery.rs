@@ -17,6 +17,8 @@ use super::flow::{Backlogs, Parked, RefusedCasts};
 use super::frame::{Frame, Refused, RequestHead};
 use super::open_session::OpenSession;
 use super::outgoing::OUTGOING_BYTES_MAX;
+use super::schemas::{self, PeerSchemas};
+use super::session::CloseReason;
 use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId, Reservation};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal, probe};
@@ -25,6 +27,7 @@ use crate::header::exit::ExitReason;
 use crate::header::monitor::Watcher;
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
+use crate::message::schema::CallConversions;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -49,6 +52,9 @@ pub(super) struct Delivery {
     /// The actor of the last request, unless it has a backlog: most often the next one is for the
     /// same actor, and needs no search.
     last_target: Option<(u64, Arc<dyn Endpoint>)>,
+    /// The conversions for that actor, if the peer has other types.
+    last_conversions: Option<Arc<CallConversions>>,
+    schemas: PeerSchemas,
     backlogs: Backlogs,
     /// The actor of each backlog, which the node's table forgets when the actor ends.
     recipients: BTreeMap<u64, Arc<dyn Endpoint>>,
@@ -82,6 +88,8 @@ impl Delivery {
             session,
             system,
             last_target: None,
+            last_conversions: None,
+            schemas: PeerSchemas::default(),
             backlogs,
             recipients,
             promises: Promises::default(),
@@ -97,7 +105,16 @@ impl Delivery {
     #[inline]
     pub(super) fn handle_request(&mut self, head: &RequestHead, body: &Body) {
         if !self.handle_for_actor(head, body) {
+            self.handle_for_session(head, body);
+        }
+    }
+
+    #[cold]
+    fn handle_for_session(&mut self, head: &RequestHead, body: &Body) {
+        if (head.id, head.request) != (schemas::ID, 0) {
             self.handle_for_promise(head, body);
+        } else if let Err(violation) = self.schemas.insert(head, body) {
+            self.session.close(CloseReason::Violation(violation));
         }
     }
 
@@ -113,10 +130,15 @@ impl Delivery {
                 return true;
             }
             let to = self.system.nodes().exported(head.target);
+            self.last_conversions = to
+                .as_ref()
+                .and_then(|to| self.schemas.conversions(to.interface()));
             self.last_target = to.map(|to| (head.target, to));
         }
         let delivered = match &self.last_target {
-            Some((_, to)) => self.deliver(&**to, head, body, None),
+            Some((_, to)) => {
+                self.deliver(&**to, self.last_conversions.as_deref(), head, body, None)
+            }
             None => return false,
         };
         if let Err(refusal) = delivered {
@@ -226,6 +248,7 @@ impl Delivery {
     /// Delivers the backlog of an actor, until its mailbox is full again.
     fn deliver_backlog(&mut self, to: Arc<dyn Endpoint>, room: Reservation) {
         let (target, now, mut room) = (to.number(), now(), Some(room));
+        let conversions = self.schemas.conversions(to.interface());
         for _ in 0..MESSAGES_AT_ONCE_MAX {
             let Some((head, archive)) = self.backlogs.first(now, target) else {
                 self.backlogs.end(target);
@@ -235,7 +258,13 @@ impl Delivery {
             let body = Body::from_buf(archive);
             let delivered = match head.timeout {
                 Some(Duration::ZERO) => Err(Refusal::Expired),
-                _ => self.deliver(&*to, &head, &body, room.take().as_ref()),
+                _ => self.deliver(
+                    &*to,
+                    conversions.as_deref(),
+                    &head,
+                    &body,
+                    room.take().as_ref(),
+                ),
             };
             match delivered {
                 Ok(()) => {}
@@ -317,7 +346,10 @@ impl Delivery {
 
     /// Reports casts that the peer did not handle: their senders went on when they were sent.
     pub(super) fn log_dead_letter(&self, refused: &Refused) {
-        self.log_lost(refused, "a cast to another node was not handled");
+        // Earlier releases refuse schemas.
+        if refused.id != schemas::ID {
+            self.log_lost(refused, "a cast to another node was not handled");
+        }
     }
 
     #[cold]
@@ -363,6 +395,7 @@ impl Delivery {
     fn deliver(
         &self,
         to: &dyn Endpoint,
+        conversions: Option<&CallConversions>,
         head: &RequestHead,
         body: &Body,
         room: Option<&Reservation>,
@@ -380,14 +413,18 @@ impl Delivery {
             deadline: head.timeout,
             trace: head.trace,
         };
-        to.deliver(&head, body, port, room)
+        match conversions {
+            None => to.deliver(&head, body, port, room),
+            Some(conversions) => to.deliver_converted(&head, body, port, room, conversions),
+        }
     }
 
     /// Refuses a message of a backlog. A cast is undelivered, as one in the mailbox would be.
     fn refuse_parked(&mut self, to: &dyn Endpoint, head: &RequestHead, body: &Body, why: Refusal) {
         if head.request == 0 {
             let system = self.system.clone();
-            system.receive(|| to.undelivered(head.id, head.shape, body));
+            let conversions = self.schemas.conversions(to.interface()).unwrap_or_default();
+            system.receive(|| to.undelivered(head.id, head.shape, body, &conversions));
         }
         self.refuse(head, why);
     }

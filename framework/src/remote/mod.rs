@@ -73,6 +73,7 @@
 //! connect, listener, tcp           connecting, accepting, and the exchange of hellos
 //! peer                             looking up actors on another node
 //! refs, node_table                 refs in messages, and the sessions that they lead through
+//! schemas                          the types of methods, which the ends tell each other
 //! by_key                           calls that travel with the request for their actor
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
@@ -115,6 +116,7 @@ mod peer_check;
 mod reader;
 pub(crate) mod refs;
 mod refusal_log;
+mod schemas;
 mod series;
 pub mod session;
 mod session_link;

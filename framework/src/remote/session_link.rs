@@ -8,7 +8,9 @@ use std::sync::{Arc, Weak};
 
 use super::frame::RequestHead;
 use super::open_session::{Head, LinkedWatcher, OpenSession};
+use super::schemas::Announced;
 use super::session::{CloseReason, NotEntered};
+use crate::actor::request::Interface;
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, ReplySender, RequestId, Reservation, SendError, WaitForRoom,
 };
@@ -22,6 +24,7 @@ pub(crate) struct SessionLink {
     session: Arc<OpenSession>,
     /// Each monitor keeps the session open, so it needs a counted handle too.
     this: Weak<SessionLink>,
+    announced: Announced,
 }
 
 impl SessionLink {
@@ -29,6 +32,7 @@ impl SessionLink {
         Arc::new_cyclic(|this| Self {
             session,
             this: this.clone(),
+            announced: Announced::default(),
         })
     }
 
@@ -85,6 +89,10 @@ impl NodeLink for SessionLink {
             session.writer.write_batch(session);
         }
         Ok((request > 0).then_some(RequestId(request)))
+    }
+
+    fn announce(&self, interface: &Interface) {
+        self.announced.announce(&self.session, interface);
     }
 
     fn wait_for_room(&self, target: u64) -> WaitForRoom {

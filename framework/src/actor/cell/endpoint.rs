@@ -6,13 +6,15 @@ use std::time::Duration;
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
-use crate::actor::once::{self, OnceDelivery};
+use crate::actor::once::{self, Attempt, OnceDelivery};
+use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{IncomingMethod, Refusal, probe};
+use crate::actor::request::{IncomingMethod, Interface, Refusal, probe};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::message::Body;
+use crate::message::schema::CallConversions;
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::panics;
 
@@ -24,21 +26,53 @@ impl<A: Actor> ActorCell<A> {
         head: &MessageHead,
         has_room: bool,
     ) -> Result<&'static IncomingMethod<A>, Refusal> {
-        let wire = A::WIRE.ok_or(Refusal::UnknownMessage)?;
-        let Some(method) = wire.method(head.id) else {
-            // The session answers a probe itself, after this refusal.
-            if head.id != probe::ID {
-                self.system().note_refused((A::NAME, None));
-            }
-            return Err(Refusal::UnknownMessage);
-        };
+        let method = self.method(head.id)?;
         if method.shape != head.shape {
-            self.system().note_refused((A::NAME, Some(method.name)));
-            return Err(Refusal::SchemaMismatch);
+            return Err(self.refuse_shape(method));
         }
         match self.room() {
             Err(NoRoom::Full) if has_room => Ok(method),
             room => room.map(|()| method).map_err(Refusal::from),
+        }
+    }
+
+    #[inline]
+    fn method(&self, id: u64) -> Result<&'static IncomingMethod<A>, Refusal> {
+        let method = A::WIRE.ok_or(Refusal::UnknownMessage)?.method(id);
+        // The session answers a probe itself, after this refusal.
+        if method.is_none() && id != probe::ID {
+            self.system().note_refused((A::NAME, None));
+        }
+        method.ok_or(Refusal::UnknownMessage)
+    }
+
+    #[cold]
+    fn refuse_shape(&self, method: &IncomingMethod<A>) -> Refusal {
+        self.system().note_refused((A::NAME, Some(method.name)));
+        Refusal::SchemaMismatch
+    }
+
+    /// Returns the requested method and the arguments in its own types. The converter is there if the
+    /// sender has other types.
+    fn convert(
+        &self,
+        (id, shape): (u64, u64),
+        arguments: &Body,
+        conversions: &CallConversions,
+    ) -> Result<(&'static IncomingMethod<A>, Body, Option<Converter>), Refusal> {
+        let method = self.method(id)?;
+        match conversions.get(&(id, shape)) {
+            None if method.shape == shape => Ok((method, arguments.clone(), None)),
+            None => Err(self.refuse_shape(method)),
+            Some(conversion) => {
+                let called = CalledMethod {
+                    system: self.system().clone(),
+                    actor: A::NAME,
+                    method: method.own(),
+                };
+                let (converter, arguments) = Converter::begin(called, conversion, arguments)?;
+                Ok((method, arguments, Some(converter)))
+            }
         }
     }
 
@@ -50,7 +84,14 @@ impl<A: Actor> ActorCell<A> {
         port: RemotePort,
         incarnation: u64,
     ) -> Result<(), Refusal> {
-        self.enqueue_attempt(head, body, port, incarnation, false)
+        self.enqueue_attempt(
+            head,
+            body,
+            port,
+            incarnation,
+            false,
+            &CallConversions::new(),
+        )
     }
 
     #[cold]
@@ -58,11 +99,20 @@ impl<A: Actor> ActorCell<A> {
         &self,
         head: &MessageHead,
         body: &Body,
-        port: RemotePort,
+        mut port: RemotePort,
         incarnation: u64,
         has_room: bool,
+        conversions: &CallConversions,
     ) -> Result<(), Refusal> {
-        let (call, head, arguments) = OnceDelivery::receive(head, body, port)?;
+        let (attempt, sent) = Attempt::receive(head, body, &port).inspect_err(|_| port.defuse())?;
+        let converted = self.convert((attempt.id, attempt.shape), &sent, conversions);
+        let (method, arguments, converter) = converted.inspect_err(|_| port.defuse())?;
+        let call = OnceDelivery::new(attempt, sent, method.own(), converter, port);
+        let head = MessageHead {
+            id: method.id,
+            shape: method.shape,
+            ..*head
+        };
         let ext = || {
             Some(PoolBox::new(MessageExt {
                 token: head.token,
@@ -119,6 +169,10 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         A::NAME
     }
 
+    fn interface(&self) -> &'static Interface {
+        Interface::of::<A>()
+    }
+
     fn idle_time(&self) -> Option<Duration> {
         self.idle_times().stop
     }
@@ -130,18 +184,43 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         port: Option<RemotePort>,
         room: Option<&Reservation>,
     ) -> Result<(), Refusal> {
-        let port = port.unwrap_or(RemotePort::none());
         if head.id == once::ID {
-            return self.enqueue_attempt(head, body, port, 0, room.is_some());
+            return self.deliver_converted(head, body, port, room, &CallConversions::new());
         }
+        let port = port.unwrap_or(RemotePort::none());
         let ext = || MessageExt::of(head.token, self.stamp_of(head, body), 0, None);
         self.enqueue(head, body, port, room.is_some(), ext)
     }
 
-    fn undelivered(&self, id: u64, shape: u64, body: &Body) {
-        let method = A::WIRE.and_then(|wire| wire.method(id));
-        if let Some(method) = method.filter(|it| it.shape == shape)
-            && let Ok(envelope) = (method.decode)(body, RemotePort::none())
+    #[cold]
+    fn deliver_converted(
+        &self,
+        head: &MessageHead,
+        body: &Body,
+        port: Option<RemotePort>,
+        room: Option<&Reservation>,
+        conversions: &CallConversions,
+    ) -> Result<(), Refusal> {
+        let mut port = port.unwrap_or(RemotePort::none());
+        if head.id == once::ID {
+            return self.enqueue_attempt(head, body, port, 0, room.is_some(), conversions);
+        }
+        let converted = self.convert((head.id, head.shape), body, conversions);
+        let (method, arguments, converter) = converted.inspect_err(|_| port.defuse())?;
+        if let Some(converter) = converter {
+            port = converter.port(port);
+        }
+        let head = MessageHead {
+            shape: method.shape,
+            ..*head
+        };
+        let ext = || MessageExt::of(head.token, self.stamp_of(&head, body), 0, None);
+        self.enqueue(&head, &arguments, port, room.is_some(), ext)
+    }
+
+    fn undelivered(&self, id: u64, shape: u64, body: &Body, conversions: &CallConversions) {
+        if let Ok((method, arguments, _)) = self.convert((id, shape), body, conversions)
+            && let Ok(envelope) = (method.decode)(&arguments, RemotePort::none())
             && panics::caught(|| A::undelivered(A::into_message(envelope))).is_err()
         {
             tracing::error!(target: "quorate::dead_letter", actor = A::NAME, "`undelivered` panicked");

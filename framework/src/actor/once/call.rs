@@ -5,7 +5,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use rkyv::util::AlignedVec;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
@@ -15,10 +14,11 @@ use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{
     Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
+    archived,
 };
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request};
-use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError};
+use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError, digest};
 use crate::actor::system::System;
 use crate::header::current;
 use crate::header::exit::ExitReason;
@@ -26,9 +26,7 @@ use crate::header::ref_name::RefName;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
-use crate::message::{
-    ARCHIVE_BYTES_MAX, Body, EncodeError, FrameBuf, Message, decode_reply, encode, shape,
-};
+use crate::message::{Body, Message, decode_reply, encode};
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::sync::{Mutex, lock};
@@ -65,7 +63,8 @@ impl<'a, M: Method> Request<'a, M> {
     /// - An actor keeps a key for 24 h. It keeps at most 1,000, and refuses further ones. A key has
     ///   at most 256 bytes. Replies beyond 256 KiB together are not kept.
     /// - The same key needs the same method, and arguments with the same archive. Two equal
-    ///   `HashMap`s may have different ones.
+    ///   `HashMap`s may have different ones. Another version of the program may repeat the call, if
+    ///   it leaves the fields empty that the first attempt did not have.
     /// - A ref in the reply is read as one in a saved state.
     ///
     /// The messages of an `#[actor(local)]` cannot be saved, and the build fails.
@@ -160,11 +159,11 @@ impl<M: Method> OnceCall<'_, M> {
             let archive = |form| archive(form).map_err(|error| CallError::not_encoded(&error));
             // The address in a ref may change between two calls, and its name does not.
             let lasting = archive(Form::Saved)?;
-            let add = |hash, byte: &u8| shape::number(hash, u64::from(*byte));
+
             Attempt {
                 key: self.key,
                 age: self.earlier,
-                digest: lasting.iter().fold(shape::start(M::NAME), add),
+                digest: digest(M::NAME, &lasting),
                 id: wire.id,
                 shape: wire.shape,
                 arguments: archive(Form::Message)?.to_vec(),
@@ -379,14 +378,6 @@ fn unpack((body, system): ReceivedReply) -> Result<ReceivedReply, Failure> {
     let answer = decode_reply::<AttemptAnswer>(&body).map_err(|_| CallError::Malformed);
     let reply = answer.and_then(AttemptAnswer::into_reply);
     Ok((Body::new(reply.map_err(Failure::Lost)?.into()), system))
-}
-
-pub(super) fn archived(
-    write: impl FnOnce(&mut FrameBuf<'_>) -> Result<(), EncodeError>,
-) -> Result<AlignedVec<16>, EncodeError> {
-    let mut bytes = AlignedVec::new();
-    write(&mut FrameBuf::new(&mut bytes, ARCHIVE_BYTES_MAX))?;
-    Ok(bytes)
 }
 
 /// Stands for the session, when the caller is in the actor's process.

@@ -5,28 +5,26 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::call::archived;
 use super::{Attempt, AttemptAnswer};
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::handler::run_method;
-use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId};
+use crate::actor::request::converted::Converter;
+use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId, archived};
 use crate::actor::request::reply::{Answerer, Port, RemotePort, ReplyPort};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError, Saving, StoredState};
+use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, ReceivedRequest, SaveError, Saving};
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
+use crate::message::schema::OwnMethod;
 use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::sync::{Mutex, lock};
 
 /// An attempt at its actor. It stands between the method's reply port and the caller.
 pub(crate) struct OnceDelivery {
-    key: String,
-    digest: u64,
-    /// The shape under which the reply is saved.
-    shape: u64,
+    request: ReceivedRequest,
     /// The age of the request at its arrival, and that instant.
     age: (Duration, Instant),
     node: Option<NodeId>,
@@ -37,49 +35,56 @@ struct ReplyRoute {
     caller: RemotePort,
     /// Whether a reply must wait, because the key is not saved yet.
     holds: bool,
-    held: Option<Vec<u8>>,
+    /// The reply in the actor's type, in which it is saved.
+    held: Option<Body>,
+    converter: Option<Converter>,
     /// Set if the answer must pass a gate.
     gated: Option<Answerer>,
 }
 
-impl OnceDelivery {
-    /// Reads an attempt. Returns it with the head and the arguments of its message.
-    ///
-    /// # Errors
-    /// The attempt is not valid. The port was dropped without an answer.
+impl Attempt {
+    /// Reads an attempt, and takes its arguments out.
     pub(crate) fn receive(
         head: &MessageHead,
         body: &Body,
-        mut caller: RemotePort,
-    ) -> Result<(Arc<Self>, MessageHead, Body), Refusal> {
-        let attempt = decode_reply::<Attempt>(body).ok();
-        let is_valid = |it: &Attempt| it.key.len() <= REQUEST_KEY_BYTES_MAX && caller.is_call();
-        let Some(attempt) = attempt.filter(|it| head.shape == Attempt::SHAPE && is_valid(it))
-        else {
-            caller.defuse();
-            return Err(Refusal::Malformed);
-        };
-        let (holds, held) = (true, None);
-        let call = Self {
-            key: attempt.key,
-            digest: attempt.digest,
-            shape: StoredState::shape_for(attempt.shape),
+        caller: &RemotePort,
+    ) -> Result<(Self, Body), Refusal> {
+        let attempt = decode_reply::<Self>(body).ok();
+        let is_valid = |it: &Self| it.key.len() <= REQUEST_KEY_BYTES_MAX && caller.is_call();
+        let attempt = attempt.filter(|it| head.shape == Self::SHAPE && is_valid(it));
+        let mut attempt = attempt.ok_or(Refusal::Malformed)?;
+        let arguments = Body::new(std::mem::take(&mut attempt.arguments).into());
+        Ok((attempt, arguments))
+    }
+}
+
+impl OnceDelivery {
+    /// Begins the delivery of an attempt, whose `arguments` have the caller's types.
+    pub(crate) fn new(
+        attempt: Attempt,
+        arguments: Body,
+        method: OwnMethod,
+        converter: Option<Converter>,
+        caller: RemotePort,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            request: ReceivedRequest {
+                key: attempt.key,
+                digest: attempt.digest,
+                arguments,
+                method,
+                conversion: converter.as_ref().map(|it| Arc::clone(&it.conversion)),
+            },
             age: (attempt.age, Instant::now()),
             node: caller.node().cloned(),
             route: Mutex::new(ReplyRoute {
                 caller,
-                holds,
-                held,
+                holds: true,
+                held: None,
+                converter,
                 gated: None,
             }),
-        };
-        let (id, shape) = (attempt.id, attempt.shape);
-        let arguments = Body::new(attempt.arguments.into());
-        Ok((
-            Arc::new(call),
-            MessageHead { id, shape, ..*head },
-            arguments,
-        ))
+        })
     }
 
     /// Returns the port for the method.
@@ -99,8 +104,8 @@ impl OnceDelivery {
         route.gated = cx
             .pipeline()
             .map(|it| Answerer(cx.cell().header_ref(), Some(Arc::clone(it))));
-        let held = route.held.take().map(AttemptAnswer::Reply);
-        match answer.or(held) {
+        let held = route.held.take();
+        match answer.or_else(|| route.answer_with(&held?)) {
             Some(_) if !cx.may_act() => route.caller.fail(Failure::Lost(CallError::LeaseExpired)),
             Some(answer) => route.send(cx.header().token(), answer),
             None => {}
@@ -109,6 +114,18 @@ impl OnceDelivery {
 }
 
 impl ReplyRoute {
+    /// Returns the answer for the method's reply. Fails the call if the caller's type lacks a part.
+    fn answer_with(&mut self, reply: &Body) -> Option<AttemptAnswer> {
+        let reply = self
+            .converter
+            .as_ref()
+            .map_or_else(|| Ok(reply.clone()), |it| it.reply(reply));
+        let reply = reply
+            .map_err(|error| self.caller.fail(Failure::Lost(error)))
+            .ok()?;
+        Some(AttemptAnswer::Reply(reply.as_bytes().to_vec()))
+    }
+
     fn send(&mut self, token: FencingToken, answer: AttemptAnswer) {
         let Some(answerer) = self.gated.take() else {
             return self.caller.reply(token, &mut |buf| encode(&answer, buf));
@@ -127,7 +144,7 @@ impl Answer for OnceDelivery {
 
     fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>) {
         let reply = match Form::Saved.scope(|| archived(encode)) {
-            Ok(reply) => reply.to_vec(),
+            Ok(reply) => Body::from_buf(reply),
             Err(error) => {
                 return self.fail(id, Failure::Lost(CallError::reply_not_encoded(&error)));
             }
@@ -135,8 +152,8 @@ impl Answer for OnceDelivery {
         let mut route = lock(&self.route);
         if route.holds {
             route.held = Some(reply);
-        } else {
-            route.send(token, AttemptAnswer::Reply(reply));
+        } else if let Some(answer) = route.answer_with(&reply) {
+            route.send(token, answer);
         }
     }
 
@@ -154,10 +171,7 @@ pub(crate) async fn deliver<A: Actor>(
 ) {
     let age = call.age.0.saturating_add(call.age.1.elapsed());
     let begun = match cx.storage() {
-        Some(it) => {
-            it.begin_request(&call.key, call.digest, call.shape, age)
-                .await
-        }
+        Some(it) => it.begin_request(&call.request, age).await,
         None => Err(AttemptAnswer::NoStore),
     };
     if let Err(answer) = begun {
@@ -166,17 +180,14 @@ pub(crate) async fn deliver<A: Actor>(
     }
     run_method(actor, envelope, cx).await;
     let reply = lock(&call.route).held.clone();
-    let shape = call.shape;
-    let saved = save_request(cx, reply.map(|bytes| StoredState { shape, bytes })).await;
+
+    let saved = save_request(cx, reply).await;
     call.release(cx, saved.err().map(AttemptAnswer::NotSaved));
 }
 
 /// Writes the key of the request whose method has returned, unless the method has done so. After a
 /// failure the request stays open, until the state is loaded again.
-async fn save_request<A: Actor>(
-    cx: &mut Context<A>,
-    reply: Option<StoredState>,
-) -> Result<(), SaveError> {
+async fn save_request<A: Actor>(cx: &mut Context<A>, reply: Option<Body>) -> Result<(), SaveError> {
     let has_failed = cx.starts_anew();
     let request = cx.storage().and_then(|it| it.request.as_mut());
     let request = request.ok_or(SaveError::InDoubt)?;

@@ -24,14 +24,14 @@ pub(crate) const ID: u64 = shape::message_id("quorate", "once-only call");
 
 /// One attempt of a call.
 #[quorate::message]
-struct Attempt {
+pub(crate) struct Attempt {
     key: String,
     /// The time since the first attempt. An instant would depend on the caller's clock.
     age: Duration,
     /// The hash of the method's name and of the arguments.
     digest: u64,
-    id: u64,
-    shape: u64,
+    pub(crate) id: u64,
+    pub(crate) shape: u64,
     arguments: Vec<u8>,
 }
 

@@ -1,12 +1,14 @@
 //! Traits of generated code: a message method as a type, and the tables by which its messages
 //! travel between nodes.
 
+use std::any::TypeId;
 use std::fmt;
 
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::request::CallError;
 use crate::actor::request::reply::{LocalReply, RemotePort, ReplyPort};
+use crate::message::schema::{OwnMethod, Schema};
 use crate::message::{Body, DecodeError, EncodeError, FrameBuf};
 
 /// The arguments of one call of a message method, as a value. `#[actor]` generates a type for each
@@ -79,16 +81,18 @@ pub struct IncomingMethod<A: Actor> {
     /// Validates the body once, and returns the envelope with a port of
     /// `ReplyPort::remote(port, encode_reply)`.
     pub decode: fn(&Body, RemotePort) -> Result<A::Envelope, DecodeError>,
-    /// The shape of the arguments alone, which a reminder saves.
-    pub arguments: u64,
+    /// The schema of the arguments alone, which a reminder saves.
+    pub arguments: &'static Schema,
+    /// The schema of the reply.
+    pub reply: &'static Schema,
     /// The earlier arguments that saved reminders may have.
     pub older: &'static [OlderArguments<A>],
 }
 
 /// The arguments of one `from` in `#[reminded(from = ..)]`.
 pub struct OlderArguments<A: Actor> {
-    /// The shape of the argument tuple.
-    pub shape: u64,
+    /// The schema of the argument tuple.
+    pub schema: &'static Schema,
     /// Validates the tuple, and returns a cast with the present arguments.
     pub decode: fn(&Body) -> Result<A::Envelope, DecodeError>,
 }
@@ -97,6 +101,44 @@ impl<A: Actor> ActorWire<A> {
     /// Returns the method with this id.
     pub(crate) fn method(&self, id: u64) -> Option<&'static IncomingMethod<A>> {
         self.methods.iter().find(|method| method.id == id)
+    }
+}
+
+impl<A: Actor> IncomingMethod<A> {
+    pub(crate) fn own(&self) -> OwnMethod {
+        OwnMethod {
+            name: self.name,
+            id: self.id,
+            shape: self.shape,
+            arguments: self.arguments.own(),
+            reply: self.reply.own(),
+        }
+    }
+}
+
+/// The methods of a type of actor, for a session, which does not know that type.
+pub(crate) struct Interface {
+    /// Tells the instances of a generic actor apart, which share their wire name.
+    pub(crate) id: TypeId,
+    pub(crate) name: &'static str,
+    pub(crate) methods: fn() -> Vec<OwnMethod>,
+}
+
+impl Interface {
+    pub(crate) fn of<A: Actor>() -> &'static Self {
+        const {
+            &Self {
+                id: TypeId::of::<A>(),
+                name: A::NAME,
+                methods: || {
+                    let mut own = Vec::new();
+                    for method in A::WIRE.map_or(&[][..], |wire| wire.methods) {
+                        own.push(method.own());
+                    }
+                    own
+                },
+            }
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 //! reply                       the port that a handler answers through
 //! forward                     passes a reply port on, so that another actor answers the call
 //! call_timer, probe           the deadline of a call; the search for a deadlock on other nodes
+//! converted                   a request from a node whose program has other types
 //! node_link                   the interface between actors and sessions
 //! error, handler_error        the errors of requests; any error as a reply
 //! method                      traits of generated code
@@ -15,6 +16,7 @@
 mod call;
 mod call_timer;
 pub(crate) mod cast;
+pub(crate) mod converted;
 pub(crate) mod delayed;
 mod error;
 mod forward;
@@ -35,6 +37,7 @@ pub use self::delayed::Delayed;
 pub use self::error::{CallError, CastError};
 pub(crate) use self::error::{Failure, Refusal};
 pub use self::handler_error::HandlerError;
+pub(crate) use self::method::Interface;
 pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
 
 use crate::actor::Actor;

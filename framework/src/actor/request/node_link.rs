@@ -9,10 +9,11 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rkyv::util::AlignedVec;
 use tokio::sync::oneshot;
 
 use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{Failure, Refusal};
+use crate::actor::request::{Failure, Interface, Refusal};
 use crate::actor::system::System;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
@@ -20,7 +21,8 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::header::ref_name::Named;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
-use crate::message::{Body, EncodeError, FrameBuf};
+use crate::message::schema::CallConversions;
+use crate::message::{ARCHIVE_BYTES_MAX, Body, EncodeError, FrameBuf};
 use crate::trace::TraceParent;
 
 /// The fields of a request that are sent before its arguments.
@@ -71,6 +73,15 @@ pub(crate) type ReplySender = oneshot::Sender<Result<ReceivedReply, Failure>>;
 /// in another [form](crate::message::form::Form).
 pub(crate) type Encode<'a> = &'a mut dyn FnMut(&mut FrameBuf<'_>) -> Result<(), EncodeError>;
 
+/// Writes an archive into a buffer of its own.
+pub(crate) fn archived(
+    write: impl FnOnce(&mut FrameBuf<'_>) -> Result<(), EncodeError>,
+) -> Result<AlignedVec<16>, EncodeError> {
+    let mut bytes = AlignedVec::new();
+    write(&mut FrameBuf::new(&mut bytes, ARCHIVE_BYTES_MAX))?;
+    Ok(bytes)
+}
+
 /// Room for one message, which a sender has waited for. The sender drops it after its message, and
 /// the next sender moves up.
 pub(crate) type Reservation = Box<dyn Send>;
@@ -89,6 +100,9 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
         encode: Encode<'_>,
         reply: Option<ReplySender>,
     ) -> Result<Option<RequestId>, SendError>;
+
+    /// Tells the peer the types of an actor's methods, unless this session has done so.
+    fn announce(&self, interface: &Interface);
 
     /// Waits until a cast to this actor is likely to be accepted, or the session has ended.
     fn wait_for_room(&self, target: u64) -> WaitForRoom;
@@ -144,6 +158,9 @@ pub(crate) trait Endpoint: Any + Send + Sync {
     /// Returns the wire name of the actor's type. A lookup must ask for the same one.
     fn wire_name(&self) -> &'static str;
 
+    /// Returns the methods of the actor's type.
+    fn interface(&self) -> &'static Interface;
+
     /// Returns the time without a message after which the actor ends.
     fn idle_time(&self) -> Option<Duration>;
 
@@ -162,8 +179,18 @@ pub(crate) trait Endpoint: Any + Send + Sync {
         room: Option<&Reservation>,
     ) -> Result<(), Refusal>;
 
+    /// As [`deliver`](Self::deliver), for a peer that has other types in some methods.
+    fn deliver_converted(
+        &self,
+        head: &MessageHead,
+        body: &Body,
+        port: Option<RemotePort>,
+        room: Option<&Reservation>,
+        conversions: &CallConversions,
+    ) -> Result<(), Refusal>;
+
     /// Gives a cast that has waited for room in vain to `#[undelivered]`, if the cast is valid.
-    fn undelivered(&self, id: u64, shape: u64, body: &Body);
+    fn undelivered(&self, id: u64, shape: u64, body: &Body, conversions: &CallConversions);
 
     /// Waits for room in the mailbox, in one queue with the senders of this node.
     fn wait_for_room(self: Arc<Self>) -> WaitForRoom;
@@ -208,6 +235,8 @@ impl NodeLink for DeadEnd {
     fn wait_for_room(&self, _: u64) -> WaitForRoom {
         Box::pin(async { Box::new(()) as Reservation })
     }
+
+    fn announce(&self, _: &Interface) {}
 
     fn forget(&self, _: RequestId) {}
 

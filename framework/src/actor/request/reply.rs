@@ -385,6 +385,11 @@ impl RemotePort {
         Self(Some((session, id)))
     }
 
+    /// Returns the port with something between it and its session.
+    pub(super) fn through(mut self, wrap: impl FnOnce(Arc<dyn Answer>) -> Arc<dyn Answer>) -> Self {
+        Self(self.0.take().map(|(session, id)| (wrap(session), id)))
+    }
+
     /// Drops the port without an answer, as its creator answers.
     pub(crate) fn defuse(&mut self) {
         self.0 = None;

@@ -9,6 +9,7 @@ use super::clock::millis;
 use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
 use super::requests::SavedRequest;
+use crate::message::schema::OwnMethod;
 
 /// A part of one write.
 pub(crate) enum Change {
@@ -31,7 +32,7 @@ pub(crate) enum Change {
     },
     /// Notes that the process has outlived the counted attempt of the reminder with this number.
     Survived(u64),
-    Request(SavedRequest),
+    Request(SavedRequest, OwnMethod),
 }
 
 #[derive(Clone, Copy)]
@@ -73,7 +74,7 @@ impl Change {
                 *to = Contents::default();
                 to.extras.requests = requests;
             }
-            Self::Request(request) => to.extras.requests.insert(request),
+            Self::Request(request, method) => to.extras.requests.insert(request, &method),
             Self::Remind(name, message, DueTime::At(due)) => {
                 set(reminders, serving, Reminder::new(name, message, due, None));
             }

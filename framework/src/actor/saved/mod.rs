@@ -9,7 +9,9 @@
 //! watch            the same danger in the start of an actor that a cluster keeps running
 //! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
+//! repetition       tells a repeated call from another one, also across versions of a program
 //! packed, format   the bytes of a state with reminders and requests; their byte order
+//! stored, types    a value with its schema; its conversion for the types of this program
 //! facts            the reminders of a stored state, for operators
 //! state_end        the end of a state that its requests outlive
 //! view             a state as JSON text
@@ -24,11 +26,14 @@ mod packed;
 mod pauses;
 mod period;
 pub(crate) mod reminders;
+mod repetition;
 mod requests;
 mod saving;
 mod state_end;
 mod storage;
 mod store;
+mod stored;
+mod types;
 mod view;
 pub(crate) mod watch;
 
@@ -38,18 +43,23 @@ use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
 pub use self::facts::ReminderFacts;
 pub use self::pauses::pause_after_death;
+pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::store::{FileStore, MemoryStore, StateStore, Storing};
+pub use self::stored::StoredState;
+pub use self::types::StoredTypes;
 pub use self::view::StateView;
 pub use self::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::context::Context;
+use crate::actor::system::System;
 use crate::header::exit::ExitReason;
-use crate::message::{Archive, Body, DecodeError, Message, shape};
+use crate::message::schema::Mismatch;
+use crate::message::{DecodeError, Storable, shape};
 
 /// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when
 /// `#[init]` has a parameter with `#[saved]`.
@@ -58,67 +68,13 @@ use crate::message::{Archive, Body, DecodeError, Message, shape};
     label = "this actor does not save that",
     note = "let its `#[init]` take the saved state, `#[saved] state: Option<State>`, and save a `&State`"
 )]
-pub trait Stateful<S: Message>: Actor {
+pub trait Stateful<S: Storable>: Actor {
     /// Reads a state that was saved with an earlier type. `None` if its type is not known.
     #[doc(hidden)]
     fn read_older(saved: &StoredState) -> Option<Result<S, DecodeError>> {
         let _ = saved;
         None
     }
-}
-
-/// A state in its encoded form, with its reminders, as a [`StateStore`] keeps it.
-#[derive(Clone, PartialEq, Eq)]
-pub struct StoredState {
-    /// Identifies the structure of the state's type.
-    pub shape: u64,
-    /// The encoded value.
-    pub bytes: Vec<u8>,
-}
-
-impl StoredState {
-    /// Returns the [`shape`](Self::shape) of states whose type has this [`Message::SHAPE`].
-    #[doc(hidden)]
-    pub fn shape_for(type_shape: u64) -> u64 {
-        shape::number(type_shape, format::own())
-    }
-
-    /// Encodes a state.
-    pub fn of<T: Message>(state: &T) -> Self {
-        Self {
-            shape: shape_of::<T>(),
-            bytes: Archive::of(state).as_bytes().to_vec(),
-        }
-    }
-
-    /// Reads a state that was saved as a `T`. `None` if the type has another structure.
-    ///
-    /// # Errors
-    /// The bytes are damaged, or they have a ref and this runs outside of
-    /// [`System::read_saved`](crate::System::read_saved).
-    pub fn read<T: Message>(&self) -> Option<Result<T, DecodeError>> {
-        let (shape, bytes) = match self.split() {
-            Some((state, _)) => state?,
-            None => (self.shape, &*self.bytes),
-        };
-        if shape != shape_of::<T>() {
-            return None;
-        }
-        let archive = Archive::<T>::validate(Body::new(bytes.to_vec().into()));
-        Some(archive.and_then(|archive| archive.to_owned()))
-    }
-}
-
-impl fmt::Debug for StoredState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { shape, bytes } = self;
-        write!(f, "StoredState({shape:016x}, {} bytes)", bytes.len())
-    }
-}
-
-/// The structure of the type, and the archive format of this build.
-fn shape_of<T: Message>() -> u64 {
-    StoredState::shape_for(T::SHAPE)
 }
 
 /// Reason why a save has failed. It can be a reply, also to another node.
@@ -185,11 +141,13 @@ impl<A: Actor> Context<A> {
     /// # Cancel safety
     /// Do not drop this future before its end. An actor with a lease loses it then, so that it
     /// cannot answer; any other is made anew.
-    pub fn save<S: Message>(&mut self, state: &S) -> Saving<'_, A>
+    pub fn save<S: Storable>(&mut self, state: &S) -> Saving<'_, A>
     where
         A: Stateful<S>,
     {
-        Saving::new(self, vec![Change::State(StoredState::of(state))])
+        let state = StoredState::try_of(state)
+            .map_err(|error| SaveError::Failed(format!("the state cannot be encoded: {error}")));
+        Saving::new(self, Vec::new()).with(state.map(Change::State))
     }
 
     /// Saves the state in the same write as the reply, so that a repeated call gets that reply.
@@ -204,7 +162,7 @@ impl<A: Actor> Context<A> {
     ///
     /// # Cancel safety
     /// As for [`save`](Self::save).
-    pub fn save_with_reply<S: Message>(&mut self, state: &S) -> Saving<'_, A>
+    pub fn save_with_reply<S: Storable>(&mut self, state: &S) -> Saving<'_, A>
     where
         A: Stateful<S>,
     {
@@ -224,29 +182,47 @@ impl<A: Actor> Context<A> {
     }
 }
 
+/// Reads a state of the actor `A`, whichever version of the program has saved it.
+///
+/// # Errors
+/// The outer error is for a type that cannot be read, and the inner one for damaged bytes.
+pub fn read_state<A: Stateful<S>, S: Storable>(
+    system: &System,
+    saved: &StoredState,
+) -> Result<Result<S, DecodeError>, Mismatch> {
+    let read =
+        |saved: &StoredState| system.read_saved(|| saved.read().or_else(|| A::read_older(saved)));
+    if let Some(state) = read(saved) {
+        return Ok(state);
+    }
+    let adapted = StoredTypes::of_state::<A>()
+        .in_system(system)
+        .adapt(saved.clone())?;
+    read(&adapted).ok_or_else(|| Mismatch::new("is missing"))
+}
+
 /// Decodes a state that was loaded for an instance that starts.
-pub(crate) fn decode<A, S>(saved: Option<StoredState>) -> Result<Option<S>, ExitReason>
-where
-    A: Stateful<S>,
-    S: Message,
-{
+pub(crate) fn decode<A: Stateful<S>, S: Storable>(
+    system: &System,
+    saved: Option<StoredState>,
+) -> Result<Option<S>, ExitReason> {
     let Some(saved) = saved else {
         return Ok(None);
     };
-    match saved.read().or_else(|| A::read_older(&saved)) {
-        Some(Ok(state)) => Ok(Some(state)),
-        Some(Err(error)) => Err(ExitReason::error(format_args!(
+    let in_other_order = || shape::number(S::STORED_SCHEMA.own().layout.shape, format::other());
+    match read_state::<A, S>(system, &saved) {
+        Ok(Ok(state)) => Ok(Some(state)),
+        Ok(Err(error)) => Err(ExitReason::error(format_args!(
             "its saved state is damaged: {error}"
         ))),
-        None if saved.shape == shape::number(S::SHAPE, format::other()) => Err(ExitReason::error(
+        Err(_) if saved.shape == in_other_order() => Err(ExitReason::error(
             "its saved state was written by a build with another byte order; the saved state was \
              not changed; `cargo tree -e features -i rkyv` shows which crate turns on `big_endian`",
         )),
-        None => Err(ExitReason::error(format_args!(
-            "its saved state has another structure ({:016x}) than the type that it is read as ({:016x}); \
-             the saved state was not changed; `#[saved(from = OldState)]` reads older types",
-            saved.shape,
-            shape_of::<S>()
+        Err(mismatch) => Err(ExitReason::error(format_args!(
+            "its saved state has another structure than the type that it is read as: {mismatch}; \
+             the saved state was not changed; run the program that saved it, or read its type by \
+             `#[saved(from = OldState)]`",
         ))),
     }
 }

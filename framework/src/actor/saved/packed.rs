@@ -9,6 +9,7 @@
 //!            method:bytes shape:u64 arguments:bytes                     one reminder
 //! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
 //! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
+//! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of requests
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! bytes      length:u32 and that many bytes
 //! ```
@@ -26,6 +27,7 @@ use super::StoredState;
 use super::attempts::Risk;
 use super::clock::time_of;
 use super::period::Period;
+use super::repetition::SavedSignature;
 use super::requests::{REQUEST_LIFETIME, SavedRequest, SavedRequests};
 use crate::message::shape;
 
@@ -33,6 +35,7 @@ const VERSION: u8 = 1;
 const REMINDER_TAG: u8 = 1;
 const REQUEST_TAG: u8 = 2;
 const UNFINISHED_TAG: u8 = 3;
+const SIGNATURE_TAG: u8 = 4;
 
 /// All that an actor has saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -112,7 +115,11 @@ impl Extras {
 
     fn encode(&self) -> Vec<u8> {
         let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
-        let requests = self.requests.0.iter().map(|it| (REQUEST_TAG, it.encode()));
+        let requests = self
+            .requests
+            .handled
+            .iter()
+            .map(|it| (REQUEST_TAG, it.encode()));
         let unfinished = self.reminders.iter();
         let unfinished =
             unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
@@ -120,6 +127,12 @@ impl Extras {
         for (tag, content) in reminders
             .chain(unfinished)
             .chain(requests)
+            .chain(
+                self.requests
+                    .signatures
+                    .iter()
+                    .map(|it| (SIGNATURE_TAG, it.encode())),
+            )
             .chain(self.unknown.iter().cloned())
         {
             out.push(tag);
@@ -133,7 +146,13 @@ impl Extras {
         while let Some([tag]) = input.array() {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
-                (REQUEST_TAG, content) => extras.requests.0.push(SavedRequest::decode(content)?),
+                (REQUEST_TAG, content) => {
+                    extras.requests.handled.push(SavedRequest::decode(content)?);
+                }
+                (SIGNATURE_TAG, content) => extras
+                    .requests
+                    .signatures
+                    .push(SavedSignature::decode(content)?),
                 (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
@@ -239,6 +258,26 @@ impl SavedRequest {
     }
 }
 
+impl SavedSignature {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = [self.expires, self.shape].map(u64::to_le_bytes).concat();
+        put_bytes(&mut out, self.method.as_bytes());
+        put_bytes(&mut out, self.text.as_bytes());
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = Input(bytes);
+        let signature = Self {
+            expires: u64::from_le_bytes(input.array()?),
+            shape: u64::from_le_bytes(input.array()?),
+            method: input.text()?,
+            text: input.text()?,
+        };
+        input.0.is_empty().then_some(signature)
+    }
+}
+
 #[doc(hidden)]
 impl StoredState {
     /// The shape of a state that is packed with reminders.
@@ -260,7 +299,7 @@ impl StoredState {
     /// Returns how long to keep this after its save, for a spec with the lifetime `wanted`. The
     /// keys of requests must not go early, and alone they must not stay for ever.
     pub fn lifetime(&self, wanted: Option<Duration>) -> Option<Duration> {
-        match self.extras().filter(|it| !it.requests.0.is_empty()) {
+        match self.extras().filter(|it| !it.requests.handled.is_empty()) {
             None => wanted,
             Some(it) if it.reminders.is_empty() && self.state_shape().is_none() => {
                 Some(REQUEST_LIFETIME)

@@ -12,18 +12,19 @@ use tokio::time::Instant;
 
 use super::change::Change;
 use super::packed::{Reminder, SavedMessage};
-use super::{SaveError, Saving, StoredState, attempts, pauses};
+use super::{SaveError, Saving, StoredState, StoredTypes, attempts, pauses};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
 use crate::actor::handler::run_method;
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Method, Request};
+use crate::actor::system::System;
 use crate::header::exit::log_failure;
 use crate::header::{Header, panics};
 use crate::lease::fencing::FencingToken;
+use crate::message::FrameBuf;
 use crate::message::form::Form;
-use crate::message::{Body, FrameBuf};
 
 /// The largest archive of the arguments of a reminder.
 const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
@@ -40,7 +41,7 @@ impl<A: Actor> Context<A> {
     ///   A handler that takes its process down also comes later each time.
     /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
     ///   one actor come in the order of their times.
-    /// - **Never dropped.** If a later program lacks the method or has changed its arguments, the
+    /// - **Never dropped.** If a later program lacks the method or cannot read its arguments, the
     ///   reminder counts as failed. `#[reminded(from = OldArguments)]` reads older arguments.
     ///
     /// An actor of `quorate-regions` has a store. Any other needs
@@ -165,23 +166,22 @@ impl SavedMessage {
         let method = method_of::<M::Actor>(M::NAME).expect("an actor lists all its messages");
         Ok(Self {
             method: M::NAME.to_owned(),
-            arguments: StoredState {
-                shape: StoredState::shape_for(method.arguments),
-                bytes: bytes.to_vec(),
-            },
+            arguments: StoredState::with_schema(method.arguments.own(), &bytes),
         })
     }
 
-    /// Returns the message as a cast. `None` if this program cannot read it.
-    fn read<A: Actor>(&self) -> Option<A::Envelope> {
-        let method = method_of::<A>(&self.method)?;
-        let body = Body::new(self.arguments.bytes.clone().into());
-        let is_saved = |shape| StoredState::shape_for(shape) == self.arguments.shape;
-        if is_saved(method.arguments) {
-            return (method.decode)(&body, RemotePort::none()).ok();
-        }
-        let older = method.older.iter().find(|it| is_saved(it.shape))?;
-        (older.decode)(&body).ok()
+    /// Returns the message as a cast, or the reason why this program cannot read it.
+    fn read<A: Actor>(&self, system: &System) -> Result<A::Envelope, String> {
+        let method = method_of::<A>(&self.method).ok_or("the method is gone")?;
+        let data = self.arguments.data().ok_or("the arguments are damaged")?;
+        let converted = StoredTypes::of_method(method)
+            .in_system(system)
+            .convert(data);
+        let decoded = match converted.map_err(|it| it.to_string())? {
+            (0, body) => (method.decode)(&body, RemotePort::none()),
+            (reader, body) => (method.older[reader - 1].decode)(&body),
+        };
+        decoded.map_err(|it| it.to_string())
     }
 }
 
@@ -233,8 +233,14 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
 
 /// Runs the method. Returns false if this program cannot read the message.
 async fn handle<A: Actor>(actor: &mut A, cx: &mut Context<A>, message: &SavedMessage) -> bool {
-    let Some(envelope) = message.read::<A>() else {
-        return false;
+    let envelope = match message.read::<A>(cx.system()) {
+        Ok(envelope) => envelope,
+        Err(why) => {
+            if let Some(storage) = cx.storage() {
+                storage.handler_error = Some(why);
+            }
+            return false;
+        }
     };
     cx.set_caller(FencingToken::NONE);
     cx.header().set_handling(A::method_index(&envelope));
@@ -265,7 +271,8 @@ fn log_failed(header: &Header, failed: &Reminder, is_stuck: bool, error: Option<
             "a reminder is kept for later: its method is gone or has other arguments; bring the \
              method back, or give it `#[reminded(from = OldArguments)]`",
             reminder,
-            method
+            method,
+            error
         );
     } else {
         log_failure!(

@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use super::change::Change;
 use super::clock::millis;
+use super::repetition::{ReceivedRequest, SavedSignature, save_signature};
 use super::{SaveError, StoredState};
 use crate::actor::once::AttemptAnswer;
+use crate::message::Body;
+use crate::message::schema::OwnMethod;
 
 /// The longest key of a request.
 pub(crate) const REQUEST_KEY_BYTES_MAX: usize = 256;
@@ -28,13 +31,18 @@ pub(crate) struct SavedRequest {
     pub(super) reply: Option<StoredState>,
 }
 
-/// The requests of one actor, oldest first.
+/// The requests of one actor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct SavedRequests(pub(super) Vec<SavedRequest>);
+pub(super) struct SavedRequests {
+    /// Oldest first.
+    pub(super) handled: Vec<SavedRequest>,
+    pub(super) signatures: Vec<SavedSignature>,
+}
 
 /// The request whose method runs.
 pub(crate) struct OpenRequest {
     saved: SavedRequest,
+    method: OwnMethod,
     /// The changes that wait for the reply.
     staged: Vec<Change>,
     /// Whether the method has asked for its reply to be saved.
@@ -48,26 +56,22 @@ impl SavedRequests {
     pub(super) fn open(
         &self,
         now: u64,
-        (key, digest): (&str, u64),
-        shape: u64,
+        request: &ReceivedRequest,
         age: Duration,
     ) -> Result<OpenRequest, AttemptAnswer> {
-        let kept = || self.0.iter().filter(|it| it.expires > now);
-        match kept().find(|it| it.key == key) {
-            Some(first) if first.digest != digest => Err(AttemptAnswer::KeyReused),
-            Some(first) => Err(match &first.reply {
-                Some(reply) if reply.shape == shape => AttemptAnswer::Reply(reply.bytes.clone()),
-                _ => AttemptAnswer::AlreadyHandled,
-            }),
+        let kept = || self.handled.iter().filter(|it| it.expires > now);
+        match kept().find(|it| it.key == request.key) {
+            Some(first) => Err(request.answer(first, &self.signatures)),
             None if age >= REQUEST_AGE_MAX => Err(AttemptAnswer::TooOld),
             None if kept().count() >= REQUESTS_MAX => Err(AttemptAnswer::TooManyKeys),
             None => Ok(OpenRequest {
                 saved: SavedRequest {
-                    key: key.to_owned(),
-                    digest,
+                    key: request.key.clone(),
+                    digest: request.own_digest(),
                     expires: now.saturating_add(millis(REQUEST_LIFETIME)),
                     reply: None,
                 },
+                method: request.method,
                 staged: Vec::new(),
                 saves_reply: false,
                 written: None,
@@ -75,17 +79,23 @@ impl SavedRequests {
         }
     }
 
-    pub(super) fn drop_expired(&mut self, now: u64) {
-        self.0.retain(|it| it.expires > now);
+    pub(super) fn is_empty(&self) -> bool {
+        self.handled.is_empty() && self.signatures.is_empty()
     }
 
-    pub(super) fn insert(&mut self, mut request: SavedRequest) {
-        self.0.retain(|it| it.key != request.key);
-        let replies = self.0.iter().flat_map(|it| &it.reply);
+    pub(super) fn drop_expired(&mut self, now: u64) {
+        self.signatures.retain(|it| it.expires > now);
+        self.handled.retain(|it| it.expires > now);
+    }
+
+    pub(super) fn insert(&mut self, mut request: SavedRequest, method: &OwnMethod) {
+        save_signature(&mut self.signatures, &mut request, method);
+        self.handled.retain(|it| it.key != request.key);
+        let replies = self.handled.iter().flat_map(|it| &it.reply);
         let bytes: usize = replies.map(|it| it.bytes.len()).sum();
         let is_too_large = |it: &mut StoredState| bytes + it.bytes.len() > REPLIES_BYTES_MAX;
         request.reply.take_if(is_too_large);
-        self.0.push(request);
+        self.handled.push(request);
     }
 }
 
@@ -98,7 +108,7 @@ impl OpenRequest {
 
     /// Returns the changes for a write of the method. Each such write has the key.
     pub(super) fn with_key(&mut self, changes: Vec<Change>) -> Vec<Change> {
-        let key = Change::Request(self.saved.clone());
+        let key = Change::Request(self.saved.clone(), self.method);
         self.staged.drain(..).chain(changes).chain([key]).collect()
     }
 
@@ -109,8 +119,12 @@ impl OpenRequest {
     }
 
     /// Notes the reply of the method. Returns whether a further write must follow.
-    pub(crate) fn finish(&mut self, reply: Option<StoredState>) -> bool {
-        self.saved.reply = reply;
+    pub(crate) fn finish(&mut self, reply: Option<Body>) -> bool {
+        let shape = StoredState::shape_for(self.method.shape);
+        self.saved.reply = reply.map(|it| StoredState {
+            shape,
+            bytes: it.as_bytes().to_vec(),
+        });
         self.saves_reply || self.written.is_none()
     }
 

@@ -114,7 +114,7 @@ impl<'c, A: Actor> Saving<'c, A> {
         self.with(message.map(|message| Change::Remind(name.to_owned(), message, due)))
     }
 
-    fn with(mut self, change: Result<Change, SaveError>) -> Self {
+    pub(super) fn with(mut self, change: Result<Change, SaveError>) -> Self {
         let Progress::Collecting(collected) = &mut self.progress else {
             panic!("a save was changed after it had begun");
         };

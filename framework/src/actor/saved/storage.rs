@@ -7,6 +7,7 @@ use super::change::Change;
 use super::clock::{ClockFuture, millis_of, time_of};
 use super::packed::{Contents, Reminder};
 use super::pauses::backoff;
+use super::repetition::ReceivedRequest;
 use super::requests::OpenRequest;
 use super::watch::HookWatch;
 use super::{SaveError, StateStore, StoredState, Storing, attempts};
@@ -74,14 +75,12 @@ impl Storage {
     /// Notes that the method of a call with a key begins. Returns the answer if it must not run.
     pub(crate) async fn begin_request(
         &mut self,
-        key: &str,
-        digest: u64,
-        shape: u64,
+        request: &ReceivedRequest,
         age: Duration,
     ) -> Result<(), AttemptAnswer> {
         let now = millis_of(self.store.clock().now().await);
         let requests = &self.saved.extras.requests;
-        self.request = Some(requests.open(now, (key, digest), shape, age)?);
+        self.request = Some(requests.open(now, request, age)?);
         Ok(())
     }
 
@@ -97,7 +96,7 @@ impl Storage {
         Box::pin(async move {
             let mut now = 0;
             let needs_time = changes.iter().any(|it| it.needs_time(&next));
-            if needs_time || !next.extras.requests.0.is_empty() {
+            if needs_time || !next.extras.requests.is_empty() {
                 now = millis_of(store.clock().now().await);
                 next.extras.requests.drop_expired(now);
             }

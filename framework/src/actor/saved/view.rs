@@ -3,9 +3,10 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::{Stateful, StoredState};
+use super::{Stateful, StoredState, StoredTypes, read_state};
+use crate::actor::Actor;
 use crate::actor::system::System;
-use crate::message::Message;
+use crate::message::Storable;
 use crate::runtime::panics;
 
 type ViewFn = dyn Fn(&System, &StoredState) -> Option<String> + Send + Sync;
@@ -15,12 +16,18 @@ type ViewFn = dyn Fn(&System, &StoredState) -> Option<String> + Send + Sync;
 pub struct StateView(Arc<ViewFn>);
 
 impl StateView {
-    pub(crate) fn new<A: Stateful<S>, S: Message, V: fmt::Display>(
+    pub(crate) fn new<A: Stateful<S>, S: Storable, V: fmt::Display>(
         view: impl Fn(&S) -> V + Send + Sync + 'static,
     ) -> Self {
         Self(Arc::new(move |system, saved| {
-            let state = system.read_saved(|| saved.read().or_else(|| A::read_older(saved)));
-            Some(view(&state?.ok()?).to_string())
+            Some(view(&read_state::<A, S>(system, saved).ok()?.ok()?).to_string())
+        }))
+    }
+
+    /// Creates the view that shows all of a state, by its schema.
+    pub(crate) fn whole<A: Actor>() -> Self {
+        Self(Arc::new(|system, saved| {
+            StoredTypes::of_state::<A>().in_system(system).json(saved)
         }))
     }
 

@@ -15,7 +15,7 @@ use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, RemoteActor, ReplySender, RequestId, SendError, SentCall,
     WaitForRoom,
 };
-use crate::actor::request::{CallError, Failure};
+use crate::actor::request::{CallError, Failure, Interface};
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::{self, NodeId};
@@ -185,6 +185,10 @@ impl NodeLink for EarlyLink {
             }
         });
         Ok(id)
+    }
+
+    fn announce(&self, interface: &Interface) {
+        self.session.announce(interface);
     }
 
     fn wait_for_room(&self, target: u64) -> WaitForRoom {

@@ -38,7 +38,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::POLICY);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let pipelined = pipelined(actor);
-    let saved_shapes = super::start::saved_shapes(actor);
+    let saved_schemas = super::start::saved_schemas(actor);
     let where_send = where_send(actor);
     let addressable =
         (!actor.options.local).then(|| quote!(impl ::quorate::Addressable for #ty #where_send {}));
@@ -53,7 +53,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = #wire;
             const POLICY: ::quorate::Policy = #policy;
             const METHODS: &'static [&'static str] = &[#(#names),*];
-            #saved_shapes
+            #saved_schemas
             #pipelined
             #dispatch
             #conversions

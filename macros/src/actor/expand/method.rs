@@ -173,6 +173,7 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
     // The validation has reported the problems.
     let older = message.reminded_from(&mut Problems::default());
     let older = older.iter().map(|it| older_arguments(actor, message, it));
+    let names = message.arguments().map(|it| it.name.unraw().to_string());
     quote! {
         #cfgs
         ::quorate::__private::IncomingMethod {
@@ -184,7 +185,11 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
                     port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method<#ty>>),
                 })
             },
-            arguments: <<#method<#ty> as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SHAPE,
+            arguments: &::quorate::__private::Schema::Arguments(
+                &[#(#names),*],
+                <<#method<#ty> as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
+            ),
+            reply: <#method<#ty> as ::quorate::__private::HasReply>::SCHEMA,
             older: &[#(#older),*],
         }
     }
@@ -214,7 +219,7 @@ fn older_arguments(actor: &Actor, message: &Message, older: &Type) -> TokenStrea
     let arguments = quote!(<(#(#types,)*) as ::quorate::__private::Arguments>);
     quote! {
         ::quorate::__private::OlderArguments {
-            shape: #arguments::SHAPE,
+            schema: &::quorate::__private::Schema::Arguments(&[], #arguments::SCHEMAS),
             decode: |__body| {
                 let #old = #arguments::decode(__body)?;
                 ::core::result::Result::Ok(#envelope::#variant {

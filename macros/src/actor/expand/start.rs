@@ -147,8 +147,8 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
     }
 }
 
-/// Generates `Actor::SAVED_SHAPES`, for an actor that saves a state.
-pub(super) fn saved_shapes(actor: &Actor) -> Option<TokenStream> {
+/// Generates `Actor::SAVED_SCHEMAS`, for an actor that saves a state.
+pub(super) fn saved_schemas(actor: &Actor) -> Option<TokenStream> {
     let init = actor.hooks.init.as_ref()?;
     let param = init.params.iter().find(|param| param.saved().is_some())?;
     // The validation has reported the problems.
@@ -157,11 +157,11 @@ pub(super) fn saved_shapes(actor: &Actor) -> Option<TokenStream> {
         param.saved_from(&mut Problems::default()),
     );
     Some(quote! {
-        const SAVED_SHAPES: &'static [::core::primitive::u64] = {
+        const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = {
             use ::quorate::__private::NoShape as _;
             &[
-                <::quorate::__private::FieldShape<#state>>::SHAPE,
-                #(<::quorate::__private::FieldShape<#older>>::SHAPE),*
+                <::quorate::__private::FieldShape<#state>>::SCHEMA,
+                #(<::quorate::__private::FieldShape<#older>>::SCHEMA),*
             ]
         };
     })

@@ -1,0 +1,150 @@
+//! [`StoredTypes`]: finds the type of this program that reads some stored data, and converts the
+//! data for it (rule E7).
+
+use std::sync::Arc;
+
+use super::stored::{StoredData, StoredState};
+use crate::actor::Actor;
+use crate::actor::request::IncomingMethod;
+use crate::actor::system::System;
+use crate::message::Body;
+use crate::message::schema::{
+    Conversion, Layout, Mismatch, OwnSchema, Schema, SchemaFile, Subject,
+};
+
+/// The types as which a program reads one kind of stored data, such as the states of one actor.
+#[derive(Clone, Debug)]
+pub struct StoredTypes {
+    pub(crate) subject: Subject,
+    /// The present type, and then those of `from`.
+    pub(crate) readers: Vec<&'static OwnSchema>,
+    file: Arc<SchemaFile>,
+}
+
+impl StoredTypes {
+    /// Returns the types of an actor's states.
+    pub fn of_state<A: Actor>() -> Self {
+        Self::new(Subject::state(A::NAME), A::SAVED_SCHEMAS)
+    }
+
+    /// Returns the types of the arguments of a supervisor's children.
+    pub fn of_children(supervisor: &str, readers: &[&'static Schema]) -> Self {
+        Self::new(Subject::children(supervisor), readers)
+    }
+
+    /// Returns the types of the arguments of a method's reminders.
+    pub(crate) fn of_method<A: Actor>(method: &IncomingMethod<A>) -> Self {
+        let mut readers = vec![method.arguments];
+        readers.extend(method.older.iter().map(|it| it.schema));
+        Self::new(Subject::method(A::NAME, method.name), &readers)
+    }
+
+    fn new(subject: Subject, readers: &[&'static Schema]) -> Self {
+        let readers = readers.iter().map(|it| it.own()).collect();
+        Self {
+            subject,
+            readers,
+            file: Arc::default(),
+        }
+    }
+
+    /// Adds the earlier types from the system's schema file.
+    #[must_use]
+    pub fn in_system(mut self, system: &System) -> Self {
+        self.file = Arc::clone(system.schema_file());
+        self
+    }
+
+    /// Returns the stored shapes of which each value can be read, that of the present type first.
+    pub fn shapes(&self) -> Vec<u64> {
+        let readers = || self.readers.iter().map(|it| &it.layout);
+        let mut shapes: Vec<_> = readers().map(|it| it.shape).collect();
+        for old in self.listed() {
+            let reads = |new| Conversion::between(old, new).is_ok_and(|it| it.takes_all_values());
+            if !shapes.contains(&old.shape) && readers().any(reads) {
+                shapes.push(old.shape);
+            }
+        }
+        shapes.into_iter().map(StoredState::shape_for).collect()
+    }
+
+    /// Returns the data in a form that [`StoredState::read`] takes for one of these types.
+    ///
+    /// # Errors
+    /// The reason why the present type cannot read the data, if no other type can either.
+    pub fn adapt(&self, saved: StoredState) -> Result<StoredState, Mismatch> {
+        let is_own =
+            |data: &StoredData<'_>| self.readers.iter().any(|it| data.has_shape_of(&it.layout));
+        let Some(data) = saved.data().filter(|it| !is_own(it)) else {
+            return Ok(saved);
+        };
+        let (reader, body) = self.convert(data)?;
+        Ok(StoredState::with_schema(
+            self.readers[reader],
+            body.as_bytes(),
+        ))
+    }
+
+    /// As [`StoredState::to_json`], but also for data without a schema whose type is known here.
+    pub fn json(&self, saved: &StoredState) -> Option<String> {
+        let data = saved.data()?;
+        self.writer(data)?.json(data.bytes).ok()
+    }
+
+    /// Returns the index of the first type that reads the data, and the archive for that type.
+    pub(super) fn convert(&self, data: StoredData<'_>) -> Result<(usize, Body), Mismatch> {
+        let unknown = "has no schema, and the program's schema file does not list its type";
+        let (writer, body) = (
+            self.writer(data).ok_or_else(|| Mismatch::new(unknown))?,
+            data.body(),
+        );
+        let mut first_refusal = None;
+        for (index, conversion) in self.conversions(&writer) {
+            match conversion.and_then(|it| it.apply(&body)) {
+                Ok(converted) => return Ok((index, converted)),
+                Err(refusal) => first_refusal = first_refusal.or(Some(refusal)),
+            }
+        }
+        Err(first_refusal.unwrap_or_else(|| Mismatch::new("is not read by this program")))
+    }
+
+    /// Compares a type with each reader, those of the same shape first.
+    pub(crate) fn conversions(
+        &self,
+        writer: &Layout,
+    ) -> impl Iterator<Item = (usize, Result<Conversion, Mismatch>)> {
+        let mut readers: Vec<_> = self
+            .readers
+            .iter()
+            .map(|it| &it.layout)
+            .enumerate()
+            .collect();
+        readers.sort_by_key(|(_, it)| it.shape != writer.shape);
+        readers
+            .into_iter()
+            .map(|(index, it)| (index, Conversion::between(writer, it)))
+    }
+
+    /// Returns the type that has written the data. The schema in the data wins, and the file only
+    /// adds the marks that later versions have put on its fields.
+    fn writer(&self, data: StoredData<'_>) -> Option<Layout> {
+        let listed = || self.listed().filter(|it| data.has_shape_of(it));
+        let own = self
+            .readers
+            .iter()
+            .map(|it| &it.layout)
+            .find(|it| data.has_shape_of(it));
+        let sole = || {
+            listed()
+                .next()
+                .filter(|first| listed().all(|it| it.has_same_archives(first)))
+        };
+        let mut writer = data.writer().or_else(|| own.or_else(sole).cloned())?;
+        listed().for_each(|it| writer.take_marks(it));
+        Some(writer)
+    }
+
+    fn listed(&self) -> impl Iterator<Item = &Layout> {
+        self.file.lines_of(&self.subject).map(|it| &it.stored)
+    }
+}
