@@ -5,6 +5,7 @@
 //! - [`ActorWatch`] waits for restarts and ends of an actor.
 //! - [`Log`] collects what the tested actors did, in order.
 //! - [`TestLease`] is the lease of a singleton that expires when the test says so.
+//! - [`SchemaCheck`] finds the changes of types that would break stored data or an upgrade.
 //! - [`Simulation`] runs whole nodes in virtual time, so that a seed repeats each failure.
 //!
 //! Each wait ends after [`WAIT_TIMEOUT`] with a panic that says what did not happen. In virtual
@@ -59,6 +60,7 @@ mod actor_watch;
 mod lease;
 mod log;
 mod probe;
+mod schema_check;
 mod simulation;
 
 use std::panic::Location;
@@ -70,6 +72,7 @@ pub use self::actor_watch::ActorWatch;
 pub use self::lease::TestLease;
 pub use self::log::{LOG_MAX, Log};
 pub use self::probe::{PROBE_MAX, Probe};
+pub use self::schema_check::{SchemaCheck, SchemaReport};
 pub use self::simulation::{Simulation, SimulationError, SimulationFailure, SimulationOutcome};
 #[doc(inline)]
 pub use crate::__simulation_hooks as simulation_hooks;
