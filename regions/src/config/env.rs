@@ -21,10 +21,11 @@ use super::schema::{DiscoveryConfig, RegionKeys, SECTIONS, SingletonKeys};
 
 const PREFIX: &str = "QUORATE_";
 /// Variables of the command `quorate` and of the framework, which override no key.
-const OTHER_VARIABLES: [&str; 7] = [
+const OTHER_VARIABLES: [&str; 8] = [
     "QUORATE_CONFIG",
     "QUORATE_LOG",
     "QUORATE_REPLAYS",
+    "QUORATE_SCHEMA",
     "QUORATE_SEED",
     "QUORATE_SEEDS",
     "QUORATE_SIMULATION_RUN",

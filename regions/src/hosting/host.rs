@@ -7,6 +7,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::StoredTypes;
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StoredState, System, Validity,
@@ -197,7 +198,11 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn readable_shapes(&self) -> Shapes {
-        let mut shapes = Shapes::read_by::<A>(Vec::new());
+        let mut shapes = Shapes::of_states(
+            StoredTypes::of_state::<A>()
+                .in_system(&self.system)
+                .shapes(),
+        );
         shapes.states.push(StoredState::PACKED_SHAPE);
         shapes
     }

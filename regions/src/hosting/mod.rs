@@ -11,6 +11,7 @@ mod shapes;
 mod start_notes;
 mod store;
 
+pub(crate) use self::shapes::RecordTypes;
 pub(crate) use host::{HostedSingleton, Obstacle, START_MAX, SingletonHost};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub use shapes::Shapes;

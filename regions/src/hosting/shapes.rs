@@ -5,9 +5,11 @@
 //! A few fixed numbers among the states are *capabilities*: they stand for a store that a node can
 //! use, or for reminders. So one search finds a node with the right program and the right file.
 
-use quorate::{Actor, StoredState, message};
+use quorate::__private::StoredTypes;
+use quorate::{StoredState, message};
 
 use crate::config::StoreKind;
+use crate::lease::State;
 use crate::records::{Record, SavedShapes};
 
 /// The capabilities for stores differ from this number in the last byte only.
@@ -24,13 +26,6 @@ pub struct Shapes {
 }
 
 impl Shapes {
-    /// Returns the shapes that a program reads, from its actor and the shapes of its arguments.
-    pub(crate) fn read_by<A: Actor>(arguments: Vec<u64>) -> Self {
-        let states = A::SAVED_SHAPES.iter().copied();
-        let states = states.map(StoredState::shape_for).collect();
-        Self { states, arguments }
-    }
-
     /// Returns a set without arguments of children.
     pub fn of_states(shapes: impl IntoIterator<Item = u64>) -> Self {
         let (states, arguments) = (shapes.into_iter().collect(), Vec::new());
@@ -109,6 +104,51 @@ impl Shapes {
         add(&mut self.states, &saved.states, &readable.states);
         add(&mut self.arguments, &saved.arguments, &readable.arguments);
         self
+    }
+}
+
+/// The types as which this program reads the records of one name.
+#[derive(Clone)]
+pub(crate) struct RecordTypes {
+    pub(crate) states: StoredTypes,
+    /// `None` for keyed actors.
+    pub(crate) arguments: Option<StoredTypes>,
+}
+
+impl RecordTypes {
+    /// Returns the shapes of which this program reads each value.
+    pub(crate) fn shapes(&self) -> Shapes {
+        Shapes {
+            states: self.states.shapes(),
+            arguments: self
+                .arguments
+                .iter()
+                .flat_map(StoredTypes::shapes)
+                .collect(),
+        }
+    }
+
+    /// Returns whether this program reads the record. One of a later version may be readable although
+    /// its shape is unknown, as long as it uses no new field or variant.
+    pub(crate) fn reads(&self, record: &Record) -> bool {
+        let stored = |it: &State| StoredState {
+            shape: it.shape,
+            bytes: it.bytes.to_vec(),
+        };
+        record
+            .state
+            .iter()
+            .all(|it| self.states.adapt(stored(it)).is_ok())
+            && record
+                .arguments
+                .iter()
+                .all(|it| self.reads_arguments(stored(it)))
+    }
+
+    pub(crate) fn reads_arguments(&self, arguments: StoredState) -> bool {
+        self.arguments
+            .as_ref()
+            .is_some_and(|it| it.adapt(arguments).is_ok())
     }
 }
 

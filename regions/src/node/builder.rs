@@ -6,8 +6,9 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::SharedLog;
-use quorate::{Actor, ChildSpec, Message, Name, Spec, StartError, System};
+use quorate::__private::{SchemaFile, SharedLog};
+use quorate::message::Storable;
+use quorate::{Actor, ChildSpec, Name, Spec, StartError, System};
 
 use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
@@ -21,6 +22,7 @@ use super::cluster::{Cluster, ExpireOnDrop, StopNotice, join_until_signal};
 use super::error::JoinError;
 use super::in_cluster::NodeNames;
 use super::lookup::finder;
+use super::program_types::ProgramTypes;
 use super::registrar::Registrar;
 use super::runtime::{Admin, JoinOptions, NodeRuntime, warn_of_other_regions, with_warnings};
 
@@ -42,6 +44,8 @@ pub struct ClusterBuilder {
     singletons: Vec<Registration>,
     local: Vec<LocalStart>,
     older: OlderArguments,
+    schemas: Option<String>,
+    types: ProgramTypes,
 }
 
 impl ClusterBuilder {
@@ -51,6 +55,8 @@ impl ClusterBuilder {
             singletons: Vec::new(),
             local: Vec::new(),
             older: OlderArguments::default(),
+            schemas: None,
+            types: ProgramTypes::default(),
         }
     }
 
@@ -59,11 +65,29 @@ impl ClusterBuilder {
         &self.config
     }
 
+    /// Sets the contents of the program's schema file, as in
+    /// `.schemas(include_str!("../quorate.schema"))`. `testing::schema_check` writes that file.
+    ///
+    /// From the file, the node knows which earlier types it can read, so that older nodes hand their
+    /// actors to it during an upgrade. The file also describes data that earlier releases of Quorate
+    /// have saved without a schema. If it is not valid, [`join`](Self::join) fails.
+    pub fn schemas(mut self, file: &str) -> Self {
+        self.schemas = Some(file.to_owned());
+        self
+    }
+
+    /// Returns the check of all registered types, and whether the program has set its schema file.
+    #[cfg(feature = "test-util")]
+    pub(crate) fn schema_check(&self) -> (quorate::testing::SchemaCheck, bool) {
+        (self.types.check(&self.older), self.schemas.is_some())
+    }
+
     /// Adds an actor or a supervisor that runs on this node, such as a member of a group.
     ///
     /// These are spawned in their order, when the node has joined and before [`join`](Self::join)
     /// returns. Find one again by its [`name`](ChildSpec::name).
     pub fn spawn(mut self, spec: impl Spec + 'static) -> Self {
+        self.types.add_spec(&spec);
         self.local.push(Box::new(|system| {
             Box::pin(async move { system.spawn(spec).await.map(drop) })
         }));
@@ -83,6 +107,7 @@ impl ClusterBuilder {
     }
 
     fn register<A: Actor>(mut self, name: Name<A>, spec: Option<ChildSpec<A>>) -> Self {
+        self.types.add_actor::<A>();
         let make =
             move |node: &mut Registrar<'_>| Ok(Box::new(node.singleton(name, spec)?) as Registered);
         self.singletons.push((name.as_str(), Box::new(make)));
@@ -134,17 +159,21 @@ impl ClusterBuilder {
     /// children with the same id never act at once. See [`ClusterSupervisor`] for restarts.
     ///
     /// The section `[singletons.NAME]` of the configuration file says where children may run.
-    pub fn supervisor<A: Actor, T: Message>(
-        self,
+    pub fn supervisor<A: Actor, T: Storable>(
+        mut self,
         name: Name<ClusterSupervisor<A, T>>,
         spec: impl Fn(&str, T) -> ChildSpec<A> + Send + Sync + 'static,
     ) -> Self {
+        self.types.add_children::<T>(name.as_str());
         let spec = Arc::new(spec);
         let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
             let (spec, names) = (Arc::clone(&spec), placed.refs.clone());
             let spec = move |id: &str, arguments| spec(id, arguments).ref_name(names.of(id));
             let (log, system) = (Arc::new(SharedLog::new(placed.label)), node.system.clone());
-            let (spec, arguments) = node.older.child_spec(name.as_str(), spec);
+            let arguments = node.older.types::<T>(name.as_str()).in_system(&system);
+            let spec = node
+                .older
+                .child_spec(name.as_str(), arguments.clone(), spec);
             let children = ChildrenFactory {
                 log,
                 spec,
@@ -162,7 +191,7 @@ impl ClusterBuilder {
     /// The saved arguments stay as they are, and `convert` runs each time that they are read. A
     /// child whose arguments no node can read does not run, and keeps its saved state. The page
     /// [`upgrades`](crate::docs::upgrades) has an example.
-    pub fn arguments_from<A: Actor, T: Message, Old: Message>(
+    pub fn arguments_from<A: Actor, T: Storable, Old: Storable>(
         mut self,
         name: Name<ClusterSupervisor<A, T>>,
         convert: impl Fn(Old) -> T + Send + Sync + 'static,
@@ -172,10 +201,11 @@ impl ClusterBuilder {
     }
 
     /// Adds a cluster supervisor whose children run on other nodes only.
-    pub fn follow_supervisor<A: Actor, T: Message>(
-        self,
+    pub fn follow_supervisor<A: Actor, T: Storable>(
+        mut self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> Self {
+        self.types.add_children::<T>(name.as_str());
         self.register_shards(name.as_str(), |_, _| None, ClusterSupervisor::<A, T>::new)
     }
 
@@ -187,6 +217,7 @@ impl ClusterBuilder {
         actors: impl Fn(&Registrar<'_>, &PlacedName) -> Option<Arc<dyn ShardFactory>> + Send + 'static,
         typed: impl FnOnce(KeyedActors<A>) -> T + Send + 'static,
     ) -> Self {
+        self.types.add_actor::<A>();
         let make = move |node: &mut Registrar<'_>| {
             Ok(Box::new(typed(node.shards(name, actors)?)) as Registered)
         };
@@ -236,11 +267,15 @@ impl ClusterBuilder {
             singletons: registrations,
             local,
             older,
+            schemas,
+            ..
         } = self;
+        let schemas = SchemaFile::parse(&schemas.unwrap_or_default())
+            .map_err(|error| JoinError::Schemas(error.to_string()))?;
         #[cfg(feature = "test-util")]
         super::runtime::check_simulated(&config)?;
         let mut admin = Admin::start(&config).await?;
-        let mut node = NodeRuntime::start(&config, &options).await?;
+        let mut node = NodeRuntime::start(&config, &options, &schemas).await?;
         let mut registrar = Registrar::new(&config, &node, older);
         let mut typed = BTreeMap::new();
         for (name, make) in registrations {

@@ -6,8 +6,9 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate::message::Storable;
 use quorate::remote::Peer;
-use quorate::{Actor, ActorRef, Message, Name, System};
+use quorate::{Actor, ActorRef, Name, System};
 use tokio::task::AbortHandle;
 
 use crate::config::{Config, HostPort};
@@ -186,7 +187,7 @@ impl Client {
     /// # Panics
     ///
     /// As [`keyed`](Self::keyed) does.
-    pub fn supervisor<A: Actor, T: Message>(
+    pub fn supervisor<A: Actor, T: Storable>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {

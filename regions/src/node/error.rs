@@ -129,6 +129,8 @@ pub enum JoinError {
     PlaceOrRegion(&'static str),
     /// These two names would share a lease, as `carts@eu` and `carts.at-eu` would.
     NamesCollide(&'static str, &'static str),
+    /// The file of [`ClusterBuilder::schemas`](crate::ClusterBuilder::schemas) has this mistake.
+    Schemas(String),
 }
 
 impl From<InvalidName> for JoinError {
@@ -159,6 +161,7 @@ impl fmt::Display for JoinError {
             Self::PlaceOrRegion(name) => write!(f, "{name} cannot change between `scope = \"region\"` and a place with the name of a region, because `at` would lead to two actors; undo the change, or use another name"),
 Self::PlaceTooLong(name) => write!(f, "the name and the place of {name} have more than 50 bytes together; choose a shorter place"),
             Self::NamesCollide(one, other) => write!(f, "{one} and {other} would share the lease of a shard; give the newer of them another name or place"),
+            Self::Schemas(mistake) => f.write_str(mistake),
             Self::Thread(error) => write!(f, "cannot start an internal thread of the node: {error}"),
             Self::Interrupted(signal) => write!(f, "received {signal} before this node had joined its cluster; the node has stopped"),
             Self::Actor(error) => write!(f, "an actor of the program did not start, so the node has left: {error}"),
@@ -192,6 +195,7 @@ impl std::error::Error for JoinError {
             | Self::PlaceTooLong(_)
             | Self::PlaceOrRegion(_)
             | Self::NamesCollide(..)
+            | Self::Schemas(_)
             | Self::NameTwice(_)
             | Self::Interrupted(_)
             | Self::Stopped

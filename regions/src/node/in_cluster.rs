@@ -4,7 +4,8 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Message, Name, System};
+use quorate::message::Storable;
+use quorate::{Actor, ActorRef, Addressable, ChildSpec, Context, Name, System};
 
 use crate::groups::{Group, GroupName, NodeGroups};
 use crate::sharding::{ClusterSupervisor, KeyedActors, Places, RefNames, failing};
@@ -60,7 +61,7 @@ impl NodeNames {
         })
     }
 
-    pub(super) fn supervisor<A: Actor, T: Message>(
+    pub(super) fn supervisor<A: Actor, T: Storable>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> Result<ClusterSupervisor<A, T>, String> {
@@ -122,7 +123,7 @@ pub trait InCluster: sealed::HasSystem {
     }
 
     /// Returns a supervisor, as [`Cluster::supervisor`](crate::Cluster::supervisor) does.
-    fn supervisor<A: Actor, T: Message>(
+    fn supervisor<A: Actor, T: Storable>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {

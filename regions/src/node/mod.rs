@@ -4,6 +4,7 @@
 //!   reasons why a node cannot join, and `main_error` prints the errors of `main`.
 //! - `registrar`: makes the singletons and shards of the registered names; `in_cluster` gives
 //!   actors their refs, and `locator` finds those of other regions.
+//! - `program_types`: the registered types, for the schema check.
 //! - `runtime`: the threads, systems and tasks of a node; `connections` configures its sessions.
 //! - `client`, `explorer`: a program outside of the cluster; `lookup` finds actors on a given node.
 //! - `guard`: the parent process that releases a dead node's leases.
@@ -28,6 +29,7 @@ mod in_cluster;
 mod locator;
 mod lookup;
 mod main_error;
+mod program_types;
 mod registrar;
 mod runtime;
 

@@ -86,7 +86,7 @@ impl SingletonHost for HostedShard {
     fn readable_shapes(&self) -> Shapes {
         let actors = self.actors.as_ref();
         actors
-            .map(|it| self.name.readable(it.readable_shapes()))
+            .map(|it| self.name.readable(it.types().shapes()))
             .unwrap_or_default()
     }
 
@@ -114,6 +114,7 @@ impl SingletonHost for HostedShard {
             records,
             Arc::clone(&store),
             self.readable_shapes(),
+            actors.types(),
         ));
         data.records.spawn(Arc::clone(&data).leave_if_refused());
         let held = actors.create(&self.name, lease.clone(), data);

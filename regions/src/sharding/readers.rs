@@ -19,7 +19,7 @@ use quorate::SaveError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::hosting::{LeaseStore, Shapes};
+use crate::hosting::{LeaseStore, RecordTypes, Shapes};
 use crate::persistence::ShardRecords;
 use crate::report::ActorProblem;
 
@@ -38,6 +38,7 @@ const FAILED_STARTS_MIN: u64 = 4;
 pub(crate) struct ShardData {
     pub(super) records: Arc<ShardRecords>,
     pub(super) readable: Shapes,
+    pub(super) types: RecordTypes,
     pub(super) store: Arc<LeaseStore>,
     pub(super) gate: Gate,
     last_search: Mutex<Option<Search>>,
@@ -78,10 +79,12 @@ impl ShardData {
         records: Arc<ShardRecords>,
         store: Arc<LeaseStore>,
         readable: Shapes,
+        types: RecordTypes,
     ) -> Self {
         Self {
             records,
             readable,
+            types,
             store,
             gate: Gate::default(),
             last_search: Mutex::default(),
@@ -131,13 +134,12 @@ impl ShardData {
     /// Moves the shard if this node cannot read the data of `key`, or `arguments` of this shape,
     /// and another node can. Returns whether the shard moves.
     pub(super) async fn move_if_unreadable(&self, key: &str, arguments: Option<u64>) -> bool {
-        let mut wanted = Shapes::default();
-        if let Ok(Some(record)) = self.records.load(key).await.map(|it| it.record) {
-            wanted = Shapes::of_record(&record);
-        }
-        let is_unknown = !self.readable.contains(&wanted);
+        let record = self.records.load(key).await.ok().and_then(|it| it.record);
+        let is_unknown = record.as_ref().is_some_and(|it| !self.types.reads(it));
+        let mut wanted = record.as_ref().map(Shapes::of_record).unwrap_or_default();
         wanted.arguments.extend(arguments);
-        let moves = !self.readable.contains(&wanted) && self.move_to_reader(wanted).await;
+        let needs_reader = (is_unknown || arguments.is_some()) && !self.readable.contains(&wanted);
+        let moves = needs_reader && self.move_to_reader(wanted).await;
         if is_unknown && !moves {
             let problems = &mut self.store.problems.table();
             problems.set(ActorProblem::UnknownState, key, Some(String::new()));

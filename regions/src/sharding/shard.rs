@@ -17,7 +17,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::format::{self, FormatVersion};
-use crate::hosting::{Obstacle, Shapes, Task};
+use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::persistence::{ShapedBytes, ShardRecords};
 use crate::records::Record;
 
@@ -212,8 +212,8 @@ pub(crate) trait ShardFactory: Send + Sync + 'static {
     /// Returns the JSON that the spec of a key makes of its state.
     fn view(&self, key: &str, record: &Record) -> Option<String>;
 
-    /// Returns the shapes of the states and arguments that this program reads.
-    fn readable_shapes(&self) -> Shapes;
+    /// Returns the types of the states and arguments that this program reads.
+    fn types(&self) -> RecordTypes;
 
     /// Returns the log that the actors of all shards share.
     fn log(&self) -> Arc<SharedLog>;

@@ -66,6 +66,7 @@ mod faults;
 pub mod network;
 mod node;
 mod runtime;
+mod schema_check;
 mod site;
 
 pub use self::cluster::TestCluster;
@@ -73,6 +74,7 @@ pub use self::disturbance::Disturbance;
 pub use self::error::TestClusterError;
 pub use self::faults::Faults;
 pub use self::node::{DiskCopy, TestNode};
+pub use self::schema_check::schema_check;
 
 /// Time limit for a node to join, and for a cluster to settle. It is long, for busy machines.
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_mins(1);

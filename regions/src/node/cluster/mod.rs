@@ -20,8 +20,9 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use quorate::message::Storable;
 use quorate::remote::LookupError;
-use quorate::{Actor, ActorRef, Addressable, Message, Name, NodeId, System};
+use quorate::{Actor, ActorRef, Addressable, Name, NodeId, System};
 
 use crate::config::Config;
 use crate::groups::{Group, GroupExchange, GroupName};
@@ -126,7 +127,7 @@ impl Cluster {
     /// # Panics
     ///
     /// When no supervisor with this name and type was registered in the builder.
-    pub fn supervisor<A: Actor, T: Message>(
+    pub fn supervisor<A: Actor, T: Storable>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {

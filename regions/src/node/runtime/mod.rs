@@ -24,6 +24,7 @@ pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use quorate::__private::SchemaFile;
 use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
@@ -105,7 +106,11 @@ pub(crate) struct Joined {
 
 impl NodeRuntime {
     /// Starts the parts that are needed to form or find the region.
-    pub(crate) async fn start(config: &Config, join: &JoinOptions) -> Result<Self, JoinError> {
+    pub(crate) async fn start(
+        config: &Config,
+        join: &JoinOptions,
+        schemas: &SchemaFile,
+    ) -> Result<Self, JoinError> {
         let own = config.own_region().ok_or(JoinError::Config(
             "the node's region is not one of the regions",
         ))?;
@@ -129,7 +134,10 @@ impl NodeRuntime {
         let lease_thread = Thread::start("quorate-lease").map_err(JoinError::Thread)?;
         let system = |handle: &tokio::runtime::Handle, label| {
             let _entered = handle.enter();
-            let system = System::builder(label).node(id.clone()).start();
+            let system = System::builder(label)
+                .node(id.clone())
+                .parsed_schemas(schemas.clone())
+                .start();
             system.relax_pings(SESSIONS_FEW, IDLE_PAUSE);
             system
         };

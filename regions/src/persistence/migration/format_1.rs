@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, message};
+use quorate::{Archive, MemoryStore, SaveError, StateStore, StoredState, Storing, message};
 use serde::{Deserialize, Serialize};
 
 use crate::lease::{STATE_BYTES_MAX, State};
@@ -31,6 +31,14 @@ impl SavedStates {
         let states = state.map_or(Some(Ok(Self::default())), |it| it.read());
         let damaged = || SaveError::Failed("the states of the shard are damaged".to_owned());
         states.and_then(Result::ok).ok_or_else(damaged)
+    }
+
+    /// Encodes the map without a schema, for which the bound on its size leaves no room.
+    fn encode(&self) -> StoredState {
+        StoredState {
+            shape: StoredState::shape_of::<Self>(),
+            bytes: Archive::of(self).as_bytes().to_vec(),
+        }
     }
 
     pub(in crate::persistence) fn is_empty(&self) -> bool {
@@ -254,7 +262,7 @@ impl SharedMap {
             match &map.states {
                 Some(states) if map.changed > map.saved => {
                     *self.shapes() = states.shapes();
-                    (map.changed, StoredState::of(states))
+                    (map.changed, states.encode())
                 }
                 _ => return Ok(()),
             }
@@ -349,10 +357,7 @@ mod tests {
                 (sure..).map(|it: usize| (it, all.set(&it.to_string(), record(length))));
             let refused = results.find(|(_, result)| result.is_err());
             assert_eq!(refused, Some((all.states.len(), Err(SaveError::Full))));
-            assert!(
-                StoredState::of(&all).bytes.len() <= STATE_BYTES_MAX,
-                "{length}"
-            );
+            assert!(all.encode().bytes.len() <= STATE_BYTES_MAX, "{length}");
             let frozen = marker.encode(&all).expect("it is encoded").bytes.len();
             assert!(frozen + identity_bytes <= STATE_BYTES_MAX, "{length}");
         }

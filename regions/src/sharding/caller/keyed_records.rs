@@ -2,7 +2,9 @@
 
 use std::time::SystemTime;
 
-use quorate::{Actor, Message, Stateful};
+use quorate::__private::read_state;
+use quorate::message::Storable;
+use quorate::{Actor, Stateful};
 
 use crate::persistence::stored;
 use crate::records::Record;
@@ -38,7 +40,7 @@ impl<A: Actor> KeyedActors<A> {
     /// # Cancel safety
     ///
     /// May be dropped at any time.
-    pub async fn saved<S: Message>(&self, key: &str) -> Result<Option<S>, ReadError>
+    pub async fn saved<S: Storable>(&self, key: &str) -> Result<Option<S>, ReadError>
     where
         A: Stateful<S>,
     {
@@ -61,7 +63,7 @@ impl<A: Actor> KeyedActors<A> {
     /// # Cancel safety
     ///
     /// May be dropped at any time.
-    pub async fn saved_nearby<S: Message>(&self, key: &str) -> Result<Option<Nearby<S>>, ReadError>
+    pub async fn saved_nearby<S: Storable>(&self, key: &str) -> Result<Option<Nearby<S>>, ReadError>
     where
         A: Stateful<S>,
     {
@@ -112,20 +114,16 @@ impl<A: Actor> KeyedActors<A> {
 }
 
 impl<A: Actor> KeyedName<A> {
-    fn decode<S: Message>(&self, record: Record) -> Result<Option<S>, ReadError>
+    fn decode<S: Storable>(&self, record: Record) -> Result<Option<S>, ReadError>
     where
         A: Stateful<S>,
     {
         let Some(state) = record.state.and_then(|it| stored(it).into_parts().0) else {
             return Ok(None);
         };
-        match self
-            .system
-            .read_saved(|| state.read().or_else(|| A::read_older(&state)))
-        {
-            Some(Ok(state)) => Ok(Some(state)),
-            Some(Err(error)) => Err(ReadError::Damaged(error.to_string())),
-            None => Err(ReadError::UnknownType),
-        }
+        let state = read_state::<A, S>(&self.system, &state).map_err(|_| ReadError::UnknownType)?;
+        state
+            .map(Some)
+            .map_err(|error| ReadError::Damaged(error.to_string()))
     }
 }

@@ -4,7 +4,8 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use futures_util::future::join_all;
-use quorate::{Actor, ActorRef, CallError, ExitReason, Message, SaveError, StoredState};
+use quorate::message::Storable;
+use quorate::{Actor, ActorRef, CallError, ExitReason, SaveError, StoredState};
 
 use crate::persistence::ShapedBytes;
 use crate::sharding::caller::retry::ask;
@@ -64,7 +65,7 @@ pub struct ClusterSupervisor<A: Actor, T> {
     arguments: PhantomData<fn(T)>,
 }
 
-impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
+impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
     pub(crate) fn new(children: KeyedActors<A>) -> Self {
         let arguments = PhantomData;
         Self {
@@ -104,7 +105,9 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     ///
     /// When this future is dropped, the child may start nevertheless.
     pub async fn start(&self, id: &str, arguments: T) -> Result<ActorRef<A>, StartChildError<A>> {
-        let arguments = ShapedBytes::from(StoredState::of(&arguments));
+        let not_encoded =
+            |error| StartChildError::Failed(format!("its arguments cannot be encoded: {error}"));
+        let arguments = ShapedBytes::from(StoredState::try_of(&arguments).map_err(not_encoded)?);
         let name = self
             .children
             .registered()
@@ -159,7 +162,7 @@ impl<A: Actor, T: Message> ClusterSupervisor<A, T> {
     /// When this future is dropped, the child may be stopped nevertheless.
     pub async fn stop(&self, id: &str) -> Result<(), StopChildError> {
         let name = self.registered().map_err(StopChildError::InDoubt)?;
-        let (shard, shape) = (name.shard(id), StoredState::shape_for(T::SHAPE));
+        let (shard, shape) = (name.shard(id), StoredState::shape_of::<T>());
         let stop = |timeout| async move {
             let stop = shard.stop_child_with_shape(id.to_owned(), shape);
             match stop.timeout(timeout).await {

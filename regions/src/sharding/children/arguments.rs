@@ -3,9 +3,18 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use quorate::{Actor, ChildSpec, Message, StoredState};
+use quorate::__private::{Schema, StoredTypes};
+use quorate::message::Storable;
+use quorate::{Actor, ChildSpec, StoredState};
 
-use crate::sharding::children::{MakeChild, UNKNOWN_ARGUMENTS};
+/// The reason why a child does not run whose arguments have a type that this program does not read.
+pub(super) const UNKNOWN_ARGUMENTS: &str = "its arguments have another type than this program's; \
+     its saved state is kept; `.arguments_from(NAME, |old: OldArguments| ..)` on the cluster's \
+     builder reads older types";
+
+/// Makes the spec of a child from its id and its arguments.
+pub(crate) type MakeChild<A> =
+    Arc<dyn Fn(&str, StoredState) -> Result<ChildSpec<A>, String> + Send + Sync>;
 
 /// Decodes arguments. Returns `None` for another type, and a reason for damaged bytes.
 type Read<T> = Arc<dyn Fn(&StoredState) -> Option<Result<T, String>> + Send + Sync>;
@@ -16,13 +25,13 @@ pub(crate) struct OlderArguments(Vec<Older>);
 
 struct Older {
     supervisor: &'static str,
-    shape: u64,
+    schema: &'static Schema,
     /// A [`Read`] for the present type.
     read: Box<dyn Any + Send + Sync>,
 }
 
 impl OlderArguments {
-    pub(crate) fn add<Old: Message, T: Message>(
+    pub(crate) fn add<Old: Storable, T: Storable>(
         &mut self,
         supervisor: &'static str,
         convert: impl Fn(Old) -> T + Send + Sync + 'static,
@@ -30,31 +39,42 @@ impl OlderArguments {
         let read: Read<T> = Arc::new(move |saved| Some(read(saved)?.map(&convert)));
         self.0.push(Older {
             supervisor,
-            shape: StoredState::shape_for(Old::SHAPE),
+            schema: Old::STORED_SCHEMA,
             read: Box::new(read),
         });
     }
 
-    /// Wraps the function of a user, so that it takes encoded arguments. Also returns the shapes
-    /// that it reads then, that of `T` first.
-    pub(crate) fn child_spec<A: Actor, T: Message>(
+    /// Returns the types of a supervisor's arguments, whose present one is `T`.
+    pub(crate) fn types<T: Storable>(&self, supervisor: &str) -> StoredTypes {
+        StoredTypes::of_children(supervisor, &self.readers::<T>(supervisor).0)
+    }
+
+    /// Wraps the function of a user, so that it takes encoded arguments of these types.
+    pub(crate) fn child_spec<A: Actor, T: Storable>(
         &self,
         supervisor: &str,
+        types: StoredTypes,
         spec: impl Fn(&str, T) -> ChildSpec<A> + Send + Sync + 'static,
-    ) -> (MakeChild<A>, Vec<u64>) {
-        let present: (_, Read<T>) = (StoredState::shape_for(T::SHAPE), Arc::new(read));
-        let older = self.0.iter().filter(|it| it.supervisor == supervisor);
-        let older = older.filter_map(|it| Some((it.shape, Arc::clone(it.read.downcast_ref()?))));
-        let (shapes, reads): (_, Vec<_>) = std::iter::once(present).chain(older).unzip();
-        let make = move |id: &str, saved: StoredState| {
+    ) -> MakeChild<A> {
+        let (_, reads) = self.readers(supervisor);
+        Arc::new(move |id: &str, saved: StoredState| {
+            let saved = types
+                .adapt(saved)
+                .map_err(|why| format!("{UNKNOWN_ARGUMENTS} ({why})"))?;
             let arguments = reads.iter().find_map(|read| read(&saved));
             Ok(spec(id, arguments.ok_or(UNKNOWN_ARGUMENTS)??))
-        };
-        (Arc::new(make), shapes)
+        })
+    }
+
+    fn readers<T: Storable>(&self, supervisor: &str) -> (Vec<&'static Schema>, Vec<Read<T>>) {
+        let present: (_, Read<T>) = (T::STORED_SCHEMA, Arc::new(read));
+        let older = self.0.iter().filter(|it| it.supervisor == supervisor);
+        let older = older.filter_map(|it| Some((it.schema, Arc::clone(it.read.downcast_ref()?))));
+        std::iter::once(present).chain(older).unzip()
     }
 }
 
-fn read<T: Message>(saved: &StoredState) -> Option<Result<T, String>> {
+fn read<T: Storable>(saved: &StoredState) -> Option<Result<T, String>> {
     let read = saved.read()?;
     Some(read.map_err(|error| format!("its arguments are damaged: {error}")))
 }

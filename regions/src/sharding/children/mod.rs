@@ -27,18 +27,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::SharedLog;
+use quorate::__private::{SharedLog, StoredTypes};
 use quorate::prelude::*;
-use quorate::{ExitReason, StoredState, System};
+use quorate::{ExitReason, System};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::backoff::Backoff;
-use crate::hosting::{Obstacle, Shapes, Task};
+use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::persistence::{KeyLocks, ShapedBytes, stored};
 use crate::records::Record;
 
+use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
 use self::list::{ListResult, Removal};
 use super::actors::{ShardActors, interrupted};
 use super::key_action::KeyAction;
@@ -54,21 +55,12 @@ const PAUSE_MAX: Duration = Duration::from_mins(1);
 /// The pause before another look whether the shard has begun to move.
 const MOVE_RETRY: Duration = Duration::from_millis(100);
 
-/// The reason why a child does not run whose arguments have a type that this program does not read.
-pub(crate) const UNKNOWN_ARGUMENTS: &str = "its arguments have another type than this program's; \
-    its saved state is kept; `.arguments_from(NAME, |old: OldArguments| ..)` on the cluster's \
-    builder reads older types";
-
-/// Makes the spec of a child from its id and its arguments.
-pub(crate) type MakeChild<A> =
-    Arc<dyn Fn(&str, StoredState) -> Result<ChildSpec<A>, String> + Send + Sync>;
-
 /// Makes the children of the shards that this node wins.
 pub(crate) struct ChildrenFactory<A: Actor> {
     pub(crate) log: Arc<SharedLog>,
     pub(crate) spec: MakeChild<A>,
-    /// The shapes of the arguments that `spec` reads, that of the present type first.
-    pub(crate) arguments: Vec<u64>,
+    /// The types of the arguments that `spec` reads.
+    pub(crate) arguments: StoredTypes,
     pub(crate) system: System,
 }
 
@@ -77,8 +69,11 @@ impl<A: Actor> ShardFactory for ChildrenFactory<A> {
         Arc::clone(&self.log)
     }
 
-    fn readable_shapes(&self) -> Shapes {
-        Shapes::read_by::<A>(self.arguments.clone())
+    fn types(&self) -> RecordTypes {
+        RecordTypes {
+            states: StoredTypes::of_state::<A>().in_system(&self.system),
+            arguments: Some(self.arguments.clone()),
+        }
     }
 
     fn view(&self, id: &str, record: &Record) -> Option<String> {
@@ -153,6 +148,8 @@ struct Child {
     number: u64,
     /// The shape of its arguments.
     shape: u64,
+    /// Whether this program reads its arguments.
+    is_readable: bool,
     /// The task that runs the child. `None` when the child is being removed.
     task: Option<JoinHandle<()>>,
     /// Why the child waits for its next start.
@@ -187,6 +184,7 @@ impl<A: Actor> ShardChildren<A> {
         let child = Child {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             shape: arguments.shape,
+            is_readable: self.data().types.reads_arguments(arguments.clone().into()),
             task: Some(tokio::spawn(Arc::clone(self).run(
                 id.to_owned(),
                 arguments,
@@ -293,8 +291,9 @@ impl<A: Actor> ShardChildren<A> {
     }
 
     fn has_unknown_arguments(&self, id: &str) -> bool {
-        let shape = self.children().get(id).map(|child| child.shape);
-        shape.is_some_and(|shape| !self.data().readable.arguments.contains(&shape))
+        self.children()
+            .get(id)
+            .is_some_and(|child| !child.is_readable)
     }
 
     fn is_temporary(&self, id: &str, arguments: &ShapedBytes) -> bool {
@@ -342,7 +341,8 @@ impl<A: Actor> ShardChildren<A> {
             return Err(Refused::NotStarted(too_long(&id)));
         }
         self.listed().await?;
-        let shape = Some(arguments.shape);
+        let is_unreadable = !self.data().types.reads_arguments(arguments.clone().into());
+        let shape = is_unreadable.then_some(arguments.shape);
         if self.data().move_if_unreadable(&id, shape).await {
             return Err(Refused::Moving);
         }
@@ -379,8 +379,9 @@ impl<A: Actor> ShardChildren<A> {
             return Err(Refused::NotFound);
         }
         drop(turn);
-        let reads_caller = arguments.is_none_or(|it| self.data().readable.arguments.contains(&it));
-        let removal = if reads_caller && !self.has_unknown_arguments(id) {
+        let saved = self.children().get(id).map(|child| child.shape);
+        let is_known = |it| Some(it) == saved || self.data().readable.arguments.contains(&it);
+        let removal = if arguments.is_none_or(is_known) && !self.has_unknown_arguments(id) {
             Removal::WithState
         } else if self.data().move_if_unreadable(id, arguments).await {
             return Err(Refused::Moving);

@@ -10,11 +10,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::SharedLog;
+use quorate::__private::{SharedLog, StoredTypes};
 use quorate::prelude::*;
 use quorate::{ActorId, StartError, System};
 
-use crate::hosting::{Obstacle, Shapes, Task};
+use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::persistence::{KeyLocks, stored};
 use crate::records::{Agenda, Record, WallTime};
 use crate::report::ActorProblem;
@@ -50,8 +50,11 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
         Arc::clone(&self.log)
     }
 
-    fn readable_shapes(&self) -> Shapes {
-        Shapes::read_by::<A>(Vec::new())
+    fn types(&self) -> RecordTypes {
+        RecordTypes {
+            states: StoredTypes::of_state::<A>().in_system(&self.system),
+            arguments: None,
+        }
     }
 
     fn lifetime(&self, key: &str) -> Option<Duration> {

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::{Actor, ActorRef, Addressable, Message, Name};
+use quorate::message::Storable;
+use quorate::{Actor, ActorRef, Addressable, Name};
 use tokio::sync::watch;
 
 use crate::config::{Config, Overrun};
@@ -106,7 +107,7 @@ impl TestNode {
 
     /// Calls [`Cluster::supervisor`] on this node.
     #[track_caller]
-    pub fn supervisor<A: Actor, T: Message>(
+    pub fn supervisor<A: Actor, T: Storable>(
         &self,
         name: Name<ClusterSupervisor<A, T>>,
     ) -> ClusterSupervisor<A, T> {
