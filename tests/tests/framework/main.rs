@@ -14,4 +14,5 @@ pub mod remote;
 pub mod saved;
 pub mod scheduling;
 pub mod supervisors;
+pub mod versions;
 pub mod wire;
