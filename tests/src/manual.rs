@@ -18,6 +18,9 @@ mod actors {}
 #[doc = include_str!("../../docs/concepts/supervision.md")]
 mod supervision {}
 
+#[doc = include_str!("../../docs/how-to/changing-types.md")]
+mod changing_types {}
+
 #[doc = include_str!("../../docs/how-to/cluster-supervisors.md")]
 mod cluster_supervisors {}
 
@@ -35,6 +38,9 @@ mod idempotent_calls {}
 
 #[doc = include_str!("../../docs/how-to/keyed-actors.md")]
 mod keyed_actors {}
+
+#[doc = include_str!("../../docs/how-to/libraries.md")]
+mod libraries {}
 
 #[doc = include_str!("../../docs/how-to/program.md")]
 mod program {}
@@ -62,6 +68,3 @@ mod nodes {}
 
 #[doc = include_str!("../../docs/operate/postgres.md")]
 mod postgres {}
-
-#[doc = include_str!("../../docs/operate/upgrades.md")]
-mod upgrades {}

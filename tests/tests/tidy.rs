@@ -25,8 +25,9 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 32] = [
+const PURE: [&str; 34] = [
     "framework/src/actor/pipeline/gate",
+    "framework/src/actor/saved/repetition",
     "framework/src/actor/saved/requests",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
@@ -40,6 +41,7 @@ const PURE: [&str; 32] = [
     "framework/src/remote/header",
     "framework/src/remote/series",
     "framework/src/remote/session",
+    "framework/src/message/schema",
     "framework/src/message/shape",
     "regions/src/admin/scope_plan",
     "regions/src/backoff",

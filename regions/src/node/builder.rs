@@ -189,8 +189,8 @@ impl ClusterBuilder {
     /// `#[saved(from = Old)]` does for states. Repeat this for more than one old type.
     ///
     /// The saved arguments stay as they are, and `convert` runs each time that they are read. A
-    /// child whose arguments no node can read does not run, and keeps its saved state. The page
-    /// [`upgrades`](crate::docs::upgrades) has an example.
+    /// child whose arguments no node can read does not run, and keeps its saved state. The manual
+    /// has [an example](https://github.com/quorate/quorate/blob/main/docs/how-to/changing-types.md).
     pub fn arguments_from<A: Actor, T: Storable, Old: Storable>(
         mut self,
         name: Name<ClusterSupervisor<A, T>>,

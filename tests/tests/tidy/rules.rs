@@ -4,7 +4,16 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 5] = [
+const PAGES: [(char, &[&str], &str); 6] = [
+    (
+        'E',
+        &[
+            "framework/src/actor",
+            "framework/src/message/schema",
+            "framework/src/testing",
+        ],
+        "docs/reference/schemas.md",
+    ),
     (
         'G',
         &["framework/src", "tests/tests"],

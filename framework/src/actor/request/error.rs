@@ -59,8 +59,8 @@ pub enum CallError {
         /// The called method.
         method: &'static str,
     },
-    /// On the other node the message has other arguments or another reply, as it runs another
-    /// version. Not handled.
+    /// The other node runs another version, whose types cannot hold these arguments or do not fit the
+    /// reply. Its log names the field. Not handled.
     SchemaMismatch {
         /// The actor's name between nodes.
         actor: &'static str,
@@ -95,8 +95,8 @@ pub enum CallError {
         /// The most that is allowed, in bytes.
         length_max: usize,
     },
-    /// A hand-written rkyv implementation failed with this text: for the arguments (not sent) or
-    /// for the reply (handled, and the reply is lost).
+    /// A value could not be encoded, for this reason: the arguments (not sent) or the reply
+    /// (handled, and the reply is lost). A reply may have a part that the caller's version lacks.
     Unencodable(Arc<str>),
     /// A call with this [key](crate::Request::once) was handled before, and its reply was not
     /// saved. The method has not run again.

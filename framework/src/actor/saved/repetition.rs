@@ -1,4 +1,4 @@
-//! Tells the repetition of a call from another call with the same idempotency key (rule E13).
+//! Tells the repetition of a call from another call with the same idempotency key (rule E8).
 //!
 //! A request is saved in the types of the program that has handled it. Its repetition may come from
 //! another version, and reach a third one. So a record keeps the signatures of its requests, once

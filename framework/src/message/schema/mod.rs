@@ -2,7 +2,7 @@
 //!
 //! The layout of an archive follows from the structure of its type alone. So stored data and peers
 //! bring that structure as a text, and an archive of one schema is rewritten for another. Equal
-//! types are never converted. The rules are in `docs/internals/schemas.md`.
+//! types are never converted. The rules are in `docs/reference/schemas.md`.
 //!
 //! ```text
 //! tree       the constant that the annotations generate
