@@ -21,6 +21,8 @@ const USAGE_TIMEOUT: Duration = Duration::from_secs(1);
 const USAGE_AGE_MAX: Duration = Duration::from_secs(1);
 /// The most keys in one answer.
 const PAGE_KEYS: usize = 4_096;
+/// The longest answer about a key. A reply between nodes holds a little less than 8 MiB.
+const ANSWER_BYTES_MAX: usize = (8 << 20) - 1_024;
 
 /// The records of all names of a node.
 #[derive(Serialize, Deserialize)]
@@ -53,8 +55,11 @@ pub(crate) struct JsonRecord {
     /// `None` for a state that is still in the map of format 1.
     pub(crate) saved_at: Option<u64>,
     pub(crate) expires_at: Option<u64>,
-    /// The JSON that the spec's `view` makes of the state.
+    /// The JSON that the spec's `view` makes of the state, or else all of the state as JSON.
     pub(crate) view: Option<String>,
+    /// The arguments as JSON. Nodes of earlier releases leave this out.
+    #[serde(default)]
+    pub(crate) arguments_view: Option<String>,
     pub(crate) state: Option<Vec<u8>>,
     pub(crate) arguments: Option<Vec<u8>>,
     pub(crate) reminders: Vec<JsonReminder>,
@@ -138,8 +143,9 @@ impl AdminNode {
 
     /// Returns the record of a key, or `null`.
     pub(super) async fn state(&self, name: &str, key: &str) -> AdminReply {
-        let found = self.records_of(name)?.viewed_record(key).await;
-        let found = found.map_err(|it| unread(&it))?.map(|(record, view)| {
+        let found = self.records_of(name)?.shown_record(key).await;
+        let found = found.map_err(|it| unread(&it))?.map(|shown| {
+            let record = shown.record;
             let state = record.state.map(stored);
             let reminders = state.iter().flat_map(quorate::StoredState::reminders);
             let reminders = reminders.map(|(name, method, due_at, failures)| JsonReminder {
@@ -151,13 +157,23 @@ impl AdminNode {
             JsonRecord {
                 saved_at: Some(record.saved_at.0).filter(|it| *it > 0),
                 expires_at: record.expires_at.map(|it| it.0),
-                view,
+                view: shown.state,
+                arguments_view: shown.arguments,
                 reminders: reminders.collect(),
                 state: state.and_then(|it| Some(it.into_parts().0?.bytes)),
                 arguments: record.arguments.map(|it| it.bytes.into()),
             }
         });
-        json(&found)
+        let text = json(&found)?;
+        if text.len() <= ANSWER_BYTES_MAX {
+            return Ok(text);
+        }
+        // The stored bytes alone always fit.
+        json(&found.map(|it| JsonRecord {
+            view: None,
+            arguments_view: None,
+            ..it
+        }))
     }
 
     /// Carries out an action on one key. Returns the name with its scope.

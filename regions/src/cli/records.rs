@@ -97,15 +97,36 @@ pub(super) fn state(printer: &mut Printer<'_>, record: Option<JsonRecord>) -> Ex
             "reminder {name:?}: {method} at {due}{failures}"
         ));
     }
-    if let Some(arguments) = &record.arguments {
-        dump(printer, "arguments", arguments);
-    }
-    match (record.view, &record.state) {
-        (Some(view), _) => printer.line(format_args!("state: {}", printable(&view))),
-        (None, Some(state)) => dump(printer, "state", state),
-        (None, None) => {}
+    let values = [
+        ("arguments", record.arguments_view, record.arguments),
+        ("state", record.view, record.state),
+    ];
+    for (label, json, bytes) in values {
+        match (json, bytes) {
+            (Some(json), _) => printer.line(format_args!("{label}: {}", printable_json(&json))),
+            (None, Some(bytes)) => dump(printer, label, &bytes),
+            (None, None) => {}
+        }
     }
     Exit::Well
+}
+
+/// Returns the same JSON value in one line, without characters that steer a terminal or reorder
+/// its text. The escapes of [`printable`] are Rust's, which JSON does not allow.
+fn printable_json(json: &str) -> String {
+    let mut line = String::with_capacity(json.len());
+    for letter in json.chars() {
+        let moves_text = matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        // Valid JSON has these three only between its tokens, and the others only in strings.
+        if matches!(letter, '\n' | '\r' | '\t') {
+            line.push(' ');
+        } else if letter.is_control() || moves_text {
+            let _ = write!(line, "\\u{:04x}", u32::from(letter));
+        } else {
+            line.push(letter);
+        }
+    }
+    line
 }
 
 /// Prints an archive in the manner of `hexdump -C`.

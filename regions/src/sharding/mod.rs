@@ -7,6 +7,7 @@
 //! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `readers`: keeps shards on nodes that can read them.
+//! - `shown_record`: a record as JSON, for an operator.
 //! - `caller`: refs and requests to the shards, from any node.
 
 mod actors;
@@ -23,6 +24,7 @@ mod limits;
 mod name;
 mod readers;
 mod shard;
+mod shown_record;
 
 #[cfg(feature = "admin")]
 pub(crate) use caller::NameUsage;

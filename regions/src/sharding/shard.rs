@@ -27,6 +27,7 @@ use super::key_action::KeyAction;
 use super::lease::ShardLease;
 use super::name::HostedName;
 use super::readers::ShardData;
+use super::shown_record::ShownRecord;
 
 /// The longest key, in bytes. Every node that calls the actor remembers the key.
 pub(crate) const KEY_BYTES_MAX: usize = 1_024;
@@ -329,7 +330,7 @@ impl Shard {
         });
     }
 
-    /// See [`ShardRecords::viewed`].
+    /// See [`ShardRecords::viewed`]. Kept for nodes that lack `shown_record`.
     pub(crate) fn viewed_record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
         self.answer_encoded(reply, |records| async move { records.viewed(&key).await });
     }
@@ -352,6 +353,15 @@ impl Shard {
         self.answer_encoded(reply, |records| async move {
             let unknown = |_| SaveError::Failed(format!("the holder knows no store {to:?}"));
             records.move_to(to.parse().map_err(unknown)?).await
+        });
+    }
+
+    /// Returns the [`ShownRecord`] of a key. The node that asks may not know the saved types.
+    pub(crate) fn shown_record(&mut self, key: String, reply: ReplyPort<EncodedAnswer>) {
+        let types = self.held.data().types.clone();
+        self.answer_encoded(reply, |records| async move {
+            let viewed = records.viewed(&key).await?;
+            Ok(viewed.map(|it| ShownRecord::new(it, Some(&types))))
         });
     }
 }

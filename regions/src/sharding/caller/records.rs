@@ -16,6 +16,7 @@ use crate::sharding::key_action::KeyAction;
 use crate::sharding::keyed::too_long;
 use crate::sharding::name::HostedName;
 use crate::sharding::shard::{EncodedAnswer, KEY_BYTES_MAX, Refused, Shard};
+use crate::sharding::shown_record::ShownRecord;
 
 use super::error::{ForgetError, ReadError};
 use super::retry::ask;
@@ -59,10 +60,19 @@ impl NamedRecords {
         read(|timeout| holder.record(key.to_owned()).timeout(timeout)).await
     }
 
-    /// As [`record`](Self::record), with the view of the state.
-    pub(crate) async fn viewed_record(&self, key: &str) -> Result<Option<ViewedRecord>, ReadError> {
+    /// As [`record`](Self::record), with the state and the arguments as JSON.
+    pub(crate) async fn shown_record(&self, key: &str) -> Result<Option<ShownRecord>, ReadError> {
+        if key.len() > KEY_BYTES_MAX {
+            return Ok(None);
+        }
         let holder = &self.holders[shard_of(key)];
-        read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await
+        match read(|timeout| holder.shown_record(key.to_owned()).timeout(timeout)).await {
+            Err(ReadError::OldRelease) => {}
+            shown => return shown,
+        }
+        let viewed: Option<ViewedRecord> =
+            read(|timeout| holder.viewed_record(key.to_owned()).timeout(timeout)).await?;
+        Ok(viewed.map(|it| ShownRecord::new(it, None)))
     }
 
     /// Returns the record in the nearest copy, or the holder's record if the copy cannot decide.

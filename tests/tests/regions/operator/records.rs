@@ -78,7 +78,7 @@ async fn the_command_shows_amounts_late_reminders_keys_and_states() {
         "saved: 2",
         "expires: 2",
         "reminder \"alarm\": ring at 2",
-        "|milk, tea",
+        "state: \"milk, tea\"\n",
     ] {
         assert!(text.contains(part), "{part} in {text}");
     }
