@@ -8,6 +8,8 @@ use axum::routing::{MethodRouter, get, post};
 use quorate::{ActorRef, CallError};
 use serde::Deserialize;
 
+use crate::config::AdminConfig;
+
 use super::inspector::{self, Inspector};
 use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, DRAIN_TIMEOUT, metrics, no_answer};
 
@@ -26,9 +28,8 @@ const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
 /// The node that a request has reached.
 type Asked = State<AdminNode>;
 
-/// Returns the paths that anybody may ask, and the others. Requests may change the cluster if they
-/// `may_write`.
-pub(super) fn routes(may_write: bool) -> (Router<AdminNode>, Router<AdminNode>) {
+/// Returns the paths that anybody may ask, and the others.
+pub(super) fn routes(config: &AdminConfig) -> (Router<AdminNode>, Router<AdminNode>) {
     let ready = async |node: Asked| respond(TEXT, node.ready());
     let mut open = Router::new()
         .route("/live", get("live\n"))
@@ -43,9 +44,29 @@ pub(super) fn routes(may_write: bool) -> (Router<AdminNode>, Router<AdminNode>) 
     }
     let mut guarded = questions();
     for (path, change) in changes() {
-        guarded = guarded.route(path, if may_write { change } else { post(read_only) });
+        guarded = guarded.route(
+            path,
+            if config.write {
+                change
+            } else {
+                post(read_only)
+            },
+        );
     }
-    (open, guarded)
+    // States are users' data. Neither a local process without a token nor a monitoring system with
+    // a read-only token may see them.
+    let shows_states = config.write && config.token_file.is_some();
+    let lookup = if shows_states {
+        get(state)
+    } else {
+        get(no_states)
+    };
+    (open, guarded.route("/state", lookup))
+}
+
+async fn state(node: Asked, Query(NamedKey { name, key }): Query<NamedKey>) -> Response {
+    let answer = respond(JSON, node.state(&name, &key).await);
+    ([(header::CACHE_CONTROL, "no-store")], answer).into_response()
 }
 
 /// Returns the paths that change nothing.
@@ -132,6 +153,13 @@ struct Named {
     name: Option<String>,
 }
 
+/// A keyed actor, or a child of a cluster supervisor.
+#[derive(Deserialize)]
+struct NamedKey {
+    name: String,
+    key: String,
+}
+
 /// A region or a node that would be lost.
 #[derive(Deserialize)]
 struct Lost {
@@ -177,5 +205,10 @@ struct Transfer {
 
 async fn read_only() -> (StatusCode, &'static str) {
     let why = "this node answers questions only; write `write = true` and a token_file in [admin] to allow changes\n";
+    (StatusCode::FORBIDDEN, why)
+}
+
+async fn no_states() -> (StatusCode, &'static str) {
+    let why = "this node shows no saved states over HTTP; use `quorate state`, or set `write = true` and a token_file in [admin]\n";
     (StatusCode::FORBIDDEN, why)
 }

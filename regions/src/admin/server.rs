@@ -46,7 +46,7 @@ pub(crate) async fn serve(
         Some(path) => Some(read_token(&tokio::fs::read_to_string(path).await?)?),
         None => None,
     };
-    let (open, guarded) = routes(config.write);
+    let (open, guarded) = routes(config);
     let guarded = guarded.route_layer(middleware::from_fn_with_state(token, check_token));
     let router = open.merge(guarded).with_state(node);
     let listener = TcpListener::bind(config.listen).await?;

@@ -195,7 +195,7 @@ section! {
         listen: SocketAddr = { listener, required, example "127.0.0.1:7401" },
         /// A file with the token that requests must have, but those for `/live` and `/ready`.
         token_file: Option<PathBuf> = { path, optional, example "/etc/shop/admin-token" },
-        /// Whether requests may drain nodes and hand singletons over. Needs a token.
+        /// Whether requests may drain nodes, hand singletons over and read states. Needs a token.
         write: bool = { boolean, default false, example true },
     }
 }

@@ -3,7 +3,7 @@
 
 const STATUS_EVERY = 500, MOVES_EVERY = 1000, NODE_EVERY = 2000, RECORDS_EVERY = 3000;
 const $ = (id) => document.getElementById(id);
-const state = { status: null, movesOf: new Map(), heard: 0, open: new Set(), node: null, details: null, times: new Map() };
+const state = { status: null, movesOf: new Map(), heard: 0, open: new Set(), node: null, details: null, times: new Map(), lookups: 0 };
 
 /** Creates an element. Texts are never read as HTML. */
 function el(tag, attributes, ...children) {
@@ -270,6 +270,7 @@ function size(bytes) {
 
 function showRecords({ names, disks }) {
   $("records-section").hidden = !names.length;
+  show("lookup-name", ...names.map((it) => el("option", { value: it.name }, it.name)));
   const count = (number) => [number.toLocaleString("en")];
   const rows = names.map((it) => [it.name, it.stores.join(" and "), count(it.records), [size(it.bytes)], count(it.reminded), count(it.due), count(it.late)]);
   const notes = names.flatMap((it) => [
@@ -286,6 +287,46 @@ async function askRecords() {
   try {
     showRecords(await (await ask("records")).json());
   } catch { /* The state says that the node does not answer. */ }
+}
+
+/** Indents JSON without parsing it, because JavaScript would round integers beyond 2^53. */
+function indented(json) {
+  let depth = 0;
+  const newLine = () => "\n" + "  ".repeat(Math.max(0, depth));
+  return json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\}|\[\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === "{" || token === "[") { depth += 1; return token + newLine(); }
+    if (token === "}" || token === "]") { depth -= 1; return newLine() + token; }
+    return token === "," ? token + newLine() : token === ":" ? ": " : token.trim();
+  });
+}
+
+function recordParts(record) {
+  if (!record) return [el("p", null, "The key has no record.")];
+  const time = (at) => new Date(at).toJSON()?.replace(/\.\d+/, "") ?? "never";
+  const value = (label, json, bytes) => !bytes ? [] : [el("h3", null, label), json
+    ? el("pre", { class: "name" }, indented(json))
+    : el("p", { class: "soft" }, `${size(bytes.length)} that cannot be shown as JSON. The command quorate state prints the bytes.`)];
+  const reminders = record.reminders.map((it) => [it.name, it.method, time(it.due_at), [it.failures]]);
+  return [
+    record.saved_at ? el("p", null, `Saved: ${time(record.saved_at)}`) : null,
+    record.expires_at ? el("p", null, `Expires: ${time(record.expires_at)}`) : null,
+    ...value("Arguments", record.arguments_view, record.arguments),
+    ...value("State", record.view, record.state),
+    simpleTable(["Reminder", "Method", "Due", ["Failed attempts"]], reminders, "No reminders.")];
+}
+
+/** Shows the record of the key in the form. A slow answer never replaces that of a later lookup. */
+async function lookUp() {
+  const name = $("lookup-name").value, key = $("lookup-key").value, number = ++state.lookups;
+  const showCard = (parts) => {
+    if (number === state.lookups) show("record", el("div", { class: "card" }, el("h3", { class: "name" }, `${name} ${JSON.stringify(key)}`), parts));
+  };
+  showCard(el("p", { class: "soft" }, "Asking the node."));
+  try {
+    showCard(recordParts(await (await ask(`state?${new URLSearchParams({ name, key })}`)).json()));
+  } catch (error) {
+    showCard(el("p", { class: "bad card" }, error.message));
+  }
 }
 
 function showNode() {
@@ -363,6 +404,10 @@ $("login").addEventListener("submit", (event) => {
   event.preventDefault();
   sessionStorage.setItem("token", $("token").value);
   askStatus();
+});
+$("lookup").addEventListener("submit", (event) => {
+  event.preventDefault();
+  lookUp();
 });
 setInterval(() => {
   for (const time of document.querySelectorAll("time")) time.title = ago(Date.now() / 1000 - time.dataset.at);

@@ -7,6 +7,7 @@ mod keys;
 mod records;
 mod regions;
 mod reports;
+mod states;
 
 use std::ffi::OsString;
 use std::io::Write;
