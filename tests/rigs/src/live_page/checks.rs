@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::browser::Browser;
+use super::lookup;
 use crate::three_regions::driver::takeover;
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::layout::{OPERATOR, SINGLETON};
@@ -18,7 +19,7 @@ const SIZES: [(&str, (u32, u32)); 2] = [("wide", (1280, 1900)), ("narrow", (390,
 const README_SIZE: (u32, u32) = (1120, 670);
 /// Keys of the WebDriver.
 const TAB: char = '\u{e004}';
-const ENTER: char = '\u{e007}';
+pub(super) const ENTER: char = '\u{e007}';
 
 /// Fills the page with 200 nodes and 64 shards of 20 names, and returns the time in milliseconds.
 const MANY: &str = r##"
@@ -38,7 +39,7 @@ const MANY: &str = r##"
 /// Returns the elements that a keyboard reaches and a screen reader has no name for, the width that
 /// does not fit, and the requests to other hosts.
 const FLAWS: &str = r#"
-    const reached = [...document.querySelectorAll("button, summary, input, a")].filter((it) => it.offsetParent);
+    const reached = [...document.querySelectorAll("button, summary, input, select, a")].filter((it) => it.offsetParent);
     const unnamed = reached.filter((it) => !(it.getAttribute("aria-label") || it.textContent || it.labels?.length)).map((it) => it.outerHTML);
     const heads = [...document.querySelectorAll("th")].filter((it) => !it.scope).map((it) => it.outerHTML);
     const root = document.documentElement;
@@ -57,6 +58,19 @@ pub(super) fn tried<T>(result: io::Result<T>) -> Checked<T> {
     result.map_err(|error| broken(error.to_string()))
 }
 
+/// Waits until an expression is true in the page, and returns how long that took.
+pub(super) fn wait_for(browser: &Browser, what: &str, expression: &str) -> Checked<Duration> {
+    let waited = tried(browser.wait_until(expression, SHOWN_WITHIN))?;
+    waited.ok_or_else(|| {
+        let shown = browser.run("return document.body.innerText");
+        let shown = shown.unwrap_or_default();
+        broken(format!(
+            "it does not show {what} within {SHOWN_WITHIN:?}, but:\n{}",
+            shown.as_str().unwrap_or_default()
+        ))
+    })
+}
+
 /// Runs all checks, and takes pictures before and after the loss of a region.
 pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Path) -> Checked {
     let page = format!("http://{}/", testbed.layout.admin);
@@ -64,17 +78,8 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
         "The live page of {OPERATOR} in Chromium: {page}"
     ));
     tried(browser.open(&page))?;
-    let wait = |what: &str, expression: &str| -> Checked<Duration> {
-        let waited = tried(browser.wait_until(expression, SHOWN_WITHIN))?;
-        waited.ok_or_else(|| {
-            let shown = browser.run("return document.body.innerText");
-            let shown = shown.unwrap_or_default();
-            broken(format!(
-                "it does not show {what} within {SHOWN_WITHIN:?}, but:\n{}",
-                shown.as_str().unwrap_or_default()
-            ))
-        })
-    };
+    lookup::log_in(browser)?;
+    let wait = |what: &str, expression: &str| wait_for(browser, what, expression);
     wait(
         "nine nodes that answer",
         "document.querySelectorAll('#regions button:not(.silent)').length === 9",
@@ -113,6 +118,7 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
         "measured methods",
         "document.querySelector('#node table td')",
     )?;
+    lookup::check(browser)?;
     take_pictures(browser, pictures, "healthy")?;
 
     let many = tried(browser.run(MANY))?;
@@ -124,7 +130,7 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
         "200 nodes and 1280 shards are shown in {took:.0} ms"
     ));
 
-    let metrics = "const request = new XMLHttpRequest(); request.open('GET', '/metrics', false); request.send(); return request.responseText";
+    let metrics = "return ask('metrics').then((it) => it.text())";
     let metrics = tried(browser.run(metrics))?;
     let metrics = metrics.as_str().unwrap_or_default();
     tried(std::fs::write(pictures.join("metrics.txt"), metrics))?;

@@ -2,6 +2,7 @@
 
 mod browser;
 mod checks;
+mod lookup;
 mod mistakes;
 
 use std::io;
@@ -39,6 +40,7 @@ async fn run(pictures: PathBuf) -> io::Result<ExitCode> {
     std::fs::create_dir_all(&pictures)?;
     let browser = Browser::start()?;
     let (mut testbed, dir, dns) = scenario::on_loopback("live-page-").await?;
+    testbed.layout.require_token(lookup::TOKEN)?;
     let has_small_disk = mistakes::give_small_disk(&mut testbed.layout);
     let outcome = async {
         scenario::form(&mut testbed).await?;

@@ -157,6 +157,20 @@ impl Layout {
         self.dir.join("config").join(format!("{}.toml", node.name))
     }
 
+    /// Makes the live page ask for this token, with which it also shows saved states.
+    ///
+    /// # Errors
+    ///
+    /// The file system fails.
+    pub fn require_token(&self, token: &str) -> io::Result<()> {
+        fs::write(self.token_file(), token)?;
+        self.nodes.iter().try_for_each(|it| self.write_config(it))
+    }
+
+    fn token_file(&self) -> PathBuf {
+        self.dir.join("admin-token")
+    }
+
     /// The directory of a node's data.
     pub fn data_dir(&self, node: &str) -> PathBuf {
         self.dir.join("data").join(node)
@@ -205,6 +219,11 @@ impl Layout {
             .set(&format!("singletons.{SINGLETON}.failback"), "manual");
         if node.name == OPERATOR {
             file = file.set("admin.listen", self.admin);
+            if self.token_file().exists() {
+                file = file
+                    .set("admin.token_file", self.token_file())
+                    .set("admin.write", true);
+            }
         }
         if self.nodes.iter().any(|it| it.till) {
             file = file.set(&format!("singletons.{}.scope", TILL.as_str()), "region");
