@@ -2,6 +2,7 @@
 
 mod certificates;
 mod failures;
+mod json_view;
 mod mistakes;
 mod outages;
 mod poolers;
