@@ -311,7 +311,8 @@ fn a_lifetime_ends_when_the_actor_sleeps_and_no_reminder_waits() {
             until("only the expected keys are left", is_left).await;
         };
         // The largest state, which no map of a shard could hold.
-        put(&carts, "ann", &"x".repeat((1 << 20) - 16), None).await;
+        let overhead = quorate::StoredState::of(&String::new()).bytes.len();
+        put(&carts, "ann", &"x".repeat((1 << 20) - 8 - overhead), None).await;
         put_all(
             &carts,
             &["guest-awake", "guest-idle", "guest-saves"].map(String::from),
