@@ -19,7 +19,8 @@ pub const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Registers the actors, for `main` and for the tests.
 pub fn actors(node: ClusterBuilder) -> ClusterBuilder {
-    node.keyed(CARTS, |customer| Cart::spec(customer.to_owned()))
+    node.schemas(include_str!("../quorate.schema"))
+        .keyed(CARTS, |customer| Cart::spec(customer.to_owned()))
         .keyed(PRODUCTS, |_name| Product::spec())
         .singleton(INVOICES, Invoices::spec())
         .supervisor(IMPORTERS, |_id, prices| Importer::spec(prices))

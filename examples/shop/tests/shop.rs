@@ -19,6 +19,11 @@ async fn start() -> Result<TestCluster, MainError> {
     Ok(cluster.await?)
 }
 
+#[test]
+fn the_types_are_compatible_with_earlier_versions() {
+    quorate_regions::testing::schema_check(shop::actors).run("quorate.schema");
+}
+
 #[tokio::test]
 async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> Outcome {
     let cluster = start().await?;
