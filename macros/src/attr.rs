@@ -171,6 +171,17 @@ impl Arg {
         None
     }
 
+    /// Reads the name of an item.
+    pub(crate) fn name(&self, example: &str, problems: &mut Problems) -> Option<syn::Ident> {
+        let value = self.value(example, problems)?;
+        let name = syn::parse2(value.to_token_stream()).ok();
+        if name.is_none() {
+            let text = format!("`{}` is a plain name: write `{example}`", self.key());
+            problems.at(value, text);
+        }
+        name
+    }
+
     /// Reads one of `words`.
     pub(crate) fn word(&self, words: &[&str], problems: &mut Problems) -> Option<syn::Ident> {
         let example = format!("{} = {}", self.key(), words[0]);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
-use syn::{Attribute, FnArg, Visibility};
+use syn::{Attribute, FnArg, Generics, Visibility};
 
 use super::model::{Actor, Hook, Hooks, Message, Options, with_names};
 use super::parse::{ImplInput, ItemInput, MethodInput};
@@ -16,7 +16,7 @@ use super::self_type::SelfType;
 use crate::attr;
 use crate::diag::Problems;
 
-pub(super) const KEYS: &[&str] = &["local", "remote", "name"];
+pub(super) const KEYS: &[&str] = &["local", "remote", "name", "message", "handle"];
 
 const HOOKS: &[&str] = &[
     "init",
@@ -51,6 +51,8 @@ pub(crate) fn options(args: TokenStream, problems: &mut Problems) -> Options {
                     );
                 }
             }
+            "message" => options.message = arg.name("message = CounterCall", problems),
+            "handle" => options.handle = arg.name("handle = CounterApi", problems),
             key if policy_keys::names().contains(&key) => {
                 problems.at(
                     arg.key_tokens(),
@@ -134,6 +136,7 @@ pub(crate) fn build(
     (
         Actor {
             options,
+            generics: generics(input, &ty),
             ty,
             cfgs,
             messages,
@@ -143,6 +146,18 @@ pub(crate) fn build(
         },
         items,
     )
+}
+
+/// Returns the parameters and bounds of the impl, for use outside of it. Each type parameter is
+/// `'static` there, because a missing bound would be an error for each generated item.
+fn generics(input: &ImplInput, ty: &SelfType) -> Generics {
+    let mut generics = ty.replace_in(&input.generics);
+    generics.where_clause = ty.replace_in(&input.generics.where_clause);
+    for param in input.generics.type_params() {
+        let (name, clause) = (&param.ident, generics.make_where_clause());
+        clause.predicates.push(syn::parse_quote!(#name: 'static));
+    }
+    generics
 }
 
 /// Checks `#[pipelined]`, and removes it where it has no place, so that there is one error.

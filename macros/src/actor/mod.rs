@@ -26,6 +26,8 @@ use crate::fallback;
 pub(crate) use self::expand::allow_lints;
 pub(crate) use self::model::{last_segment, with_names};
 
+const NO_LIFETIMES: &str = "an actor cannot have lifetimes, because it outlives the code that starts it: write owned types";
+
 /// Expands `#[actor]` on a type or on an impl.
 pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
     if is_impl(item) {
@@ -45,10 +47,6 @@ fn expand_impl(args: TokenStream, item: &TokenStream) -> TokenStream {
         problems.at(of_trait, "the messages of an actor are its own methods: write `#[actor]` on its `impl` without a trait");
         return fallback::verbatim(item, problems);
     }
-    if !input.generics.params.is_empty() {
-        // The annotation on the struct reports this mistake.
-        return item.clone();
-    }
     let Some(ty) = self_type::SelfType::new(&input.self_ty) else {
         problems.at(
             &input.self_ty,
@@ -56,6 +54,14 @@ fn expand_impl(args: TokenStream, item: &TokenStream) -> TokenStream {
         );
         return fallback::verbatim(item, problems);
     };
+    if ty.has_lifetime() {
+        // The annotation on the struct reports this mistake.
+        return item.clone();
+    }
+    if let Some(lifetime) = input.generics.lifetimes().next() {
+        problems.at(lifetime, NO_LIFETIMES);
+        return fallback::verbatim(item, problems);
+    }
     let options = build::options(args, &mut problems);
     let (mut actor, items) = build::build(options, ty, &input, &mut problems);
     validate::validate(&mut actor, &mut problems);

@@ -27,12 +27,18 @@ pub(crate) struct Options {
     pub(crate) local: bool,
     /// `name = "..."`: the actor's name between nodes. By default it is `package::Type`.
     pub(crate) name: Option<LitStr>,
+    /// `message = Name`: the name of the generated enum.
+    pub(crate) message: Option<Ident>,
+    /// `handle = Name`: the name of the generated handle.
+    pub(crate) handle: Option<Ident>,
 }
 
 /// The annotated impl.
 pub(crate) struct Actor {
     pub(crate) options: Options,
     pub(crate) ty: SelfType,
+    /// The parameters and bounds of the generated items.
+    pub(crate) generics: syn::Generics,
     /// The `#[cfg]`s of the impl.
     pub(crate) cfgs: Vec<Attribute>,
     pub(crate) messages: Vec<Message>,
@@ -108,6 +114,24 @@ pub(crate) struct Hook {
     pub(crate) docs: Vec<Attribute>,
     pub(crate) cfg: Option<Attribute>,
     pub(crate) generics: syn::Generics,
+}
+
+impl Actor {
+    pub(crate) fn is_generic(&self) -> bool {
+        !self.generics.params.is_empty()
+    }
+
+    /// Returns the name of the message enum.
+    pub(crate) fn message_ident(&self) -> Ident {
+        let chosen = self.options.message.clone();
+        chosen.unwrap_or_else(|| self.ty.named("Message"))
+    }
+
+    /// Returns the name of the handle.
+    pub(crate) fn handle_ident(&self) -> Ident {
+        let chosen = self.options.handle.clone();
+        chosen.unwrap_or_else(|| self.ty.named("Handle"))
+    }
 }
 
 impl Message {
@@ -237,7 +261,7 @@ pub(crate) fn type_argument(segment: &syn::PathSegment) -> Option<&Type> {
 fn output(input: &MethodInput, ty: &SelfType) -> Type {
     match &input.sig.output {
         ReturnType::Default => unit(),
-        ReturnType::Type(_, output) => ty.replace_in(output),
+        ReturnType::Type(_, output) => ty.replace_in(&**output),
     }
 }
 
@@ -257,7 +281,7 @@ fn params(input: &MethodInput, ty: &SelfType) -> Vec<Param> {
         .collect();
     let names = param_names(&typed);
     let params = typed.into_iter().zip(names).map(|(typed, name)| {
-        let ty = ty.replace_in(&typed.ty);
+        let ty = ty.replace_in(&*typed.ty);
         let kind = kind(&ty);
         Param {
             name,

@@ -17,11 +17,8 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
         Err(_) => return fallback::unreadable(item, not_a_type(item)),
     };
     let mut problems = Problems::default();
-    if let Some(param) = target.generics.params.first() {
-        problems.at(
-            param,
-            "an actor cannot be generic: write the type, and one actor for each",
-        );
+    if let Some(lifetime) = target.generics.lifetimes().next() {
+        problems.at(lifetime, super::NO_LIFETIMES);
         return fallback::verbatim(item, problems);
     }
     let mut policy = Policy::default();
@@ -46,22 +43,31 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
     let errors = problems.into_tokens();
     let (cfgs, ident): (Vec<_>, _) = (target.cfgs().collect(), &target.ident);
     let (names, values): (Vec<_>, Vec<_>) = policy.settings().unzip();
-    let check = quote_spanned!(ident.span()=> ::quorate::__private::expect_actor::<#ident>);
+    let (generics, arguments, clause) = target.generics.split_for_impl();
+    let bounds = clause.iter().flat_map(|it| &it.predicates);
+    let is_generic = !target.generics.params.is_empty();
+    let is_static = is_generic.then(|| quote!(Self: 'static,));
+    // Only the impl says which instances of a generic type are actors.
+    let check = (!is_generic).then(|| {
+        let function = quote_spanned!(ident.span()=> ::quorate::__private::expect_actor::<#ident>);
+        quote!(#(#cfgs)* const _: fn() = #function;)
+    });
     quote! {
         #errors
         #item
 
         #(#cfgs)*
         #[allow(clippy::needless_update)]
-        impl ::quorate::ActorPolicy for #ident
+        impl #generics ::quorate::ActorPolicy for #ident #arguments
         where
-            #ident: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>,
+            #(#bounds,)*
+            #is_static
+            #ident #arguments: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>,
         {
             const POLICY: ::quorate::Policy = ::quorate::Policy { #(#names: #values,)* ..::quorate::Policy::DEFAULT };
         }
 
-        #(#cfgs)*
-        const _: fn() = #check;
+        #check
     }
 }
 

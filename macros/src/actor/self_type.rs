@@ -4,34 +4,43 @@
 
 use proc_macro2::{Group, Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, TokenStreamExt, format_ident};
-use syn::{PathArguments, Type, TypePath};
+use syn::parse::Parse;
+use syn::{GenericArgument, PathArguments, Type, TypePath};
 
-/// The type after `impl`: `Counter`, or a path to it.
+/// The type after `impl`: `Counter`, `Cache<K, V>`, or a path to such a type.
 pub(crate) struct SelfType {
     pub(crate) path: TypePath,
     pub(crate) ident: Ident,
 }
 
 impl SelfType {
-    /// Returns `None` for a type that is not a path, or has type arguments.
+    /// Returns `None` for a type that is not a path.
     pub(crate) fn new(ty: &Type) -> Option<Self> {
         match ty {
             Type::Group(group) => Self::new(&group.elem),
             Type::Paren(paren) => Self::new(&paren.elem),
             Type::Path(path) if path.qself.is_none() => {
-                let segment = path.path.segments.last()?;
-                let is_plain = path
-                    .path
-                    .segments
-                    .iter()
-                    .all(|segment| matches!(segment.arguments, PathArguments::None));
-                is_plain.then(|| Self {
-                    ident: segment.ident.clone(),
-                    path: path.clone(),
-                })
+                let mut path = path.clone();
+                let segment = path.path.segments.last_mut()?;
+                if let PathArguments::AngleBracketed(arguments) = &mut segment.arguments {
+                    // `Self` may stand in an expression, as in `[u8; Self::LENGTH]`.
+                    arguments.colon2_token.get_or_insert_default();
+                }
+                let ident = segment.ident.clone();
+                Some(Self { path, ident })
             }
             _ => None,
         }
+    }
+
+    /// Returns whether the type has a lifetime parameter.
+    pub(crate) fn has_lifetime(&self) -> bool {
+        self.path.path.segments.iter().any(|segment| {
+            let PathArguments::AngleBracketed(arguments) = &segment.arguments else {
+                return false;
+            };
+            matches!(arguments.args.first(), Some(GenericArgument::Lifetime(_)))
+        })
     }
 
     /// Returns a name that begins with the type's name: `CounterMessage`.
@@ -39,10 +48,10 @@ impl SelfType {
         format_ident!("{}{suffix}", self.ident)
     }
 
-    /// Replaces `Self` in a type.
-    pub(crate) fn replace_in(&self, ty: &Type) -> Type {
-        let replaced = self.replace(ty.to_token_stream());
-        syn::parse2(replaced).unwrap_or_else(|_| ty.clone())
+    /// Replaces `Self` in a type or in bounds.
+    pub(crate) fn replace_in<T: Parse + ToTokens + Clone>(&self, syntax: &T) -> T {
+        let replaced = self.replace(syntax.to_token_stream());
+        syn::parse2(replaced).unwrap_or_else(|_| syntax.clone())
     }
 
     fn replace(&self, tokens: TokenStream) -> TokenStream {

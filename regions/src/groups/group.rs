@@ -27,6 +27,7 @@ pub struct GroupName<A> {
 
 impl<A> GroupName<A> {
     /// Creates a name. Actors of another type are another group, also under the same name.
+    /// The instances of a generic actor count as one type, so give each its own name.
     pub const fn new(name: &'static str) -> Self {
         let actor = PhantomData;
         Self { name, actor }

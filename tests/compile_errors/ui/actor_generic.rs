@@ -1,14 +1,14 @@
-//! An actor cannot be generic.
+//! An actor can be generic over types and constants, but not over lifetimes.
 
 use quorate::prelude::*;
 
 #[actor]
-pub struct Counter<T> {
-    pub value: T,
+pub struct Counter<'a, T> {
+    pub value: &'a T,
 }
 
 #[actor]
-impl<T> Counter<T> {
+impl<'a, T> Counter<'a, T> {
     pub fn reset(&mut self) {}
 }
 

@@ -6,15 +6,16 @@ use quote::{quote, quote_spanned};
 use syn::ext::IdentExt;
 
 use super::super::model::{Actor, Hook, Message, ParamKind};
+use super::generics::{applied, declared, envelope_type, marker_arm};
 use super::{cfgs, envelope_ident, method, tuple, values, variant_with, where_send};
 use crate::attr::duration_tokens;
 
 pub(super) fn expand(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
     let (message, handle, envelope) = (
-        ty.named("Message"),
-        ty.named("Handle"),
-        envelope_ident(actor),
+        applied(actor, &actor.message_ident()),
+        applied(actor, &actor.handle_ident()),
+        envelope_type(actor),
     );
     let name = if let Some(name) = &actor.options.name {
         quote!(#name)
@@ -40,12 +41,13 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let pipelined = pipelined(actor);
     let saved_schemas = super::start::saved_schemas(actor);
     let where_send = where_send(actor);
-    let addressable =
-        (!actor.options.local).then(|| quote!(impl ::quorate::Addressable for #ty #where_send {}));
+    let (generics, _) = declared(actor);
+    let addressable = (!actor.options.local)
+        .then(|| quote!(impl #generics ::quorate::Addressable for #ty #where_send {}));
     quote! {
         #addressable
 
-        impl ::quorate::Actor for #ty #where_send {
+        impl #generics ::quorate::Actor for #ty #where_send {
             type Message = #message;
             type Envelope = #envelope;
             type Handle = #handle;
@@ -65,6 +67,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
 /// Generates `is_async`, and the handlers for both kinds of methods.
 fn dispatch(actor: &Actor) -> TokenStream {
     let envelope = envelope_ident(actor);
+    let (envelope_type, marker) = (envelope_type(actor), marker_arm(actor));
     let kinds = actor.messages.iter().map(|message| {
         let (cfgs, variant, is_async) = (cfgs(message), &message.variant, is_async(message));
         quote!(#cfgs #envelope::#variant { .. } => #is_async,)
@@ -78,12 +81,12 @@ fn dispatch(actor: &Actor) -> TokenStream {
     };
     let (waiting, now) = (arms(true), arms(false));
     quote! {
-        fn is_async(__envelope: &#envelope) -> bool {
-            match *__envelope { #(#kinds)* }
+        fn is_async(__envelope: &#envelope_type) -> bool {
+            match *__envelope { #(#kinds)* #marker }
         }
 
         #[allow(unreachable_patterns, unused_variables)]
-        fn handle_now(&mut self, __envelope: #envelope, __cx: &mut ::quorate::Context<Self>) {
+        fn handle_now(&mut self, __envelope: #envelope_type, __cx: &mut ::quorate::Context<Self>) {
             match __envelope {
                 #(#now)*
                 _ => {}
@@ -94,7 +97,7 @@ fn dispatch(actor: &Actor) -> TokenStream {
         #[inline]
         fn handle<'__turn>(
             &'__turn mut self,
-            __envelope: #envelope,
+            __envelope: #envelope_type,
             __cx: &'__turn mut ::quorate::Context<Self>,
         ) -> ::quorate::__private::Handler<'__turn> {
             match __envelope {
@@ -108,6 +111,7 @@ fn dispatch(actor: &Actor) -> TokenStream {
 /// Generates `is_pipelined`, if any method has `#[pipelined]`.
 fn pipelined(actor: &Actor) -> Option<TokenStream> {
     let envelope = envelope_ident(actor);
+    let (envelope_type, marker) = (envelope_type(actor), marker_arm(actor));
     let is_marked = |message: &Message| !message.attributes(&["pipelined"]).is_empty();
     let arms = actor.messages.iter().map(|message| {
         let (cfgs, variant, is_marked) = (cfgs(message), &message.variant, is_marked(message));
@@ -117,9 +121,10 @@ fn pipelined(actor: &Actor) -> Option<TokenStream> {
         quote! {
             const HAS_PIPELINED: bool = true;
 
-            fn is_pipelined(__envelope: &#envelope) -> bool {
+            fn is_pipelined(__envelope: &#envelope_type) -> bool {
                 match *__envelope {
                     #(#arms)*
+                    #marker
                 }
             }
         }
@@ -183,7 +188,9 @@ pub(super) fn call(actor: &Actor, message: &Message, receiver: &TokenStream) -> 
 /// Generates the functions that convert between message and envelope, and those that read an
 /// envelope.
 fn conversions(actor: &Actor) -> TokenStream {
-    let (enum_ident, envelope) = (actor.ty.named("Message"), envelope_ident(actor));
+    let (enum_ident, envelope) = (actor.message_ident(), envelope_ident(actor));
+    let (envelope_type, marker) = (envelope_type(actor), marker_arm(actor));
+    let enum_type = applied(actor, &enum_ident);
     let mut into = Vec::new();
     let mut from = Vec::new();
     let mut ports = Vec::new();
@@ -204,20 +211,20 @@ fn conversions(actor: &Actor) -> TokenStream {
         indices.push(quote!(#cfgs #envelope::#variant { .. } => #index,));
     }
     quote! {
-        fn into_message(__envelope: #envelope) -> #enum_ident {
+        fn into_message(__envelope: #envelope_type) -> #enum_type {
             match __envelope { #(#into)* }
         }
 
-        fn from_message(__message: #enum_ident) -> #envelope {
+        fn from_message(__message: #enum_type) -> #envelope_type {
             match __message { #(#from)* }
         }
 
-        fn port(__envelope: &mut #envelope) -> &mut dyn ::quorate::__private::Port {
-            match *__envelope { #(#ports)* }
+        fn port(__envelope: &mut #envelope_type) -> &mut dyn ::quorate::__private::Port {
+            match *__envelope { #(#ports)* #marker }
         }
 
-        fn method_index(__envelope: &#envelope) -> usize {
-            match *__envelope { #(#indices)* }
+        fn method_index(__envelope: &#envelope_type) -> usize {
+            match *__envelope { #(#indices)* #marker }
         }
     }
 }
@@ -249,9 +256,9 @@ fn hooks(actor: &Actor) -> TokenStream {
         }
     });
     let undelivered = hooks.undelivered.as_ref().map(|hook| {
-        let (ty, ident, message) = (&actor.ty, &hook.ident, actor.ty.named("Message"));
+        let (ty, ident) = (&actor.ty, &hook.ident);
         quote! {
-            fn undelivered(__message: #message) { <#ty>::#ident(__message); }
+            fn undelivered(__message: <Self as ::quorate::Actor>::Message) { <#ty>::#ident(__message); }
         }
     });
     let has_stopped = hooks.stopped.is_none().then(|| {

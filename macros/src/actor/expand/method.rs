@@ -9,12 +9,15 @@ use syn::{Token, Type};
 
 use super::super::model::{Actor, Message, ParamKind};
 use super::actor::{call, is_async};
+use super::generics::{declared, envelope_type, marker_variant, method_type};
 use super::{cfgs, envelope_ident, held_type, method_ident, tuple, tuple_type, values, where_send};
 use crate::diag::Problems;
 
 /// Generates the enum whose values lie in the mailbox: arguments with their reply port.
 pub(super) fn envelope(actor: &Actor) -> TokenStream {
     let envelope = envelope_ident(actor);
+    let (generics, bounds) = declared(actor);
+    let marker = marker_variant(actor);
     let variants = actor.messages.iter().map(|message| {
         let (cfgs, variant, args, reply) = (
             cfgs(message),
@@ -26,24 +29,46 @@ pub(super) fn envelope(actor: &Actor) -> TokenStream {
     });
     quote! {
         #[doc(hidden)]
-        pub enum #envelope {
+        pub enum #envelope #generics #bounds {
             #(#variants,)*
+            #marker
         }
     }
 }
 
-/// Generates the struct of one message, and its impls.
+/// Generates the struct of one message.
 ///
 /// The struct has the actor as a type parameter. So its impls are as private as the actor, and may
 /// name private types.
+fn arguments_struct(actor: &Actor, message: &Message) -> TokenStream {
+    let (cfgs, vis, ty) = (cfgs(message), &message.vis, &actor.ty);
+    let (ident, args) = (method_ident(actor, message), tuple_type(actor, message));
+    let (generics, bounds) = declared(actor);
+    let params = actor.generics.params.iter();
+    let user_of_params = actor.is_generic().then(|| quote!(&#ty));
+    // Arguments are never pinned, so the user need not require `Unpin` of the parameters.
+    let unpin = actor.is_generic().then(|| {
+        let method = method_type(actor, message);
+        quote!(#cfgs impl #generics ::core::marker::Unpin for #method #bounds {})
+    });
+    quote! {
+        #cfgs
+        #[doc(hidden)]
+        #vis struct #ident<__Actor #(, #params)*> #bounds {
+            args: #args,
+            of: ::core::marker::PhantomData<fn(#user_of_params) -> __Actor>,
+        }
+
+        #unpin
+    }
+}
+
+/// Generates the struct of one message, and its impls.
 pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStream {
     let ty = &actor.ty;
-    let (cfgs, vis, method, args) = (
-        cfgs(message),
-        &message.vis,
-        method_ident(actor, message),
-        tuple_type(actor, message),
-    );
+    let (cfgs, method) = (cfgs(message), method_type(actor, message));
+    let (generics, _) = declared(actor);
+    let (definition, envelope_type) = (arguments_struct(actor, message), envelope_type(actor));
     let (envelope, variant, reply) = (envelope_ident(actor), &message.variant, message.reply());
     let name = message.ident.unraw().to_string();
     let (wire, travels) = if actor.options.local {
@@ -54,15 +79,10 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
     let (where_send, reply_type) = (where_send(actor), type_at("Reply", reply, reply));
     let inline_call = inline_call(actor, message);
     quote! {
-        #cfgs
-        #[doc(hidden)]
-        #vis struct #method<__Actor> {
-            args: #args,
-            of: ::core::marker::PhantomData<fn() -> __Actor>,
-        }
+        #definition
 
         #cfgs
-        impl ::quorate::__private::Method for #method<#ty> #where_send {
+        impl #generics ::quorate::__private::Method for #method #where_send {
             type Actor = #ty;
             #reply_type
             const NAME: &'static str = #name;
@@ -70,11 +90,11 @@ pub(super) fn expand(actor: &Actor, index: usize, message: &Message) -> TokenStr
             const WIRE: ::core::option::Option<::quorate::__private::MethodWire<Self>> = #wire;
             #inline_call
 
-            fn into_envelope(self, __port: ::quorate::ReplyPort<#reply>) -> #envelope {
+            fn into_envelope(self, __port: ::quorate::ReplyPort<#reply>) -> #envelope_type {
                 #envelope::#variant { args: self.args, port: __port }
             }
 
-            fn from_envelope(__envelope: #envelope) -> ::core::option::Option<Self> {
+            fn from_envelope(__envelope: #envelope_type) -> ::core::option::Option<Self> {
                 match __envelope {
                     #envelope::#variant { args: __args, .. } => {
                         ::core::option::Option::Some(Self { args: __args, of: ::core::marker::PhantomData })
@@ -109,15 +129,15 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
 
 /// Generates the impls that require each argument, and the reply, to travel.
 fn travels(actor: &Actor, message: &Message) -> TokenStream {
-    let ty = &actor.ty;
-    let (cfgs, method, reply) = (cfgs(message), method_ident(actor, message), message.reply());
+    let (generics, bounds) = declared(actor);
+    let (cfgs, method, reply) = (cfgs(message), method_type(actor, message), message.reply());
     let args = tuple_type(actor, message);
     let reply_type = type_at("Reply", reply, reply);
     let arguments = message.arguments().enumerate().map(|(index, param)| {
         let argument_type = type_at("Argument", &held_type(param), &param.ty);
         quote! {
             #cfgs
-            impl ::quorate::__private::HasArgument<#index> for #method<#ty> {
+            impl #generics ::quorate::__private::HasArgument<#index> for #method #bounds {
                 #argument_type
             }
         }
@@ -126,12 +146,12 @@ fn travels(actor: &Actor, message: &Message) -> TokenStream {
         #(#arguments)*
 
         #cfgs
-        impl ::quorate::__private::HasArguments for #method<#ty> {
+        impl #generics ::quorate::__private::HasArguments for #method #bounds {
             type Arguments = #args;
         }
 
         #cfgs
-        impl ::quorate::__private::HasReply for #method<#ty> {
+        impl #generics ::quorate::__private::HasReply for #method #bounds {
             #reply_type
         }
     }
@@ -161,15 +181,14 @@ fn outgoing(actor: &Actor, name: &str) -> TokenStream {
 
 /// Generates the receiver's side: an entry of the actor's table of messages.
 pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
-    let ty = &actor.ty;
     let (cfgs, method, envelope, variant) = (
         cfgs(message),
-        method_ident(actor, message),
+        method_type(actor, message),
         envelope_ident(actor),
         &message.variant,
     );
     let name = message.ident.unraw().to_string();
-    let id_and_shape = id_and_shape(actor, &name, &quote!(#method<#ty>));
+    let id_and_shape = id_and_shape(actor, &name, &method);
     // The validation has reported the problems.
     let older = message.reminded_from(&mut Problems::default());
     let older = older.iter().map(|it| older_arguments(actor, message, it));
@@ -182,14 +201,14 @@ pub(super) fn incoming(actor: &Actor, message: &Message) -> TokenStream {
             decode: |__body, __port| {
                 ::core::result::Result::Ok(#envelope::#variant {
                     args: ::quorate::__private::Arguments::decode(__body)?,
-                    port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method<#ty>>),
+                    port: ::quorate::ReplyPort::remote(__port, ::quorate::__private::encode_reply_of::<#method>),
                 })
             },
             arguments: &::quorate::__private::Schema::Arguments(
                 &[#(#names),*],
-                <<#method<#ty> as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
+                <<#method as ::quorate::__private::HasArguments>::Arguments as ::quorate::__private::Arguments>::SCHEMAS,
             ),
-            reply: <#method<#ty> as ::quorate::__private::HasReply>::SCHEMA,
+            reply: <#method as ::quorate::__private::HasReply>::SCHEMA,
             older: &[#(#older),*],
         }
     }

@@ -7,6 +7,7 @@
 //! with two underscores. Traits are called by path: a method call could find a trait of the user's.
 
 mod actor;
+mod generics;
 mod method;
 mod public;
 mod start;
@@ -14,6 +15,7 @@ mod start;
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
 
+use self::generics::{declared, method_type};
 use super::model::{Actor, Message, Param, ParamKind};
 
 /// Returns the attribute that turns off lints which do not apply to generated code.
@@ -39,6 +41,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
         .map(|(index, message)| method::expand(actor, index, message));
     let requests = public::requests(actor);
     let (ty, stand_ins) = (&actor.ty, public::stand_ins(actor));
+    let (generics, bounds) = declared(actor);
     let implementation = actor::expand(actor);
     quote! {
         #public
@@ -47,7 +50,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
         #allow_lints
         const _: () = {
             use ::quorate::__private::FinishResult as _;
-            impl ::quorate::__private::ActorMovesBetweenThreads<'_> for #ty {}
+            impl #generics ::quorate::__private::ActorMovesBetweenThreads<'_> for #ty #bounds {}
             #stand_ins
             #envelope
             #(#methods)*
@@ -57,11 +60,16 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
     }
 }
 
-/// Returns the condition under which an impl may assume that the actor is `Send`. So a field that
-/// is not `Send` is one error, and not one for each impl.
+/// Returns the user's `where` clause, with the condition under which an impl may assume that the
+/// actor is `Send`. So a field that is not `Send` is one error, and not one for each impl.
 fn where_send(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
-    quote!(where #ty: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>)
+    let bounds = actor
+        .generics
+        .where_clause
+        .iter()
+        .flat_map(|it| &it.predicates);
+    quote!(where #(#bounds,)* #ty: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>)
 }
 
 /// Returns the name of the hidden struct that holds a message's arguments.
@@ -110,9 +118,8 @@ fn tuple_element(actor: &Actor, message: &Message, index: usize, param: &Param) 
     if actor.options.local {
         return held_type(param);
     }
-    let method = method_ident(actor, message);
-    let ty = &actor.ty;
-    quote!(::quorate::__private::ArgumentOf<#method<#ty>, #index>)
+    let method = method_type(actor, message);
+    quote!(::quorate::__private::ArgumentOf<#method, #index>)
 }
 
 /// Returns the type of the argument tuple.

@@ -4,13 +4,16 @@ use proc_macro2::TokenStream;
 use quote::quote;
 
 use super::super::model::{Actor, Message, Param, ParamKind};
+use super::generics::{applied, declared, marker_variant, method_type};
 use super::{allow_lints, cfgs, docs, held_type, method_ident, tuple, where_send};
 
 /// Generates the enum and the handle's struct.
 pub(super) fn expand(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
     let name = &ty.ident;
-    let (message, handle) = (ty.named("Message"), ty.named("Handle"));
+    let (message, handle) = (actor.message_ident(), actor.handle_ident());
+    let (generics, bounds) = declared(actor);
+    let marker = marker_variant(actor);
     let (allow_lints, cfgs) = (allow_lints(), &actor.cfgs);
     let variants = actor.messages.iter().map(|message| variant(actor, message));
     let message_doc = format!("The messages of [`{name}`]: one variant for each message method.");
@@ -20,14 +23,15 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         #(#cfgs)*
         #[doc = #message_doc]
         #allow_lints
-        pub enum #message {
+        pub enum #message #generics #bounds {
             #(#variants,)*
+            #marker
         }
 
         #(#cfgs)*
         #[doc = #handle_doc]
         #allow_lints
-        pub struct #handle(::quorate::RawRef<#ty>);
+        pub struct #handle #generics (::quorate::RawRef<#ty>) #bounds;
     }
 }
 
@@ -57,21 +61,22 @@ fn variant(actor: &Actor, message: &Message) -> TokenStream {
 /// Generates the impls of the handle.
 pub(super) fn requests(actor: &Actor) -> TokenStream {
     let ty = &actor.ty;
-    let handle = ty.named("Handle");
+    let handle = applied(actor, &actor.handle_ident());
+    let (generics, bounds) = declared(actor);
     let where_send = where_send(actor);
     let requests = actor.messages.iter().map(|message| request(actor, message));
     quote! {
-        impl #handle {
+        impl #generics #handle #bounds {
             #(#requests)*
         }
 
-        impl ::core::clone::Clone for #handle {
+        impl #generics ::core::clone::Clone for #handle #bounds {
             fn clone(&self) -> Self {
                 Self(::core::clone::Clone::clone(&self.0))
             }
         }
 
-        impl ::quorate::ActorHandle<#ty> for #handle #where_send {
+        impl #generics ::quorate::ActorHandle<#ty> for #handle #where_send {
             fn from_raw(__raw: ::quorate::RawRef<#ty>) -> Self {
                 Self(__raw)
             }
@@ -88,7 +93,8 @@ pub(super) fn requests(actor: &Actor) -> TokenStream {
 /// The handle derefs to the stand-ins. So they hide no method that a user adds to the handle.
 /// Their arguments and results fit any use, so that a call is one error.
 pub(super) fn stand_ins(actor: &Actor) -> Option<TokenStream> {
-    let handle = actor.ty.named("Handle");
+    let handle = applied(actor, &actor.handle_ident());
+    let (generics, bounds) = declared(actor);
     let methods = actor.private_methods.iter().map(|(name, arguments)| {
         let params = (0..*arguments).map(|_| quote!(_: impl ::core::marker::Sized));
         quote! {
@@ -111,7 +117,7 @@ pub(super) fn stand_ins(actor: &Actor) -> Option<TokenStream> {
             }
 
             #[doc(hidden)]
-            impl ::core::ops::Deref for #handle {
+            impl #generics ::core::ops::Deref for #handle #bounds {
                 type Target = __PrivateMethods<()>;
 
                 fn deref(&self) -> &Self::Target {
@@ -136,6 +142,7 @@ fn request(actor: &Actor, message: &Message) -> TokenStream {
             #[doc = "The reply port is not an argument: a call makes its own. To let this actor answer a port that you hold, write `.forward(port)`."]
         }
     });
+    let method_type = method_type(actor, message);
     let deprecated = message.attributes(&["deprecated"]);
     let params = message.arguments().map(parameter);
     let names: Vec<_> = message
@@ -149,7 +156,7 @@ fn request(actor: &Actor, message: &Message) -> TokenStream {
         #docs
         #port_docs
         #(#deprecated)*
-        #vis fn #ident(&self, #(#params),*) -> ::quorate::Request<'_, #method<#ty>> {
+        #vis fn #ident(&self, #(#params),*) -> ::quorate::Request<'_, #method_type> {
             #(#conversions)*
             ::quorate::Request::new(&self.0, #method { args: #arguments, of: ::core::marker::PhantomData })
         }

@@ -6,6 +6,7 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 
 use super::super::model::{Actor, Hook, ParamKind};
+use super::generics::declared;
 use super::{allow_lints, where_send};
 use crate::diag::Problems;
 
@@ -14,6 +15,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     if actor.has_own_spec {
         return TokenStream::new();
     }
+    let (generics, _) = declared(actor);
     let where_send = where_send(actor);
     let init = actor.hooks.init.as_ref();
     let spec = match init {
@@ -43,29 +45,35 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         });
         quote! {
             #(#cfgs)*
-            impl ::quorate::Stateful<#state> for #ty #where_send { #read_older }
+            impl #generics ::quorate::Stateful<#state> for #ty #where_send { #read_older }
         }
     });
     let only_one = only_one(actor);
     let doc = format!(
         "Returns the child spec of a [`{name}`] made by `start`, which runs at the first start and at each restart."
     );
+    // The parameters of the function must differ from those of the impl.
+    let (function, start) = if actor.is_generic() {
+        (quote!(__F), quote!(__S))
+    } else {
+        (quote!(F), quote!(S))
+    };
     // `Self`, because the actor may be called `F` or `S`.
     quote! {
         #stateful
 
         #(#cfgs)*
         #allow_lints
-        impl #ty #where_send {
+        impl #generics #ty #where_send {
             #only_one
 
             #spec
 
             #[doc = #doc]
-            pub fn spec_with<F, S>(start: F) -> ::quorate::ChildSpec<Self>
+            pub fn spec_with<#function, #start>(start: #function) -> ::quorate::ChildSpec<Self>
             where
-                F: ::core::ops::Fn() -> S + ::core::marker::Send + ::core::marker::Sync + 'static,
-                S: ::quorate::IntoStart<Self>,
+                #function: ::core::ops::Fn() -> #start + ::core::marker::Send + ::core::marker::Sync + 'static,
+                #start: ::quorate::IntoStart<Self>,
             {
                 ::quorate::ChildSpec::new(start)
             }
@@ -156,13 +164,18 @@ pub(super) fn saved_schemas(actor: &Actor) -> Option<TokenStream> {
         param.saved_type()?,
         param.saved_from(&mut Problems::default()),
     );
+    let schemas = std::iter::once(state).chain(&older).map(|ty| {
+        if actor.is_generic() {
+            // `FieldShape` has no schema for a parameter whose only bound is `Storable`.
+            quote!(<#ty as ::quorate::message::Storable>::STORED_SCHEMA)
+        } else {
+            quote!(<::quorate::__private::FieldShape<#ty>>::SCHEMA)
+        }
+    });
     Some(quote! {
         const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = {
             use ::quorate::__private::NoShape as _;
-            &[
-                <::quorate::__private::FieldShape<#state>>::SCHEMA,
-                #(<::quorate::__private::FieldShape<#older>>::SCHEMA),*
-            ]
+            &[#(#schemas),*]
         };
     })
 }
