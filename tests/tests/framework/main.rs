@@ -6,6 +6,7 @@
 pub mod actors;
 pub mod built_in;
 pub mod gen_server;
+pub mod generics;
 pub mod macros;
 pub mod messages;
 pub mod observability;
