@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use tracing::{Instrument, Span};
 
-use super::effects::{Effect, Recipient};
+use super::effects::{CastTarget, Effect};
 use super::gate::HELD_MAX;
 use super::{Pipeline, running};
 use crate::actor::Actor;
@@ -74,7 +74,7 @@ fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, cast: CastNow<A>) -> Cast
     };
     pipeline.hold(
         Effect::Cast(
-            Recipient::of(to),
+            CastTarget::of(to),
             Box::pin(sending.instrument(Span::current())),
         ),
         false,

@@ -20,14 +20,14 @@ pub(crate) enum Effect {
     /// Takes `Ok` at the release, or the reason why the effect is dropped. It never waits.
     Answer(Box<dyn FnOnce(Result<(), CallError>) + Send>),
     /// A cast, or the turn of a task, behind the earlier casts to the same actor.
-    Cast(Recipient, Sending),
+    Cast(CastTarget, Sending),
 }
 
 /// The hash of a ref, which equal refs share. A collision only makes two actors wait together.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Recipient(u64);
+pub(crate) struct CastTarget(u64);
 
-impl Recipient {
+impl CastTarget {
     pub(super) fn of<A: Actor>(to: &RawRef<A>) -> Self {
         Self(BuildHasherDefault::<DefaultHasher>::new().hash_one(to))
     }
@@ -70,7 +70,7 @@ pub(crate) fn permission_to_send<A: Actor>(
     let turn = running().map(|pipeline| {
         let (ahead, passed) = oneshot::channel::<()>();
         pipeline.hold(
-            Effect::Cast(Recipient::of(to), Box::pin(async { drop(ahead) })),
+            Effect::Cast(CastTarget::of(to), Box::pin(async { drop(ahead) })),
             false,
         );
         passed

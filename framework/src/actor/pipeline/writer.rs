@@ -12,7 +12,7 @@ use tokio::time::{Instant, Sleep, sleep, sleep_until};
 use tracing::Instrument;
 
 use super::Pipeline;
-use super::effects::{Effect, Recipient, Sending};
+use super::effects::{CastTarget, Effect, Sending};
 use crate::actor::request::CallError;
 use crate::actor::saved::{SaveError, StateStore, Storing, log_not_saved};
 use crate::header::current::Current;
@@ -177,7 +177,7 @@ async fn outcome<T>(step: Option<&mut Storing<T>>) -> Result<T, SaveError> {
 
 /// The released casts that wait for room, by their actor. They count for the bounds of the gate.
 #[derive(Default)]
-struct CastLanes(HashMap<Recipient, CastLane>);
+struct CastLanes(HashMap<CastTarget, CastLane>);
 
 struct CastLane {
     casts: VecDeque<Sending>,
@@ -186,7 +186,7 @@ struct CastLane {
 
 impl CastLanes {
     /// Sends a cast, or keeps it.
-    fn send(&mut self, to: Recipient, mut cast: Sending, task: &mut Context<'_>) -> Poll<()> {
+    fn send(&mut self, to: CastTarget, mut cast: Sending, task: &mut Context<'_>) -> Poll<()> {
         if !self.0.contains_key(&to) && is_over(&mut cast, task) {
             return Poll::Ready(());
         }
