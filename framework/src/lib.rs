@@ -155,6 +155,7 @@ pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
 pub use crate::actor::names::Name;
 pub use crate::actor::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub use crate::actor::raw_ref::RawRef;
+pub use crate::actor::recipient::Recipient;
 pub use crate::actor::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;
 pub use crate::actor::request::{

@@ -7,6 +7,7 @@
 //!
 //! ```text
 //! actor_ref, raw_ref           typed addresses; how a request finds its actor
+//! recipient                    one method of an actor, without the actor's type
 //! redirect, names              refs that follow a singleton; names that are unique in a system
 //! request/                     the sender's side: calls, casts, reply ports
 //! once/                        calls that may be repeated, on both sides
@@ -28,6 +29,7 @@ pub(crate) mod names;
 pub(crate) mod once;
 pub(crate) mod pipeline;
 pub(crate) mod raw_ref;
+pub(crate) mod recipient;
 pub(crate) mod redirect;
 pub(crate) mod request;
 pub(crate) mod saved;

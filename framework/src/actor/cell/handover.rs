@@ -139,6 +139,12 @@ impl<A: Actor> ActorCell<A> {
         self.start_fn(report.is_to_root() && self.policy().restart == Restart::Temporary)
     }
 
+    /// Returns whether the actor is gone and its spec is forgotten. A child is also gone while its
+    /// supervisor restarts, but then it keeps its spec.
+    pub(crate) fn is_gone_for_good(&self) -> bool {
+        self.header.is_gone() && lock(&self.handover.0).start.is_none()
+    }
+
     /// Forgets the spec: frees the name and the start function.
     pub(crate) fn forget(&self) {
         self.free_name();
