@@ -147,7 +147,7 @@ async fn a_constant_parameter_serves_in_messages_and_in_the_policy() {
     let system = System::new("test");
     let block: ActorRef<Block> = system.spawn(Block::spec()).await.unwrap();
     assert_eq!(block.sum([1, 2]).await.unwrap(), 3);
-    assert_eq!(<Block<5> as quorate::Actor>::POLICY.mailbox, 5);
+    assert_eq!(<Block<5> as Actor>::POLICY.mailbox, 5);
 }
 
 #[tokio::test]

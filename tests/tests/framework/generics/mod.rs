@@ -1,8 +1,9 @@
 //! Generic actors, and recipients.
 
-mod forms;
-mod lifecycle;
-mod remote;
+pub mod forms;
+pub mod lifecycle;
+pub mod recipients;
+pub mod remote;
 
 use std::collections::BTreeMap;
 
@@ -45,7 +46,7 @@ where
     }
 
     pub fn get_from(&self, other: ActorRef<Self>, key: K, reply: ReplyPort<Option<V>>) {
-        let _ = other.get(key).forward(reply);
+        other.get(key).forward(reply);
     }
 
     pub fn count(&self) -> u64 {
