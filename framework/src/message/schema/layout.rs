@@ -1,6 +1,8 @@
 //! [`Layout`]: a schema with all that follows from it: its shape, its size, and the offsets of its
 //! fields in an archive of rkyv 0.8. A struct is laid out as `repr(C)`, and an enum as `repr(u8)`.
 
+use std::sync::{Arc, OnceLock};
+
 use super::tree::{Schema, SchemaField};
 use crate::message::shape::{number, start, text};
 
@@ -52,7 +54,7 @@ pub(super) enum Kind {
     Plain,
     Text,
     /// Has the archive of this other type.
-    StoredAs(Box<Layout>),
+    StoredAs(Arc<Layout>),
     List(Box<Layout>),
     Boxed(Box<Layout>),
     /// A whole archive within a list of bytes.
@@ -122,7 +124,7 @@ impl Layout {
             "u64" | "i64" | "f64" => plain(8),
             "u128" | "i128" => plain(16),
             "string" => (Kind::Text, (8, 4)),
-            _ => stored_as(Self::parse(FORMS.iter().find(|it| it.0 == word)?.1).ok()?),
+            _ => stored_as(form_of(word)?),
         };
         Some(Self::new(word, kind, extent, start(word)))
     }
@@ -146,7 +148,7 @@ impl Layout {
             ),
             ("box", 1) => (Kind::Boxed(parameters.pop()?.into()), (4, 4)),
             ("archive", 1) => (Kind::Nested(parameters.pop()?.into()), (8, 4)),
-            ("nonzero", 1) => stored_as(parameters.pop()?),
+            ("nonzero", 1) => stored_as(parameters.pop()?.into()),
             ("option", 1) => union(vec![
                 variant("None", 0, vec![]),
                 variant("Some", 1, parameters),
@@ -321,11 +323,10 @@ impl Kind {
     pub(super) fn parts(&self) -> Vec<&Layout> {
         match self {
             Self::Plain | Self::Text | Self::Opaque => Vec::new(),
-            Self::StoredAs(part)
-            | Self::List(part)
-            | Self::Boxed(part)
-            | Self::Nested(part)
-            | Self::Array(_, part) => vec![part],
+            Self::StoredAs(form) => vec![form],
+            Self::List(part) | Self::Boxed(part) | Self::Nested(part) | Self::Array(_, part) => {
+                vec![part]
+            }
             Self::Record(fields) => fields.iter().map(|it| &it.layout).collect(),
             Self::Union(variants) => {
                 let fields = variants.iter().flat_map(|it| &it.fields);
@@ -386,7 +387,17 @@ fn union(mut variants: Vec<LaidVariant>) -> (Kind, (usize, usize)) {
     (Kind::Union(variants), (size.next_multiple_of(align), align))
 }
 
-fn stored_as(form: Layout) -> (Kind, (usize, usize)) {
+/// Returns the stored form of a word. All layouts share it, because a copy for each `ip` would give
+/// a schema from a peer 750 times the size of its text.
+fn form_of(word: &str) -> Option<Arc<Layout>> {
+    static PARSED: [OnceLock<Option<Arc<Layout>>>; FORMS.len()] = [const { OnceLock::new() }; _];
+    let ((_, form), parsed) = FORMS.iter().zip(&PARSED).find(|(it, _)| it.0 == word)?;
+    parsed
+        .get_or_init(|| Layout::parse(form).ok().map(Arc::new))
+        .clone()
+}
+
+fn stored_as(form: Arc<Layout>) -> (Kind, (usize, usize)) {
     let extent = (form.size, form.align);
-    (Kind::StoredAs(form.into()), extent)
+    (Kind::StoredAs(form), extent)
 }
