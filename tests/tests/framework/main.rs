@@ -5,6 +5,7 @@
 
 pub mod actors;
 pub mod built_in;
+pub mod conversion;
 pub mod gen_server;
 pub mod generics;
 pub mod macros;
