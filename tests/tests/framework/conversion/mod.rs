@@ -1,10 +1,13 @@
 //! Schemas, and the conversion of archives between versions of a type.
 //!
 //! - `archives`, `json`, `limits`: real types, compared with rkyv's own archives.
+//! - `random_types`: random pairs of types, compared with `model`.
 
 pub mod archives;
 pub mod json;
 pub mod limits;
+mod model;
+pub mod random_types;
 
 use quorate::__private::{Archive, Body, Conversion, Layout, Message, Mismatch};
 
