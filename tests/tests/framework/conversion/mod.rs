@@ -2,8 +2,10 @@
 //!
 //! - `archives`, `json`, `limits`: real types, compared with rkyv's own archives.
 //! - `random_types`: random pairs of types, compared with `model`.
+//! - `damage`: a fuzzer of schemas and archives.
 
 pub mod archives;
+pub mod damage;
 pub mod json;
 pub mod limits;
 mod model;
