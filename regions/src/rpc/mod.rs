@@ -2,6 +2,7 @@
 //!
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
+//! - `search_turn`: chooses the request that looks for that leader.
 //! - `all_regions`: requests that go to all regions at once.
 //! - `region_book`: the regions that this node knows, each with a discovery and a `RemoteRegion`.
 //! - `transport`: carries the Raft messages of a region's replicas.
@@ -14,6 +15,7 @@ mod exchange;
 mod region_book;
 mod remote_actors;
 mod remote_region;
+mod search_turn;
 mod sessions;
 mod transport;
 mod voter;

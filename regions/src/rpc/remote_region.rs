@@ -16,7 +16,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use quorate::CallError;
 use quorate::remote::ConnectError;
-use tokio::sync::{Mutex as AsyncMutex, Semaphore, watch};
+use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
 use crate::backoff::Backoff;
@@ -32,6 +32,7 @@ use crate::replica::transfer_time;
 use super::exchange::Exchange;
 use super::lock;
 use super::remote_actors::RemoteActors;
+use super::search_turn::SearchTurn;
 use super::sessions::ReachError;
 use super::voter::{LeaseReply, Voter};
 
@@ -70,9 +71,7 @@ pub(crate) struct RemoteRegion {
     actors: Arc<RemoteActors<Voter>>,
     /// The address of the voter that answered last.
     leader: Mutex<Option<HostPort>>,
-    /// Locked by the request that looks for the leader. The others wait for what it finds: a region
-    /// without a leader would else be asked by all of them.
-    finding: AsyncMutex<()>,
+    search: SearchTurn,
     /// Nodes that did not answer when they were asked last. They are asked after the others.
     silent: Mutex<BTreeSet<HostPort>>,
     /// When the region answered last, or when this value was created.
@@ -113,7 +112,7 @@ impl RemoteRegion {
             contacts,
             actors,
             leader: Mutex::new(None),
-            finding: AsyncMutex::default(),
+            search: SearchTurn::default(),
             silent: Mutex::default(),
             heard_at: Mutex::new(Instant::now()),
             round_trip: Mutex::default(),
@@ -246,11 +245,10 @@ impl RemoteRegion {
         let (mut backoff, is_urgent) = (BACKOFF, requests.is_urgent());
         let mut late: BTreeMap<HostPort, VoterCall<'_, E::Answer>> = BTreeMap::new();
         loop {
-            let mut finding = None;
-            if !is_urgent && lock(&self.leader).is_none() {
-                let found = self.finding.lock().await;
-                finding = lock(&self.leader).is_none().then_some(found);
-            }
+            let turn = self
+                .search
+                .take(|| is_urgent || lock(&self.leader).is_some())
+                .await;
             let version = self.version().max(E::SINCE);
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
             let mut next = lock(&self.leader).clone();
@@ -355,7 +353,7 @@ impl RemoteRegion {
                 return astray;
             }
             tokio::time::sleep(backoff.next_pause()).await;
-            drop(finding);
+            drop(turn);
         }
     }
 
