@@ -20,6 +20,8 @@ pub(super) const ID: u64 = shape::message_id("quorate", "schemas");
 const SENT_BYTES_MAX: usize = 4 << 20;
 /// The most bytes of announcements that a session takes.
 const RECEIVED_BYTES_MAX: usize = 8 << 20;
+/// The most bytes of changed signatures that a session parses. Parsed, they take far more memory.
+const PARSED_BYTES_MAX: usize = 1 << 20;
 
 #[quorate::message]
 struct Announcement {
@@ -81,6 +83,7 @@ impl Announced {
 pub(super) struct PeerSchemas {
     actors: BTreeMap<String, Signatures>,
     bytes: usize,
+    parsed_bytes: usize,
     /// The results for the own types of actors.
     compared: Vec<(&'static Interface, Option<Arc<CallConversions>>)>,
 }
@@ -122,7 +125,9 @@ impl PeerSchemas {
         if let Some(signatures) = self.actors.get(own.name) {
             for method in (own.methods)() {
                 for (key, texts) in signatures.range((method.id, 0)..=(method.id, u64::MAX)) {
-                    conversions.extend(conversion(&method, texts).map(|it| (*key, it)));
+                    conversions.extend(
+                        conversion(&method, texts, &mut self.parsed_bytes).map(|it| (*key, it)),
+                    );
                 }
             }
         }
@@ -136,7 +141,17 @@ impl PeerSchemas {
 fn conversion(
     own: &OwnMethod,
     texts: &BTreeSet<String>,
+    parsed_bytes: &mut usize,
 ) -> Option<Result<Arc<CallConversion>, Mismatch>> {
+    if texts.contains(&own.text()) || texts.contains(&own.opaque_text()) {
+        return None;
+    }
+    *parsed_bytes += texts.iter().map(String::len).sum::<usize>();
+    if *parsed_bytes > PARSED_BYTES_MAX {
+        return Some(Err(Mismatch::new(
+            "exceeds the 1 MiB of changed schemas that a session converts",
+        )));
+    }
     let mut last = None;
     for text in texts {
         last = Some(own.conversion_for(text).transpose()?.map(Arc::new));

@@ -220,9 +220,10 @@ pub(crate) fn decode<A: Stateful<S>, S: Storable>(
              not changed; `cargo tree -e features -i rkyv` shows which crate turns on `big_endian`",
         )),
         Err(mismatch) => Err(ExitReason::error(format_args!(
-            "its saved state has another structure than the type that it is read as: {mismatch}; \
-             the saved state was not changed; run the program that saved it, or read its type by \
-             `#[saved(from = OldState)]`",
+            "its saved state has another structure ({:016x}) than the type that it is read as: \
+             {mismatch}; the saved state was not changed; run the program that saved it, or read its \
+             type by `#[saved(from = OldState)]`",
+            saved.shape
         ))),
     }
 }

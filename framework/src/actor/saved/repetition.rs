@@ -124,7 +124,8 @@ pub(super) fn save_signature(
         .find(|it| it.method == own.name && it.shape == shape)
     {
         Some(same) if matches!(own.conversion_for(&same.text), Ok(None)) => {
-            same.expires = same.expires.max(expires);
+            // The own text may have further marks, which let a later version drop those fields.
+            (same.expires, same.text) = (same.expires.max(expires), own.text());
         }
         Some(_) => is_listed = false,
         None => saved.push(SavedSignature {

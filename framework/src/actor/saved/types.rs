@@ -12,6 +12,9 @@ use crate::message::schema::{
     Conversion, Layout, Mismatch, OwnSchema, Schema, SchemaFile, Subject,
 };
 
+/// The index of a reader, and the conversion to its type.
+type ReaderConversion = (usize, Result<Conversion, Mismatch>);
+
 /// The types as which a program reads one kind of stored data, such as the states of one actor.
 #[derive(Clone, Debug)]
 pub struct StoredTypes {
@@ -57,11 +60,9 @@ impl StoredTypes {
 
     /// Returns the stored shapes of which each value can be read, that of the present type first.
     pub fn shapes(&self) -> Vec<u64> {
-        let readers = || self.readers.iter().map(|it| &it.layout);
-        let mut shapes: Vec<_> = readers().map(|it| it.shape).collect();
+        let mut shapes: Vec<_> = self.readers.iter().map(|it| it.layout.shape).collect();
         for old in self.listed() {
-            let reads = |new| Conversion::between(old, new).is_ok_and(|it| it.takes_all_values());
-            if !shapes.contains(&old.shape) && readers().any(reads) {
+            if !shapes.contains(&old.shape) && matches!(self.reader_of_all(old), Ok(Some(_))) {
                 shapes.push(old.shape);
             }
         }
@@ -99,7 +100,7 @@ impl StoredTypes {
             data.body(),
         );
         let mut first_refusal = None;
-        for (index, conversion) in self.conversions(&writer) {
+        for (index, conversion) in self.conversions(&writer)? {
             match conversion.and_then(|it| it.apply(&body)) {
                 Ok(converted) => return Ok((index, converted)),
                 Err(refusal) => first_refusal = first_refusal.or(Some(refusal)),
@@ -108,21 +109,33 @@ impl StoredTypes {
         Err(first_refusal.unwrap_or_else(|| Mismatch::new("is not read by this program")))
     }
 
+    /// Returns the index of the first type that reads all values of `writer`.
+    pub(crate) fn reader_of_all(&self, writer: &Layout) -> Result<Option<usize>, Mismatch> {
+        Ok(self
+            .conversions(writer)?
+            .iter()
+            .find(|it| takes_all(it))
+            .map(|it| it.0))
+    }
+
     /// Compares a type with each reader, those of the same shape first.
-    pub(crate) fn conversions(
-        &self,
-        writer: &Layout,
-    ) -> impl Iterator<Item = (usize, Result<Conversion, Mismatch>)> {
-        let mut readers: Vec<_> = self
+    fn conversions(&self, writer: &Layout) -> Result<Vec<ReaderConversion>, Mismatch> {
+        let readers = self
             .readers
             .iter()
-            .map(|it| &it.layout)
-            .enumerate()
-            .collect();
-        readers.sort_by_key(|(_, it)| it.shape != writer.shape);
-        readers
-            .into_iter()
-            .map(|(index, it)| (index, Conversion::between(writer, it)))
+            .map(|it| Conversion::between(writer, &it.layout));
+        let mut all: Vec<_> = readers.enumerate().collect();
+        let differs =
+            |(index, _): &ReaderConversion| self.readers[*index].layout.shape != writer.shape;
+        all.sort_by_key(differs);
+        // A `From` may change the meaning of a field, so it must be neither skipped nor run twice.
+        let fitting = all.iter().filter(|it| takes_all(it));
+        if all.iter().all(differs) && fitting.count() > 1 {
+            return Err(Mismatch::new(
+                "fits several of the program's types; give its exact type a `from` of its own",
+            ));
+        }
+        Ok(all)
     }
 
     /// Returns the type that has written the data. The schema in the data wins, and the file only
@@ -147,4 +160,8 @@ impl StoredTypes {
     fn listed(&self) -> impl Iterator<Item = &Layout> {
         self.file.lines_of(&self.subject).map(|it| &it.stored)
     }
+}
+
+fn takes_all((_, conversion): &ReaderConversion) -> bool {
+    conversion.as_ref().is_ok_and(Conversion::takes_all_values)
 }

@@ -86,9 +86,11 @@ impl PresentType {
             verdict.compare(old_reply, &reply.layout, &REPLY);
             return verdict;
         }
-        let mut readers = self.stored.conversions(old);
-        let reader = readers.find(|(_, it)| it.as_ref().is_ok_and(Conversion::takes_all_values));
-        let reader = reader.map_or(0, |(index, _)| index);
+        let reader = self
+            .stored
+            .reader_of_all(old)
+            .map_err(|it| verdict.errors.push(it.to_string()));
+        let reader = reader.ok().flatten().unwrap_or(0);
         if reader > 0 {
             let note = "older data is read by a conversion of yours; there is no way back after the next save";
             verdict.notes.push(note.to_owned());
@@ -172,7 +174,10 @@ impl Verdict {
             .map(|it| it.dropped_fields)
             .unwrap_or_default();
         let notes = [
-            (dropped, "is dropped from older"),
+            (
+                dropped,
+                "is gone, which needs its mark on all nodes first; it is dropped from older",
+            ),
             (way_back.dropped_fields, "is dropped by older versions from"),
             (
                 way_back.unknown_fields,

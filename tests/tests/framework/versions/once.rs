@@ -3,7 +3,7 @@
 use quorate::prelude::*;
 use quorate::{MemoryStore, StateStore as _};
 
-use super::{Server, new, old, swapped, with_coupon};
+use super::{Server, counted, marked, new, old, swapped, with_coupon};
 
 #[derive(Clone, Copy, Debug)]
 enum Version {
@@ -120,4 +120,31 @@ fn a_record_has_the_signature_of_its_requests_once_and_only_while_they_last() {
         desk.take(old::paid("d")).await.unwrap();
         assert_eq!(signatures().await, 0);
     });
+}
+
+#[tokio::test]
+async fn a_call_is_repeated_by_the_version_that_has_removed_a_marked_field() {
+    let store = MemoryStore::default();
+    let server = Server::start(counted::Desk::spec(), &store).await;
+    server
+        .caller::<counted::Desk>()
+        .await
+        .take(counted::paid("a"))
+        .once("a")
+        .await
+        .unwrap();
+    server.system.shutdown().await.unwrap();
+    let server = Server::start(marked::Desk::spec(), &store).await;
+    server
+        .caller::<marked::Desk>()
+        .await
+        .take(marked::paid("b"))
+        .once("b")
+        .await
+        .unwrap();
+    let desk = server.caller::<old::Desk>().await;
+    assert_eq!(
+        desk.take(old::paid("b")).once("b").await,
+        Ok(old::paid("b"))
+    );
 }

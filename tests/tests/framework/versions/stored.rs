@@ -165,6 +165,53 @@ fn a_from_also_reads_the_earlier_versions_of_its_type() {
     });
 }
 
+#[message]
+struct Euros {
+    price: u64,
+}
+
+#[message]
+struct EurosWithNote {
+    price: u64,
+    note: Option<String>,
+}
+
+#[message]
+struct Cents {
+    price: u64,
+    currency: Option<String>,
+}
+
+impl From<EurosWithNote> for Cents {
+    fn from(old: EurosWithNote) -> Self {
+        Self {
+            price: 100 * old.price,
+            currency: None,
+        }
+    }
+}
+
+#[actor]
+struct Till;
+
+#[actor(name = "shop::Till")]
+impl Till {
+    #[init]
+    fn open(#[saved(from = EurosWithNote)] _cents: Option<Cents>) -> Self {
+        Self
+    }
+}
+
+#[test]
+fn an_old_state_never_skips_a_from_that_it_also_fits() {
+    let started = run(open(Till::spec(), StoredState::of(&Euros { price: 5 }), ""));
+    assert!(started.unwrap_err().contains("fits several"));
+    let report = SchemaCheck::new()
+        .actor::<Till>()
+        .compare("state shop::Till {price:u64}");
+    assert!(report.errors[0].contains("fits several"), "{report}");
+}
+
 /// Runs a version of the desk for a while, and stops it.
 async fn during<A: Actor, T>(
     spec: ChildSpec<A>,
