@@ -175,7 +175,10 @@ async fn an_older_node_gets_addresses_also_in_messages_from_before_the_handshake
     peer.send(&Frame::Hello { kind, body }).await;
     for length in lengths.map(|it| [it; 2]).concat().repeat(2) {
         let archive = loop {
-            if let Frame::Request { archive, .. } = peer.receive().await.expect("a frame") {
+            // The target 0 gets the schemas.
+            if let Frame::Request { head, archive } = peer.receive().await.expect("a frame")
+                && head.target != 0
+            {
                 break Body::new(archive);
             }
         };

@@ -393,10 +393,15 @@ async fn a_key_keeps_its_stored_form() {
     let store = Flaky::default();
     open(&store).await.pay(5).once("a").await.unwrap().unwrap();
     let mut stored = store.load().await.unwrap().unwrap().bytes;
-    // The end of the key's day.
-    stored[27..35].fill(0xff);
-    let expected = "012a896d2e9734fcc5080000000500000000000000010239000000ffffffffffffffff\
-        a7945793987a12ce01000000614808b3393927b6e618000000\
+    // The end of the key's day, in the request and in its signature.
+    stored[43..51].fill(0xff);
+    stored[105..113].fill(0xff);
+    let state = "012a896d2e9734fcc518000000ff5173630300000075363400000000000500000000000000";
+    let request = "010239000000ffffffffffffffffa7945793987a12ce01000000614808b3393927b6e618000000\
         000000000000000005000000000000000000000000000000";
+    let signature = "0473000000ffffffffffffffff4808b3393927b6e60300000070617958000000";
+    let text =
+        b"arguments{cents:u64} result<u64,enum{InDoubt{},TooLarge{0:u64},Full{},Failed{0:string}}>";
+    let expected = [state, request, signature, &tests::frames::hex(text)].concat();
     assert_eq!(tests::frames::hex(&stored), expected);
 }

@@ -346,7 +346,7 @@ async fn a_reminder_in_a_file_outlives_its_actor() {
 /// The time of the reminder in [`golden`], in the year 2109.
 const GOLDEN_MILLIS: u64 = 0x0400_0000_0001;
 
-/// Returns the state 7 with the reminder "a", as every later release must read it.
+/// Returns the state 7 with the reminder "a", as releases without schemas have saved it.
 fn golden() -> StoredState {
     let bytes = b"\x01\xa4\x6e\x78\x71\xbe\xf7\xd0\xea\x01\0\0\0\x07\
         \x01\x01\x36\0\0\0\
@@ -364,7 +364,18 @@ async fn the_packed_bytes_never_change_and_those_of_later_releases_are_kept() {
     let world = World::new();
     let bell = world.bell(&[]).await;
     assert_eq!(bell.set_at("a", GOLDEN_MILLIS).await, Ok(Ok(())));
-    assert_eq!(world.stored().await, Some(golden()));
+    let with_schemas =
+        b"\x01\xa4\x6e\x78\x71\xbe\xf7\xd0\xea\x11\0\0\0\xffQsc\x02\0\0\0u8\0\0\0\0\0\0\x07\
+        \x01\x01\x56\0\0\0\
+        \x01\0\0\0\0\0\0\0\x01\0\0\0\0\x04\0\0\0\0\0\0\0\
+        \x01\0\0\0a\x04\0\0\0ring\
+        \x43\x3f\x11\xdb\x06\x0f\x93\xb2\x28\0\0\0\xffQsc\x16\0\0\0arguments{name:string}\0\0\
+        a\xff\xff\xff\xff\xff\xff\xff";
+    let bytes = with_schemas.to_vec();
+    assert_eq!(
+        world.stored().await,
+        Some(StoredState { bytes, ..golden() })
+    );
     let due = SystemTime::UNIX_EPOCH + Duration::from_millis(GOLDEN_MILLIS);
     assert_eq!(golden().next_reminder(), Some(due));
     assert_eq!(golden().state_shape(), Some(StoredState::of(&7u8).shape));

@@ -131,7 +131,8 @@ async fn frames_for(features: u8) -> usize {
         frames += usize::from(header.kind == Kind::Request);
         rest = &rest[header.frame_bytes()..];
     }
-    frames
+    // The first request has the schemas.
+    frames - 1
 }
 
 #[tokio::test]

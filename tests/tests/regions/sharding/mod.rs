@@ -1,5 +1,6 @@
 //! Shards of keyed actors and of supervised children: their places, moves, failures and upgrades.
 
+mod changed_types;
 pub mod failures;
 pub mod places;
 pub mod planned_moves;
