@@ -128,8 +128,8 @@ impl RecordTypes {
         }
     }
 
-    /// Returns whether this program reads the record. One of a later version may be readable although
-    /// its shape is unknown, as long as it uses no new field or variant.
+    /// Returns whether this program reads the record. One of a later version may be readable
+    /// although its shape is unknown, as long as it uses no new field or variant.
     pub(crate) fn reads(&self, record: &Record) -> bool {
         let stored = |it: &State| StoredState {
             shape: it.shape,

@@ -68,9 +68,9 @@ impl ClusterBuilder {
     /// Sets the contents of the program's schema file, as in
     /// `.schemas(include_str!("../quorate.schema"))`. `testing::schema_check` writes that file.
     ///
-    /// From the file, the node knows which earlier types it can read, so that older nodes hand their
-    /// actors to it during an upgrade. The file also describes data that earlier releases of Quorate
-    /// have saved without a schema. If it is not valid, [`join`](Self::join) fails.
+    /// From the file, the node knows which earlier types it can read, so that older nodes hand
+    /// their actors to it during an upgrade. The file also describes data that earlier releases of
+    /// Quorate have saved without a schema. If it is not valid, [`join`](Self::join) fails.
     pub fn schemas(mut self, file: &str) -> Self {
         self.schemas = Some(file.to_owned());
         self
@@ -190,7 +190,9 @@ impl ClusterBuilder {
     ///
     /// The saved arguments stay as they are, and `convert` runs each time that they are read. A
     /// child whose arguments no node can read does not run, and keeps its saved state. The manual
-    /// has [an example](https://github.com/quorate/quorate/blob/main/docs/how-to/changing-types.md).
+    /// has [an example].
+    ///
+    /// [an example]: https://github.com/quorate/quorate/blob/main/docs/how-to/changing-types.md
     pub fn arguments_from<A: Actor, T: Storable, Old: Storable>(
         mut self,
         name: Name<ClusterSupervisor<A, T>>,

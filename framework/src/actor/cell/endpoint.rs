@@ -52,8 +52,8 @@ impl<A: Actor> ActorCell<A> {
         Refusal::SchemaMismatch
     }
 
-    /// Returns the requested method and the arguments in its own types. The converter is there if the
-    /// sender has other types.
+    /// Returns the requested method and the arguments in its own types. The converter is there if
+    /// the sender has other types.
     fn convert(
         &self,
         (id, shape): (u64, u64),

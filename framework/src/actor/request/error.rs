@@ -59,8 +59,8 @@ pub enum CallError {
         /// The called method.
         method: &'static str,
     },
-    /// The other node runs another version, whose types cannot hold these arguments or do not fit the
-    /// reply. Its log names the field. Not handled.
+    /// The other node runs another version, whose types cannot hold these arguments or do not fit
+    /// the reply. Its log names the field. Not handled.
     SchemaMismatch {
         /// The actor's name between nodes.
         actor: &'static str,

@@ -4,7 +4,7 @@ use std::fmt::{Display, Write as _};
 
 use super::display;
 use super::input::{Budget, Input, damaged};
-use super::layout::{Kind, LaidField, LaidVariant, Layout};
+use super::layout::{LaidField, LaidVariant, Layout, Structure};
 use super::plan::Mismatch;
 
 impl Layout {
@@ -13,7 +13,7 @@ impl Layout {
     /// # Errors
     /// The type is opaque, or the archive is damaged.
     pub fn json(&self, archive: &[u8]) -> Result<String, Mismatch> {
-        if self.contains(Kind::is_opaque) {
+        if self.contains(Structure::is_opaque) {
             return Err(Mismatch::new("is opaque"));
         }
         let input = Input(archive);
@@ -37,34 +37,34 @@ impl Json<'_> {
     fn value(&mut self, layout: &Layout, at: usize) -> Result<(), Mismatch> {
         let input = self.input;
         self.budget.spend(1)?;
-        match (&layout.kind, &*layout.word) {
-            (Kind::Opaque, _) | (_, "()") => self.raw("null"),
-            (Kind::Plain, _) => self.plain(layout, at),
-            (Kind::Text, _) => self.string(input.text(at)?),
+        match (&layout.structure, &*layout.word) {
+            (Structure::Opaque, _) | (_, "()") => self.raw("null"),
+            (Structure::Plain, _) => self.plain(layout, at),
+            (Structure::Text, _) => self.string(input.text(at)?),
             (_, "json" | "serde") => self.raw(input.text(at)?),
             _ if layout.is_ref() => self.actor_ref(at),
-            (Kind::StoredAs(form), word) => match display::text_of(word, input, at)? {
+            (Structure::StoredAs(form), word) => match display::text_of(word, input, at)? {
                 Some(text) => self.string(&text),
                 None => self.value(form, at),
             },
-            (Kind::List(element), "vec") if element.word == "u8" => {
+            (Structure::List(element), "vec") if element.word == "u8" => {
                 self.string(&display::base64(input.byte_list(at)?))
             }
-            (Kind::List(element), word) => {
+            (Structure::List(element), word) => {
                 let (start, count) = input.list(at)?;
                 self.elements(word, element, start, count)
             }
-            (Kind::Array(length, element), word) => self.elements(word, element, at, *length),
-            (Kind::Boxed(content), _) => self.value(content, input.target(at, at)?),
-            (Kind::Nested(root), _) => {
+            (Structure::Array(length, element), word) => self.elements(word, element, at, *length),
+            (Structure::Boxed(content), _) => self.value(content, input.target(at, at)?),
+            (Structure::Nested(root), _) => {
                 self.input = Input(input.byte_list(at)?);
                 self.value(root, self.input.root(root.size)?)?;
                 self.input = input;
                 Ok(())
             }
-            (Kind::Record(fields), "tuple") => self.tuple(fields, at),
-            (Kind::Record(fields), _) => self.fields(fields, at),
-            (Kind::Union(variants), word) => self.variant(word, variants, at),
+            (Structure::Record(fields), "tuple") => self.tuple(fields, at),
+            (Structure::Record(fields), _) => self.fields(fields, at),
+            (Structure::Union(variants), word) => self.variant(word, variants, at),
         }
     }
 
@@ -111,7 +111,7 @@ impl Json<'_> {
         self.input
             .bytes(start, count.saturating_mul(element.size))?;
         let positions = (0..count).map(|index| start + index * element.size);
-        if let ("map", Kind::Record(entry)) = (word, &element.kind)
+        if let ("map", Structure::Record(entry)) = (word, &element.structure)
             && let [key, value] = &entry[..]
             && key.layout.word == "string"
         {

@@ -37,7 +37,7 @@ const FORMS: &[(&str, &str)] = &[
 pub struct Layout {
     /// Names the kind of type, such as `vec`. Only types with the same word are converted.
     pub(super) word: String,
-    pub(super) kind: Kind,
+    pub(super) structure: Structure,
     /// The bytes of a value, without those that it points to.
     pub size: usize,
     /// The alignment of a value.
@@ -49,7 +49,7 @@ pub struct Layout {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum Structure {
     /// Bytes without a pointer.
     Plain,
     Text,
@@ -115,18 +115,18 @@ impl Layout {
 
     /// Returns the layout of a type without parameters, if the word is known.
     pub(super) fn word(word: &str) -> Option<Self> {
-        let plain = |size: usize| (Kind::Plain, (size, size.max(1)));
-        let (kind, extent) = match word {
+        let plain = |size: usize| (Structure::Plain, (size, size.max(1)));
+        let (structure, extent) = match word {
             "()" => plain(0),
             "bool" | "u8" | "i8" => plain(1),
             "u16" | "i16" => plain(2),
             "u32" | "i32" | "f32" | "char" => plain(4),
             "u64" | "i64" | "f64" => plain(8),
             "u128" | "i128" => plain(16),
-            "string" => (Kind::Text, (8, 4)),
+            "string" => (Structure::Text, (8, 4)),
             _ => stored_as(form_of(word)?),
         };
-        Some(Self::new(word, kind, extent, start(word)))
+        Some(Self::new(word, structure, extent, start(word)))
     }
 
     /// Returns the layout of a type with parameters, if the word takes so many.
@@ -139,15 +139,15 @@ impl Layout {
             tag,
             fields: numbered(types),
         };
-        let (kind, extent) = match (word, parameters.len()) {
+        let (structure, extent) = match (word, parameters.len()) {
             ("tuple", _) => return Some(Self::record(word, numbered(parameters))),
-            ("vec" | "set", 1) => (Kind::List(parameters.pop()?.into()), (8, 4)),
+            ("vec" | "set", 1) => (Structure::List(parameters.pop()?.into()), (8, 4)),
             ("map", 2) => (
-                Kind::List(Self::generic("tuple", parameters)?.into()),
+                Structure::List(Self::generic("tuple", parameters)?.into()),
                 (8, 4),
             ),
-            ("box", 1) => (Kind::Boxed(parameters.pop()?.into()), (4, 4)),
-            ("archive", 1) => (Kind::Nested(parameters.pop()?.into()), (8, 4)),
+            ("box", 1) => (Structure::Boxed(parameters.pop()?.into()), (4, 4)),
+            ("archive", 1) => (Structure::Nested(parameters.pop()?.into()), (8, 4)),
             ("nonzero", 1) => stored_as(parameters.pop()?.into()),
             ("option", 1) => union(vec![
                 variant("None", 0, vec![]),
@@ -159,7 +159,7 @@ impl Layout {
             }
             _ => return None,
         };
-        Some(Self::new(word, kind, extent, shape))
+        Some(Self::new(word, structure, extent, shape))
     }
 
     pub(super) fn array(length: usize, element: Self) -> Self {
@@ -168,7 +168,12 @@ impl Layout {
             element.align,
         );
         let shape = number(number(start("array"), length as u64), element.shape);
-        Self::new("array", Kind::Array(length, element.into()), extent, shape)
+        Self::new(
+            "array",
+            Structure::Array(length, element.into()),
+            extent,
+            shape,
+        )
     }
 
     /// Returns the layout of a ref. Its word has the actor's name, in which `%`, `>` and white
@@ -194,7 +199,7 @@ impl Layout {
                 .fold(start(word), |hash, it| number(hash, it.layout.shape)),
         };
         let extent = place(&mut fields, 0);
-        Self::new(word, Kind::Record(fields), extent, shape)
+        Self::new(word, Structure::Record(fields), extent, shape)
     }
 
     /// Returns the layout of an enum, unless two variants have one tag or a tag exceeds a byte.
@@ -210,20 +215,20 @@ impl Layout {
             let name = name.to_owned();
             variants.push(LaidVariant { name, tag, fields });
         }
-        let (kind, extent) = union(variants);
-        Some(Self::new("enum", kind, extent, shape))
+        let (structure, extent) = union(variants);
+        Some(Self::new("enum", structure, extent, shape))
     }
 
     pub(super) fn opaque(shape: u64, numbering: u64) -> Self {
         Self {
             numbering,
-            ..Self::new("opaque", Kind::Opaque, (0, 1), shape)
+            ..Self::new("opaque", Structure::Opaque, (0, 1), shape)
         }
     }
 
-    fn new(word: &str, kind: Kind, (size, align): (usize, usize), shape: u64) -> Self {
-        let mut numbers: Vec<u64> = kind.parts().iter().map(|it| it.numbering).collect();
-        if let Kind::Union(variants) = &kind {
+    fn new(word: &str, structure: Structure, (size, align): (usize, usize), shape: u64) -> Self {
+        let mut numbers: Vec<u64> = structure.parts().iter().map(|it| it.numbering).collect();
+        if let Structure::Union(variants) = &structure {
             numbers.extend(
                 (0..)
                     .zip(variants)
@@ -235,7 +240,7 @@ impl Layout {
         let (word, numbering) = (word.to_owned(), numbering.unwrap_or(0));
         Self {
             word,
-            kind,
+            structure,
             size,
             align,
             shape,
@@ -250,7 +255,8 @@ impl Layout {
 
     /// Returns the name of the first variant that has another tag in a type of the same shape.
     pub fn renumbered_variant(&self, other: &Self) -> Option<&str> {
-        if let (Kind::Union(own), Kind::Union(other)) = (&self.kind, &other.kind)
+        if let (Structure::Union(own), Structure::Union(other)) =
+            (&self.structure, &other.structure)
             && let Some((variant, _)) = own
                 .iter()
                 .zip(other)
@@ -258,13 +264,17 @@ impl Layout {
         {
             return Some(&variant.name);
         }
-        let mut parts = self.kind.parts().into_iter().zip(other.kind.parts());
+        let mut parts = self
+            .structure
+            .parts()
+            .into_iter()
+            .zip(other.structure.parts());
         parts.find_map(|(own, other)| own.renumbered_variant(other))
     }
 
     /// Returns whether this type, or any type in it, passes the test.
-    pub(super) fn contains(&self, test: fn(&Kind) -> bool) -> bool {
-        test(&self.kind) || self.kind.parts().iter().any(|it| it.contains(test))
+    pub(super) fn contains(&self, test: fn(&Structure) -> bool) -> bool {
+        test(&self.structure) || self.structure.parts().iter().any(|it| it.contains(test))
     }
 
     pub(super) fn is_ref(&self) -> bool {
@@ -273,8 +283,8 @@ impl Layout {
 
     /// Returns a layout without the structure, which is still told apart from each other one.
     pub(crate) fn collapsed(&self) -> Self {
-        match &self.kind {
-            Kind::Record(fields) if self.word == "arguments" => {
+        match &self.structure {
+            Structure::Record(fields) if self.word == "arguments" => {
                 let collapsed =
                     |it: &LaidField| LaidField::new(&it.name, false, it.layout.collapsed());
                 Self::record(&self.word, fields.iter().map(collapsed).collect())
@@ -293,20 +303,20 @@ impl Layout {
                 }
             }
         };
-        match (&mut self.kind, &later.kind) {
-            (Kind::List(own), Kind::List(later))
-            | (Kind::Boxed(own), Kind::Boxed(later))
-            | (Kind::Nested(own), Kind::Nested(later))
-            | (Kind::Array(_, own), Kind::Array(_, later)) => own.take_marks(later),
-            (Kind::Record(own), Kind::Record(later)) if self.word == "struct" => {
+        match (&mut self.structure, &later.structure) {
+            (Structure::List(own), Structure::List(later))
+            | (Structure::Boxed(own), Structure::Boxed(later))
+            | (Structure::Nested(own), Structure::Nested(later))
+            | (Structure::Array(_, own), Structure::Array(_, later)) => own.take_marks(later),
+            (Structure::Record(own), Structure::Record(later)) if self.word == "struct" => {
                 by_name(own, later);
             }
-            (Kind::Record(own), Kind::Record(later)) => {
+            (Structure::Record(own), Structure::Record(later)) => {
                 for (own, later) in own.iter_mut().zip(later) {
                     own.layout.take_marks(&later.layout);
                 }
             }
-            (Kind::Union(own), Kind::Union(later)) => {
+            (Structure::Union(own), Structure::Union(later)) => {
                 for variant in own {
                     if let Some(later) = later.iter().find(|it| it.name == variant.name) {
                         by_name(&mut variant.fields, &later.fields);
@@ -318,7 +328,7 @@ impl Layout {
     }
 }
 
-impl Kind {
+impl Structure {
     /// Returns the types that are directly in this one.
     pub(super) fn parts(&self) -> Vec<&Layout> {
         match self {
@@ -381,10 +391,13 @@ fn place(fields: &mut [LaidField], mut end: usize) -> (usize, usize) {
     (end.next_multiple_of(align), align)
 }
 
-fn union(mut variants: Vec<LaidVariant>) -> (Kind, (usize, usize)) {
+fn union(mut variants: Vec<LaidVariant>) -> (Structure, (usize, usize)) {
     let extents = variants.iter_mut().map(|it| place(&mut it.fields, 1));
     let (size, align) = extents.fold((1, 1), |all, it| (it.0.max(all.0), it.1.max(all.1)));
-    (Kind::Union(variants), (size.next_multiple_of(align), align))
+    (
+        Structure::Union(variants),
+        (size.next_multiple_of(align), align),
+    )
 }
 
 /// Returns the stored form of a word. All layouts share it, because a copy for each `ip` would give
@@ -397,7 +410,7 @@ fn form_of(word: &str) -> Option<Arc<Layout>> {
         .clone()
 }
 
-fn stored_as(form: Arc<Layout>) -> (Kind, (usize, usize)) {
+fn stored_as(form: Arc<Layout>) -> (Structure, (usize, usize)) {
     let extent = (form.size, form.align);
-    (Kind::StoredAs(form), extent)
+    (Structure::StoredAs(form), extent)
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use super::layout::{Kind, LaidField, LaidVariant, Layout};
+use super::layout::{LaidField, LaidVariant, Layout, Structure};
 
 /// The way from the archives of one type to those of another.
 #[derive(Debug)]
@@ -103,7 +103,7 @@ impl Conversion {
 
     fn plan(writer: &Layout, reader: &Layout) -> Result<Self, Mismatch> {
         check_argument_names(writer, reader)?;
-        if writer.contains(Kind::is_opaque) || reader.contains(Kind::is_opaque) {
+        if writer.contains(Structure::is_opaque) || reader.contains(Structure::is_opaque) {
             return Err(Mismatch::new(
                 "has changed, and is opaque: it contains a hand-written `Message`, or exceeds the \
                  limits of a schema",
@@ -145,8 +145,8 @@ impl Conversion {
 
     fn step(&mut self, old: &Layout, new: &Layout, path: &str) -> Result<Step, Mismatch> {
         let other_type = || {
-            let name = |it: &Layout| match it.kind {
-                Kind::Array(length, _) => format!("array<{length}>"),
+            let name = |it: &Layout| match it.structure {
+                Structure::Array(length, _) => format!("array<{length}>"),
                 _ => it.word.clone(),
             };
             let problem = format!(
@@ -163,15 +163,18 @@ impl Conversion {
         if old.word != new.word {
             return Err(other_type());
         }
-        if old.has_same_archives(new) && old.size == new.size && !old.contains(Kind::is_pointer) {
+        if old.has_same_archives(new)
+            && old.size == new.size
+            && !old.contains(Structure::is_pointer)
+        {
             return Ok(Step::Copy(old.size));
         }
         let word = old.word.as_str();
-        Ok(match (&old.kind, &new.kind) {
+        Ok(match (&old.structure, &new.structure) {
             _ if old.is_ref() => Step::Ref,
-            (Kind::Text, Kind::Text) => Step::Text,
-            (Kind::StoredAs(old), Kind::StoredAs(new)) => self.step(old, new, path)?,
-            (Kind::List(old), Kind::List(new)) => {
+            (Structure::Text, Structure::Text) => Step::Text,
+            (Structure::StoredAs(old), Structure::StoredAs(new)) => self.step(old, new, path)?,
+            (Structure::List(old), Structure::List(new)) => {
                 let dropped_before = self.dropped_fields.len();
                 let entries = self.values(old, new, path)?;
                 // Two keys may become equal without a field, and one of their values would be lost.
@@ -191,17 +194,19 @@ impl Conversion {
                 }
                 Step::List(entries.into())
             }
-            (Kind::Boxed(old), Kind::Boxed(new)) => {
+            (Structure::Boxed(old), Structure::Boxed(new)) => {
                 Step::Boxed(self.values(old, new, path)?.into())
             }
-            (Kind::Nested(old), Kind::Nested(new)) => {
+            (Structure::Nested(old), Structure::Nested(new)) => {
                 Step::Nested(self.values(old, new, path)?.into())
             }
-            (Kind::Array(length, old), Kind::Array(new_length, new)) if length == new_length => {
+            (Structure::Array(length, old), Structure::Array(new_length, new))
+                if length == new_length =>
+            {
                 Step::Array(*length, self.values(old, new, path)?.into())
             }
-            (Kind::Record(old), Kind::Record(new)) => self.fields(word, old, new, path),
-            (Kind::Union(old), Kind::Union(new)) => self.variants(word, old, new, path),
+            (Structure::Record(old), Structure::Record(new)) => self.fields(word, old, new, path),
+            (Structure::Union(old), Structure::Union(new)) => self.variants(word, old, new, path),
             _ => return Err(other_type()),
         })
     }
@@ -281,11 +286,11 @@ impl Conversion {
 
 /// Returns the step that fills a field which the writer lacks. Zeros are `None`, 0 and `false`.
 fn empty(field: &LaidField, path: &str) -> Result<Step, Mismatch> {
-    match &field.layout.kind {
+    match &field.layout.structure {
         _ if field.layout.word == "option" => Ok(Step::Copy(0)),
-        Kind::Plain if field.is_ignorable => Ok(Step::Copy(0)),
-        Kind::Text if field.is_ignorable => Ok(Step::EmptyText),
-        Kind::List(element) if field.is_ignorable => Ok(Step::EmptyList(element.align)),
+        Structure::Plain if field.is_ignorable => Ok(Step::Copy(0)),
+        Structure::Text if field.is_ignorable => Ok(Step::EmptyText),
+        Structure::List(element) if field.is_ignorable => Ok(Step::EmptyList(element.align)),
         _ => Err(Mismatch::at(
             path,
             "is required, and the writer's type lacks it",
@@ -297,7 +302,8 @@ fn empty(field: &LaidField, path: &str) -> Result<Step, Mismatch> {
 /// Arguments match by position, so that they can be renamed. A name at another position shows that
 /// their meanings have moved.
 fn check_argument_names(old: &Layout, new: &Layout) -> Result<(), Mismatch> {
-    let ("arguments", Kind::Record(old), Kind::Record(new)) = (&*old.word, &old.kind, &new.kind)
+    let ("arguments", Structure::Record(old), Structure::Record(new)) =
+        (&*old.word, &old.structure, &new.structure)
     else {
         return Ok(());
     };

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use super::layout::{Kind, LaidField, Layout};
+use super::layout::{LaidField, Layout, Structure};
 use super::plan::Mismatch;
 
 /// The longest text of a schema.
@@ -127,12 +127,14 @@ fn unescaped(name: &str) -> Option<String> {
 impl fmt::Display for Layout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let word = self.word.as_str();
-        match (&self.kind, word) {
-            (Kind::Opaque, _) => write!(f, "opaque<{:x},{:x}>", self.shape, self.numbering),
-            (Kind::Array(length, element), _) => write!(f, "array<{length},{element}>"),
-            (Kind::Record(fields), "struct") => write!(f, "{{{}}}", joined(fields)),
-            (Kind::Record(fields), "arguments") => write!(f, "arguments{{{}}}", joined(fields)),
-            (Kind::Union(variants), "enum") => {
+        match (&self.structure, word) {
+            (Structure::Opaque, _) => write!(f, "opaque<{:x},{:x}>", self.shape, self.numbering),
+            (Structure::Array(length, element), _) => write!(f, "array<{length},{element}>"),
+            (Structure::Record(fields), "struct") => write!(f, "{{{}}}", joined(fields)),
+            (Structure::Record(fields), "arguments") => {
+                write!(f, "arguments{{{}}}", joined(fields))
+            }
+            (Structure::Union(variants), "enum") => {
                 let mut next = 0;
                 let variants = variants.iter().map(|it| {
                     let tag = (it.tag != next).then(|| format!("={}", it.tag));
@@ -146,11 +148,15 @@ impl fmt::Display for Layout {
                 });
                 write!(f, "enum{{{}}}", joined(variants))
             }
-            (Kind::List(entry), "map") => write!(f, "map<{}>", joined(entry.kind.parts())),
-            (Kind::Plain | Kind::Text | Kind::StoredAs(_), _) if word != "nonzero" => {
+            (Structure::List(entry), "map") => {
+                write!(f, "map<{}>", joined(entry.structure.parts()))
+            }
+            (Structure::Plain | Structure::Text | Structure::StoredAs(_), _)
+                if word != "nonzero" =>
+            {
                 f.write_str(word)
             }
-            (kind, _) => write!(f, "{word}<{}>", joined(kind.parts())),
+            (structure, _) => write!(f, "{word}<{}>", joined(structure.parts())),
         }
     }
 }
