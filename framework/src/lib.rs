@@ -178,7 +178,7 @@ pub use crate::header::monitor::{Down, MonitorId};
 pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::id::{ActorId, NodeId};
 pub use crate::lease::{Lease, Validity};
-pub use crate::message::{Archive, Archived, IntoArchived, Message};
+pub use crate::message::{Archive, Archived, Encodable, IntoArchived, Message};
 pub use crate::registry::Registry;
 pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
 pub use crate::runtime::mailbox::MAILBOX_MAX;

@@ -29,13 +29,14 @@ impl<T: Message> Archive<T> {
     /// Archives a value.
     ///
     /// # Panics
+    /// If a field that is stored as JSON refuses its value, such as one that is nested too deeply.
     /// If a hand-written rkyv impl of `T` fails, or writes bytes that its own validation refuses.
     pub fn of(value: &T) -> Self {
         // Also keeps rkyv from padding at a dangling address, which some processors do very slowly.
         let mut bytes = AlignedVec::with_capacity(size_of::<Archived<T>>().max(BODY_ALIGN));
         Form::Saved
             .scope(|| encode(value, &mut FrameBuf::new(&mut bytes, usize::MAX)))
-            .expect("an archive in memory fails only by a hand-written rkyv impl");
+            .expect("the value cannot be encoded");
         Self::validate(Body::from_buf(bytes)).expect("what was archived here is valid")
     }
 
@@ -54,7 +55,7 @@ impl<T: Message> Archive<T> {
     /// Deserialises the value.
     ///
     /// # Errors
-    /// Only a hand-written rkyv impl can fail here.
+    /// A value is not valid for its type, such as a date that is out of range.
     pub fn to_owned(&self) -> Result<T, DecodeError> {
         rkyv::deserialize::<T, rkyv::rancor::Error>(&**self).map_err(DecodeError)
     }

@@ -6,8 +6,9 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use super::Message;
+use super::codec::Native;
 use super::schema::Schema;
+use super::{Encodable, Message};
 use crate::message::shape::{number, start};
 
 macro_rules! plain {
@@ -15,6 +16,10 @@ macro_rules! plain {
         $(impl Message for $type {
             const SHAPE: u64 = start($tag);
             const SCHEMA: &'static Schema = &Schema::Word($tag);
+        }
+
+        impl Encodable for $type {
+            type Codec = Native;
         })*
     };
 }

@@ -13,7 +13,7 @@
 //! | `impls` | [`Message`] for types of the standard library |
 //! | `arguments` | Argument tuples, and the functions that archive and read them |
 //! | `archive` | [`Archive`]: one value in its archived form, for `&Archived<T>` |
-//! | `collections` | Maps and sets as fields of messages |
+//! | `codec/` | [`Encodable`]: maps, times, and other types without the traits of rkyv |
 //! | `slices` | [`Text`] and [`Bytes`], for `&str` and `&[u8]` |
 //! | `body` | The buffers that archives are written to and read from |
 //! | `form` | The form of the refs in an archive |
@@ -24,6 +24,7 @@
 mod archive;
 mod arguments;
 mod body;
+pub(crate) mod codec;
 pub(crate) mod collections;
 pub mod fingerprint;
 pub(crate) mod form;
@@ -39,6 +40,7 @@ pub use self::archive::{Archive, IntoArchived};
 pub use self::arguments::{Argument, Arguments, decode, decode_reply, encode, encode_reply};
 pub(crate) use self::body::TooLong;
 pub use self::body::{Body, DecodeError, EncodeError, FrameBuf};
+pub use self::codec::Encodable;
 pub use self::slices::{Bytes, Text};
 pub use self::storable::Storable;
 
@@ -59,8 +61,8 @@ pub type Archived<T> = <T as rkyv::Archive>::Archived;
 #[doc(hidden)]
 pub type Archiver<'a, 'b> = HighSerializer<FrameBuf<'b>, ArenaHandle<'a>, BoxedError>;
 
-/// A type that can travel between nodes. The arguments and replies of an actor must be messages,
-/// unless it has `#[actor(local)]`.
+/// A type that can travel between nodes. The arguments and replies of an actor must be messages or
+/// [`Encodable`], unless it has `#[actor(local)]`.
 ///
 /// `#[message]` implements this trait for your own types. It is implemented for:
 ///
@@ -69,8 +71,8 @@ pub type Archiver<'a, 'b> = HighSerializer<FrameBuf<'b>, ArenaHandle<'a>, BoxedE
 /// - [`ActorRef`](crate::ActorRef), unless the actor has `#[actor(local)]`
 /// - `Vec`, `Option`, `Box`, `Result`, arrays, and tuples of up to 8, of such types
 ///
-/// A field of a type with `#[message]` can also be a `HashMap`, a `BTreeMap`, a `HashSet` or a
-/// `BTreeSet` of such types. It travels as a vector of its entries.
+/// Maps, timestamps and the types of other crates are [`Encodable`] instead. They can be fields,
+/// arguments and replies too, but not the `T` of an [`Archive<T>`].
 #[diagnostic::on_unimplemented(
     message = "`{Self}` cannot travel between nodes",
     label = "not a message",

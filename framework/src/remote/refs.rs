@@ -29,6 +29,7 @@ use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, RefName, SEPARATOR};
 use crate::id::NodeId;
+use crate::message::codec::{Encodable, Native};
 use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
@@ -286,6 +287,14 @@ impl Message for ActorAddress {
 impl<A: Addressable> Message for ActorRef<A> {
     const SHAPE: u64 = shape::text(shape::start("actor"), A::NAME);
     const SCHEMA: &'static Schema = &Schema::Actor(A::NAME);
+}
+
+impl Encodable for ActorAddress {
+    type Codec = Native;
+}
+
+impl<A: Addressable> Encodable for ActorRef<A> {
+    type Codec = Native;
 }
 
 impl<A: Actor> Archive for ActorRef<A> {

@@ -1,0 +1,128 @@
+//! The codec of values that are stored as JSON text: fields with `#[message(serde)]`, and the
+//! values of `serde_json`.
+//!
+//! The writer reads its own text before it accepts a value, so that no state is saved that cannot
+//! be loaded. The reader of a serde type writes the value again, to see whether the type has
+//! ignored a field.
+
+use std::collections::BTreeMap;
+
+use rkyv::Place;
+use rkyv::rancor::{BoxedError, Error, Source};
+use rkyv::string::{ArchivedString, StringResolver};
+use serde::Serialize;
+use serde::de::{DeserializeOwned, Error as _};
+use serde_json::Value;
+
+use super::{Codec, Unarchiver, json_check};
+use crate::message::schema::Schema;
+use crate::message::{Archiver, shape};
+
+/// The most levels of arrays and objects in a text.
+pub(super) const NESTING_MAX: usize = 100;
+
+/// The codec. `IS_VALUE` is set for the types of `serde_json`, which ignore no field.
+#[derive(Debug)]
+pub struct JsonText<const IS_VALUE: bool = false>;
+
+#[cfg(feature = "serde_json")]
+super::encodable!([] Value => JsonText<true>);
+#[cfg(feature = "serde_json")]
+super::encodable!([] serde_json::Map<String, Value> => JsonText<true>);
+
+impl<const IS_VALUE: bool> JsonText<IS_VALUE> {
+    const WORD: &'static str = if IS_VALUE { "json" } else { "serde" };
+
+    fn parse<T: Serialize + DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+        check_nesting(text)?;
+        let value = serde_json::from_str(text)?;
+        if !IS_VALUE {
+            check_all_kept(text, &print(&value)?)?;
+        }
+        Ok(value)
+    }
+}
+
+impl<T: Serialize + DeserializeOwned, const IS_VALUE: bool> Codec<T> for JsonText<IS_VALUE> {
+    type Archived = ArchivedString;
+    type Resolver = (String, StringResolver);
+    const SHAPE: u64 = shape::start(Self::WORD);
+    const SCHEMA: &'static Schema = &Schema::Word(Self::WORD);
+
+    fn write(value: &T, to: &mut Archiver<'_, '_>) -> Result<Self::Resolver, BoxedError> {
+        let text = print(value).map_err(BoxedError::new)?;
+        let resolver = ArchivedString::serialize_from_str(&text, to)?;
+        Self::parse::<T>(&text).map_err(BoxedError::new)?;
+        Ok((text, resolver))
+    }
+
+    fn resolve(_: &T, (text, resolver): Self::Resolver, out: Place<ArchivedString>) {
+        ArchivedString::resolve_from_str(&text, resolver, out);
+    }
+
+    fn read(archived: &ArchivedString, _: &mut Unarchiver) -> Result<T, Error> {
+        Self::parse(archived).map_err(Error::new)
+    }
+}
+
+fn print(value: &impl Serialize) -> serde_json::Result<String> {
+    json_check::check(value)?;
+    serde_json::to_string(value)
+}
+
+fn check_nesting(text: &str) -> serde_json::Result<()> {
+    let (mut bytes, mut depth, mut is_in_string) = (text.bytes(), 0, false);
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_in_string = !is_in_string,
+            b'\\' => _ = bytes.next(),
+            _ if is_in_string => {}
+            b'[' | b'{' if depth == NESTING_MAX => return Err(json_check::too_deep()),
+            b'[' | b'{' => depth += 1,
+            b']' | b'}' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a text that has more values at some path than the reader's type has kept. A path has no
+/// indices of arrays, because the order of a set can change.
+fn check_all_kept(written: &str, kept: &str) -> serde_json::Result<()> {
+    if written == kept {
+        return Ok(());
+    }
+    let (written, kept): (Value, Value) = (written.parse()?, kept.parse()?);
+    let mut counts = BTreeMap::new();
+    count(&written, (0, ""), 1, &mut counts);
+    count(&kept, (0, ""), -1, &mut counts);
+    match counts.values().find(|(_, lost)| *lost > 0) {
+        Some((key, _)) => Err(serde_json::Error::custom(format_args!(
+            "the serde type would lose the value of `{key:.100}`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Adds `step` for each number, text and boolean. A path is known by its hash and its last key.
+fn count<'v>(
+    value: &'v Value,
+    (path, key): (u64, &'v str),
+    step: i64,
+    counts: &mut BTreeMap<u64, (&'v str, i64)>,
+) {
+    match value {
+        Value::Null => {}
+        Value::Array(elements) => {
+            for element in elements {
+                count(element, (path, key), step, counts);
+            }
+        }
+        Value::Object(fields) => {
+            for (key, field) in fields {
+                count(field, (shape::text(path, key), key), step, counts);
+            }
+        }
+        _ => counts.entry(path).or_insert((key, 0)).1 += step,
+    }
+}
