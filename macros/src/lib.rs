@@ -12,6 +12,7 @@ mod attr;
 mod diag;
 mod fallback;
 mod message;
+mod probe;
 mod supervisor;
 mod types;
 
@@ -33,4 +34,11 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
 #[proc_macro_attribute]
 pub fn supervisor(args: TokenStream, item: TokenStream) -> TokenStream {
     supervisor::expand(args.into(), &item.into()).into()
+}
+
+/// Removes an item after the derives before this attribute have seen it. Not public API.
+#[doc(hidden)]
+#[proc_macro_attribute]
+pub fn discard(_: TokenStream, _: TokenStream) -> TokenStream {
+    TokenStream::new()
 }

@@ -1,99 +1,66 @@
-//! Finds types that no message can have, from their tokens alone.
+//! Reads the spelling of types, to improve the compiler's errors.
 //!
-//! The compiler checks the traits of every type later. The types found here are those for which its
-//! errors would be many, or would not say what to write instead.
+//! A name does not tell which type it stands for: a program may have an `Arc` of its own. So a type
+//! is refused here only if it is wrong whatever its names mean. All else is left to the compiler.
 
-use proc_macro2::Span;
+use proc_macro2::{Ident, Span, TokenStream, TokenTree};
+use quote::ToTokens;
 use syn::spanned::Spanned;
 use syn::visit::{self, Visit};
 use syn::{
-    GenericArgument, Lifetime, ParenthesizedGenericArguments, PathArguments, PathSegment, Type,
-    TypeFnPtr, TypeImplTrait, TypeParamBound, TypeReference, TypeTraitObject,
+    Expr, GenericArgument, GenericParam, Generics, Lifetime, ParenthesizedGenericArguments, Path,
+    PathArguments, PathSegment, TraitBound, Type, TypeFnPtr, TypeImplTrait, TypeParamBound,
+    TypeReference, TypeTraitObject,
 };
 
-/// Known types that cannot travel between nodes. The text completes the sentence, and says what to
-/// write instead.
-const LOCAL_ONLY: &[(&str, &str)] = &[
+/// Names of types that cannot travel between nodes, and the advice for each.
+const ADVICE: &[(&str, &str)] = &[
     (
         "Arc",
-        ", because shared pointers cannot be validated safely: write `Box<T>` or `T`",
+        "an `Arc` can hold only `str` or a slice: write `Box<T>` or `T`",
     ),
     (
-        "BTreeMap",
-        ", except as a field of a type with `#[message]`: write such a type, or `Vec<(K, V)>`",
-    ),
-    (
-        "BTreeSet",
-        ", except as a field of a type with `#[message]`: write such a type, or `Vec<T>`",
-    ),
-    (
-        "HashMap",
-        ", except as a field of a type with `#[message]`: write such a type, or `Vec<(K, V)>`",
-    ),
-    (
-        "HashSet",
-        ", except as a field of a type with `#[message]`: write such a type, or `Vec<T>`",
+        "Instant",
+        "an `Instant` has a meaning on its machine only: write `SystemTime`",
     ),
     (
         "PathBuf",
-        ", because its form differs between systems: write `String`",
+        "the form of a path differs between systems: write `String`",
     ),
-    (
-        "Rc",
-        ", because shared pointers cannot be validated safely: write `Box<T>` or `T`",
-    ),
+    ("Rc", "an `Rc` stays on its thread: write `Box<T>` or `T`"),
     (
         "ReplyPort",
-        ": to let another actor answer, write `other.method(..).forward(port)`",
-    ),
-    (
-        "SystemTime",
-        ", because its form differs between systems: write the `Duration` since `UNIX_EPOCH`",
+        "to let another actor answer, write `other.method(..).forward(port)`",
     ),
     (
         "isize",
-        ", because its width differs between machines: write `i64`",
+        "the width of `isize` differs between machines: write `i64`",
     ),
     (
         "usize",
-        ", because its width differs between machines: write `u64`",
+        "the width of `usize` differs between machines: write `u64`",
     ),
 ];
 
-/// Maps and sets, which can be the whole type of a field.
-const COLLECTIONS: &[&str] = &["BTreeMap", "BTreeSet", "HashMap", "HashSet"];
+/// Types that own values of their parameters.
+const CONTAINERS: &[&str] = &[
+    "BTreeMap", "BTreeSet", "Box", "HashMap", "HashSet", "Option", "Result", "Vec", "VecDeque",
+];
 
-/// Types that quorate implements `Message` for, if their parameters are messages.
+/// Types of the language and its prelude that are messages, if their parameters are.
+const PLAIN: &[&str] = &[
+    "Box", "Option", "String", "Vec", "bool", "char", "f32", "f64", "i128", "i16", "i32", "i64",
+    "i8", "u128", "u16", "u32", "u64", "u8",
+];
+
+/// The other messages of the standard library. Their names often stand for other types.
 const STANDARD: &[&str] = &[
-    "Box",
     "Duration",
     "IpAddr",
     "Ipv4Addr",
     "Ipv6Addr",
-    "Option",
     "Result",
     "SocketAddr",
-    "String",
-    "Vec",
-    "bool",
-    "char",
-    "f32",
-    "f64",
-    "i128",
-    "i16",
-    "i32",
-    "i64",
-    "i8",
-    "u128",
-    "u16",
-    "u32",
-    "u64",
-    "u8",
-];
-
-/// Traits of the standard library that do not require `Send`, and are often boxed.
-const NOT_SEND: &[&str] = &[
-    "Any", "Debug", "Display", "Error", "Fn", "FnMut", "FnOnce", "Future", "Iterator",
 ];
 
 /// A part of a type that a message cannot have.
@@ -105,42 +72,32 @@ pub(crate) struct Found {
 
 /// Finds the first borrow or `impl Trait` in a type. The text continues "the argument ..".
 ///
-/// Function types do not count: their lifetimes are their own.
+/// Function types and bounds with `for<'a>` do not count: their lifetimes are their own.
 pub(crate) fn borrow(ty: &Type) -> Option<Found> {
-    let mut search = Search::new(Rule::Borrow);
+    let mut search = BorrowSearch(None);
     search.visit_type(ty);
-    search.found
+    search.0
 }
 
-/// Finds the first part of a type that cannot travel between nodes. The text is a sentence.
-pub(crate) fn local_only(ty: &Type) -> Option<Found> {
-    let mut search = Search::new(Rule::LocalOnly);
-    search.visit_type(ty);
-    search.found
+/// Returns the likely remedy, for the case that the compiler finds that a type cannot travel.
+pub(crate) fn advice(ty: &Type) -> Option<&'static str> {
+    owned_parts(ty).into_iter().find_map(|part| match part {
+        Type::TraitObject(_) => {
+            Some("instead of a trait object, write a struct or an enum with `#[message]`")
+        }
+        Type::Reference(_) => Some("instead of a reference, write an owned type"),
+        _ => {
+            let segment = last_segment(part)?;
+            let is_slice = |it: &Type| matches!(it, Type::Slice(_)) || is_named(it, &["str"]);
+            let is_fine = segment.ident == "Arc" && parameters(segment).all(is_slice);
+            let found = ADVICE.iter().find(|it| segment.ident == it.0 && !is_fine);
+            found.map(|it| it.1)
+        }
+    })
 }
 
-/// Finds the first part of a field's type that cannot travel between nodes. The text is a sentence.
-pub(crate) fn local_only_field(ty: &Type) -> Option<Found> {
-    let Some(collection) = collection(ty) else {
-        return local_only(ty);
-    };
-    let mut search = Search::new(Rule::LocalOnly);
-    search.visit_path_arguments(&collection.arguments);
-    search.found
-}
-
-/// Returns the name and the parameters of a type that is a map or a set.
-pub(crate) fn collection(ty: &Type) -> Option<&PathSegment> {
-    let Type::Path(path) = ty else {
-        return None;
-    };
-    let segment = path.path.segments.last()?;
-    let is_collection = COLLECTIONS.iter().any(|name| segment.ident == name);
-    is_collection.then_some(segment)
-}
-
-/// Finds the first part of a type that cannot move to another thread, or has no size. The text is a
-/// sentence.
+/// Finds the first part of a type that surely cannot move to another thread, or has no size. The
+/// text is a sentence.
 pub(crate) fn not_send(ty: &Type) -> Option<Found> {
     if let Type::TraitObject(object) = ty {
         return Some(Found {
@@ -148,131 +105,181 @@ pub(crate) fn not_send(ty: &Type) -> Option<Found> {
             text: "a trait object has no size: write `Box<dyn Trait + Send>`".to_owned(),
         });
     }
-    let mut search = Search::new(Rule::NotSend);
-    search.visit_type(ty);
-    search.found
+    owned_parts(ty).into_iter().find_map(|part| match part {
+        Type::Path(path) if is_in_std(&path.path) && is_named(part, &["Rc"]) => Some(Found {
+            span: last_segment(part)?.ident.span(),
+            text: "a message moves between threads, and `Rc` cannot: write `Arc<T>` or `T`"
+                .to_owned(),
+        }),
+        Type::TraitObject(object) => lone_standard_trait(object).map(|name| Found {
+            span: name.span(),
+            text: format!("a message moves between threads: write `dyn {name} + Send`"),
+        }),
+        _ => None,
+    })
 }
 
-/// Finds the first part of a type that is neither of the standard library nor made of such types.
-/// Only the compiler knows whether it is a message.
-pub(crate) fn unknown(ty: &Type) -> Option<Span> {
-    match ty {
-        Type::Group(group) => unknown(&group.elem),
-        Type::Paren(paren) => unknown(&paren.elem),
-        Type::Array(array) => unknown(&array.elem),
-        Type::Tuple(tuple) => tuple.elems.iter().find_map(unknown),
-        Type::Path(path) => {
-            let segment = path.path.segments.last()?;
-            let mut known = STANDARD.iter().chain(COLLECTIONS);
-            if !known.any(|name| segment.ident == name) {
-                return Some(segment.ident.span());
-            }
-            let PathArguments::AngleBracketed(arguments) = &segment.arguments else {
-                return None;
+/// Returns whether a type is spelled like one that cannot move to another thread.
+pub(crate) fn may_not_be_send(ty: &Type) -> bool {
+    owned_parts(ty).into_iter().any(|part| match part {
+        Type::TraitObject(object) => {
+            let has = |names: &[&str]| {
+                any_name(object.to_token_stream(), &|it| {
+                    names.iter().any(|name| it == name)
+                })
             };
-            arguments.args.iter().find_map(|argument| match argument {
-                GenericArgument::Type(ty) => unknown(ty),
-                _ => None,
-            })
+            has(&["Any", "Debug", "Display", "Error", "Future", "Iterator"]) && !has(&["Send"])
         }
-        _ => Some(ty.span()),
+        _ => is_named(part, &["Rc"]),
+    })
+}
+
+/// Returns whether a type is made of numbers, strings, vectors and the like only.
+pub(crate) fn is_plain(ty: &Type) -> bool {
+    owned_parts(ty).iter().all(|it| is_named(it, PLAIN))
+}
+
+/// Returns whether all names in a type are those of messages of the standard library.
+pub(crate) fn is_standard(ty: &Type) -> bool {
+    owned_parts(ty)
+        .iter()
+        .all(|it| is_named(it, PLAIN) || is_named(it, STANDARD))
+}
+
+/// Returns whether a type is a path that ends in one of these names.
+pub(crate) fn is_named(ty: &Type, names: &[&str]) -> bool {
+    last_segment(ty).is_some_and(|it| names.contains(&it.ident.to_string().as_str()))
+}
+
+/// Returns whether the tokens name one of the parameters of an item.
+pub(crate) fn is_generic(tokens: &impl ToTokens, generics: &Generics) -> bool {
+    generics
+        .params
+        .iter()
+        .any(|it| mentions(tokens.to_token_stream(), parameter_name(it)))
+}
+
+pub(crate) fn parameter_name(parameter: &GenericParam) -> &Ident {
+    match parameter {
+        GenericParam::Lifetime(it) => &it.lifetime.ident,
+        GenericParam::Type(it) => &it.ident,
+        GenericParam::Const(it) => &it.ident,
     }
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Rule {
-    Borrow,
-    LocalOnly,
-    NotSend,
+pub(crate) fn mentions(tokens: TokenStream, name: &Ident) -> bool {
+    any_name(tokens, &|it| it == name)
 }
 
-/// Visits a type until a part of it breaks the rule.
-struct Search {
-    rule: Rule,
-    found: Option<Found>,
+/// Returns whether an identifier at any depth passes the test.
+pub(crate) fn any_name(tokens: TokenStream, test: &dyn Fn(&Ident) -> bool) -> bool {
+    tokens.into_iter().any(|token| match token {
+        TokenTree::Ident(ident) => test(&ident),
+        TokenTree::Group(group) => any_name(group.stream(), test),
+        _ => false,
+    })
 }
 
-impl Search {
-    fn new(rule: Rule) -> Self {
-        Self { rule, found: None }
-    }
-
-    /// Keeps the first part that breaks `rule`.
-    fn note(&mut self, rule: Rule, span: Span, text: &str) {
-        if self.rule == rule {
-            self.found.get_or_insert(Found {
-                span,
-                text: text.to_owned(),
-            });
+/// Returns a type and the types in its standard containers. Arrays and tuples are replaced by their
+/// elements.
+pub(crate) fn owned_parts(ty: &Type) -> Vec<&Type> {
+    match ty {
+        Type::Group(group) => owned_parts(&group.elem),
+        Type::Paren(paren) => owned_parts(&paren.elem),
+        Type::Array(array) => owned_parts(&array.elem),
+        Type::Tuple(tuple) => tuple.elems.iter().flat_map(owned_parts).collect(),
+        _ => {
+            let container = last_segment(ty).filter(|_| is_named(ty, CONTAINERS));
+            let inner = container
+                .into_iter()
+                .flat_map(parameters)
+                .flat_map(owned_parts);
+            std::iter::once(ty).chain(inner).collect()
         }
     }
 }
 
-impl<'ast> Visit<'ast> for Search {
+fn last_segment(ty: &Type) -> Option<&PathSegment> {
+    match ty {
+        Type::Group(group) => last_segment(&group.elem),
+        Type::Path(path) => path.path.segments.last(),
+        _ => None,
+    }
+}
+
+fn parameters(segment: &PathSegment) -> impl Iterator<Item = &Type> {
+    let arguments = match &segment.arguments {
+        PathArguments::AngleBracketed(arguments) => Some(&arguments.args),
+        _ => None,
+    };
+    arguments.into_iter().flatten().filter_map(|it| match it {
+        GenericArgument::Type(ty) => Some(ty),
+        _ => None,
+    })
+}
+
+fn is_in_std(path: &Path) -> bool {
+    path.segments.first().is_some_and(|it| it.ident == "std")
+}
+
+/// Returns the only trait of an object, if it is of the standard library and so lacks `Send`.
+fn lone_standard_trait(object: &TypeTraitObject) -> Option<&Ident> {
+    let (1, TypeParamBound::Trait(bound)) = (object.bounds.len(), object.bounds.first()?) else {
+        return None;
+    };
+    let last = bound.path.segments.last()?;
+    let is_closure = matches!(last.arguments, PathArguments::Parenthesized(_));
+    (is_closure || is_in_std(&bound.path) && last.ident != "Send").then_some(&last.ident)
+}
+
+/// Keeps the first borrow in a type.
+struct BorrowSearch(Option<Found>);
+
+impl BorrowSearch {
+    fn note(&mut self, span: Span, text: &str) {
+        let text = text.to_owned();
+        self.0.get_or_insert(Found { span, text });
+    }
+}
+
+impl<'ast> Visit<'ast> for BorrowSearch {
     fn visit_type_reference(&mut self, reference: &'ast TypeReference) {
-        let is_static = reference
+        if reference
             .lifetime
             .as_ref()
-            .is_some_and(|lifetime| lifetime.ident == "static");
-        if !is_static || reference.mutability.is_some() {
-            self.note(Rule::Borrow, reference.and_token.span, "is borrowed");
+            .is_none_or(|it| it.ident != "static")
+        {
+            self.note(reference.and_token.span, "is borrowed");
         }
         visit::visit_type(self, &reference.elem);
     }
 
     fn visit_lifetime(&mut self, lifetime: &'ast Lifetime) {
         if lifetime.ident != "static" {
-            self.note(Rule::Borrow, lifetime.span(), "borrows");
+            self.note(lifetime.span(), "borrows");
         }
     }
 
     fn visit_type_impl_trait(&mut self, ty: &'ast TypeImplTrait) {
-        self.note(Rule::Borrow, ty.impl_token.span, "is an `impl Trait`");
+        self.note(ty.impl_token.span, "is an `impl Trait`");
     }
+
+    fn visit_trait_bound(&mut self, bound: &'ast TraitBound) {
+        if bound.lifetimes.is_none() {
+            visit::visit_trait_bound(self, bound);
+        }
+    }
+
+    fn visit_expr(&mut self, _: &'ast Expr) {}
 
     fn visit_type_fn_ptr(&mut self, _: &'ast TypeFnPtr) {}
 
     fn visit_parenthesized_generic_arguments(&mut self, _: &'ast ParenthesizedGenericArguments) {}
-
-    fn visit_type_trait_object(&mut self, object: &'ast TypeTraitObject) {
-        let traits = || {
-            object.bounds.iter().filter_map(|bound| match bound {
-                TypeParamBound::Trait(bound) => bound.path.segments.last(),
-                _ => None,
-            })
-        };
-        if let Some(first) = traits().next()
-            && NOT_SEND.iter().any(|name| first.ident == name)
-            && !traits().any(|segment| segment.ident == "Send")
-        {
-            let text = format!(
-                "a message moves between threads: write `dyn {} + Send`",
-                first.ident
-            );
-            self.note(Rule::NotSend, first.ident.span(), &text);
-        }
-        let text = "a trait object cannot travel between nodes: write a struct or an enum with `#[message]`";
-        self.note(Rule::LocalOnly, object.span(), text);
-        visit::visit_type_trait_object(self, object);
-    }
-
-    fn visit_path_segment(&mut self, segment: &'ast PathSegment) {
-        let (ident, span) = (&segment.ident, segment.ident.span());
-        if ident == "Rc" {
-            let text = "a message moves between threads, and `Rc` cannot: write `Arc<T>` or `T`";
-            self.note(Rule::NotSend, span, text);
-        }
-        if let Some((name, advice)) = LOCAL_ONLY.iter().find(|(name, _)| ident == name) {
-            let text = format!("`{name}` cannot travel between nodes{advice}");
-            self.note(Rule::LocalOnly, span, &text);
-        }
-        visit::visit_path_segment(self, segment);
-    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{borrow, local_only, local_only_field, not_send, unknown};
+    use super::{borrow, not_send};
 
     fn parsed(text: &str) -> syn::Type {
         syn::parse_str(text).expect("the test passes a valid type")
@@ -286,65 +293,38 @@ mod tests {
             "Cow<'_, str>",
             "Vec<(u8, &'a str)>",
             "impl Copy",
-            "&'static mut u8",
             "&'static &u8",
         ] {
             assert!(borrow(&parsed(borrowed)).is_some(), "{borrowed}");
         }
         for owned in [
-            "u8",
             "&'static str",
-            "Option<Vec<u8>>",
+            "&'static mut u8",
             "fn(&str) -> &str",
             "Box<dyn Fn(&str) -> u8>",
+            "Box<dyn for<'a> Visitor<'a>>",
         ] {
             assert!(borrow(&parsed(owned)).is_none(), "{owned}");
         }
     }
 
     #[test]
-    fn maps_and_shared_pointers_are_found_at_any_depth() {
-        for local in [
-            "std::collections::HashMap<u8, u8>",
-            "Option<Arc<u8>>",
-            "[usize; 2]",
-        ] {
-            assert!(local_only(&parsed(local)).is_some(), "{local}");
-        }
-        assert!(local_only(&parsed("Vec<(u64, String)>")).is_none());
-        assert!(local_only_field(&parsed("HashMap<u8, String>")).is_none());
-        for local in ["HashMap<u8, usize>", "Option<HashMap<u8, u8>>"] {
-            assert!(local_only_field(&parsed(local)).is_some(), "{local}");
-        }
-    }
-
-    #[test]
-    fn types_that_cannot_change_threads_are_found_at_any_depth() {
+    fn only_types_that_surely_cannot_change_threads_are_found() {
         for bound in [
-            "Rc<u8>",
+            "std::rc::Rc<u8>",
             "dyn Job",
             "Result<u8, Box<dyn std::error::Error>>",
             "Box<dyn FnOnce(&str)>",
         ] {
             assert!(not_send(&parsed(bound)).is_some(), "{bound}");
         }
-        // A trait of the user's may require `Send`.
-        for free in ["Box<dyn Job>", "Box<dyn FnOnce(&str) + Send>", "Arc<u8>"] {
-            assert!(not_send(&parsed(free)).is_none(), "{free}");
-        }
-    }
-
-    #[test]
-    fn types_of_the_standard_library_are_known() {
-        for known in [
-            "u64",
-            "Vec<(String, [u8; 4])>",
-            "std::result::Result<(), Option<char>>",
+        for free in [
+            "Box<dyn Error>",
+            "Box<dyn FnOnce(&str) + Send>",
+            "Rc<u8>",
+            "Sendable<std::rc::Rc<u8>>",
         ] {
-            assert!(unknown(&parsed(known)).is_none(), "{known}");
-        }
-        for other in ["Line", "Vec<Line>", "(u8, Result<(), shop::Refused>)"] {
-            assert!(unknown(&parsed(other)).is_some(), "{other}");
+            assert!(not_send(&parsed(free)).is_none(), "{free}");
         }
     }
 }

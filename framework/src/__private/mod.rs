@@ -1,14 +1,24 @@
 //! Re-exports for the code that the annotations generate. Not public API.
 
+mod fields;
 mod macro_support;
+mod structure;
+mod values;
 
+pub use quorate_macros::discard;
 pub use rkyv;
 
+pub use self::fields::{
+    BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,
+};
 pub use self::macro_support::{
-    ActorMovesBetweenThreads, ArgumentOf, ChildOf, DefaultSpec, Field, FieldShape, FinishResult,
-    HasArgument, HasArguments, HasReply, NeedsArguments, NoShape, RefusedField, RemoteArgument,
-    RemoteReply, StartsAsDefault, Visible, decode_reply_of, encode_reply_of, expect_actor,
-    with_intensity,
+    ActorMovesBetweenThreads, Checked, ChildOf, DefaultSpec, FinishResult, NeedsArguments,
+    StartsAsDefault, Visible, expect_actor, expect_send, with_intensity,
+};
+pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
+pub use self::values::{
+    ArgumentOf, HasArgument, HasArguments, HasReply, OlderArgument, ValueProbe, ValueType,
+    decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
@@ -30,7 +40,7 @@ pub use crate::header::link::Info;
 pub use crate::header::monitor::Down;
 pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
 pub use crate::lease::shared_log::SharedLog;
-pub use crate::message::collections::{Collected, Collection};
+pub use crate::message::codec::Native;
 pub use crate::message::schema::*;
 pub use crate::message::{
     Archive, Archived, Argument, Arguments, Body, Bytes, DecodeError, EncodeError, FrameBuf,

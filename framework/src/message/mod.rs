@@ -25,7 +25,6 @@ mod archive;
 mod arguments;
 mod body;
 pub(crate) mod codec;
-pub(crate) mod collections;
 pub mod fingerprint;
 pub(crate) mod form;
 mod impls;

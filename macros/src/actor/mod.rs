@@ -6,6 +6,7 @@
 //! ```
 
 mod build;
+mod encoding;
 mod expand;
 mod model;
 mod names;
@@ -38,7 +39,7 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
 }
 
 fn expand_impl(args: TokenStream, item: &TokenStream) -> TokenStream {
-    let input: parse::ImplInput = match syn::parse2(item.clone()) {
+    let mut input: parse::ImplInput = match syn::parse2(item.clone()) {
         Ok(input) => input,
         Err(error) => return fallback::unreadable(item, error),
     };
@@ -65,6 +66,12 @@ fn expand_impl(args: TokenStream, item: &TokenStream) -> TokenStream {
     let options = build::options(args, &mut problems);
     let (mut actor, items) = build::build(options, ty, &input, &mut problems);
     validate::validate(&mut actor, &mut problems);
+    for bound in encoding::bounds(&actor) {
+        // The user's impl needs the bound too, because `Context<Self>` requires an actor.
+        for generics in [&mut actor.generics, &mut input.generics] {
+            generics.make_where_clause().predicates.push(bound.clone());
+        }
+    }
     let generated = expand::expand(&actor);
     let errors = problems.into_tokens();
     let own = input.with_items(items);

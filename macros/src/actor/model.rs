@@ -340,6 +340,7 @@ fn kind(ty: &Type) -> ParamKind {
     match ty {
         Type::Group(group) => kind(&group.elem),
         Type::Paren(paren) => kind(&paren.elem),
+        Type::Reference(_) if crate::types::borrow(ty).is_none() => ParamKind::Owned,
         Type::Reference(reference) => {
             let is_shared = reference.mutability.is_none() && reference.lifetime.is_none();
             match (&*reference.elem, last_segment(&reference.elem)) {

@@ -5,9 +5,9 @@
 
 use std::collections::HashMap;
 
-use syn::{GenericParam, ReceiverKind, Safety, Type};
+use syn::{GenericParam, Ident, ReceiverKind, Safety, Type};
 
-use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment};
+use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment, type_argument};
 use super::names;
 use crate::diag::Problems;
 use crate::types;
@@ -20,14 +20,15 @@ pub(crate) fn validate(actor: &mut Actor, problems: &mut Problems) {
     let local = actor.options.local;
     actor.messages.retain(|message| {
         let before = problems.len();
-        check_message(message, local, problems);
+        check_message(message, &actor.ty.ident, local, problems);
         problems.len() == before
     });
+    guard_send(actor);
     check_variants(actor, problems);
     check_hooks(actor, problems);
 }
 
-fn check_message(message: &Message, local: bool, problems: &mut Problems) {
+fn check_message(message: &Message, actor: &Ident, local: bool, problems: &mut Problems) {
     let name = &message.ident;
     if let Some(meaning) = names::shadowed(name) {
         let text = format!(
@@ -61,7 +62,7 @@ fn check_message(message: &Message, local: bool, problems: &mut Problems) {
         problems.at(name, format!("a message has at most {ARGUMENTS_MAX} arguments, and this one has {arguments}: put them into a struct with `#[message]`"));
     }
     for param in &message.params {
-        check_param(param, local, problems);
+        check_param(param, actor, local, problems);
     }
     check_reply(&message.output, local, problems);
     check_reminded(message, local, problems);
@@ -109,7 +110,7 @@ fn check_signature(message: &Message, problems: &mut Problems) {
     }
 }
 
-fn check_param(param: &Param, local: bool, problems: &mut Problems) {
+fn check_param(param: &Param, actor: &Ident, local: bool, problems: &mut Problems) {
     if let Some(attribute) = param
         .attrs
         .iter()
@@ -134,7 +135,7 @@ fn check_param(param: &Param, local: bool, problems: &mut Problems) {
         }
         ParamKind::Port(reply) => check_reply(reply, local, problems),
         ParamKind::Archived(ty) => check_type(ty, local, problems),
-        ParamKind::Owned if is_context(&param.ty) => {
+        ParamKind::Owned if is_context(&param.ty, actor) => {
             problems.at(
                 &param.ty,
                 "a handler borrows its context: write `&mut Context<Self>`",
@@ -192,18 +193,27 @@ fn check_reply(ty: &Type, local: bool, problems: &mut Problems) {
     }
 }
 
-/// Checks an owned type that crosses threads, and nodes unless the actor is local.
+/// Checks that an owned type can cross threads. The compiler checks that it can cross nodes.
 fn check_owned(ty: &Type, local: bool, problems: &mut Problems) {
-    if let (false, Some(found)) = (local, types::local_only(ty)) {
-        problems.span(
-            found.span,
-            format!(
-                "{}, or annotate the impl with `#[actor(local)]`",
-                found.text
-            ),
-        );
-    } else if let Some(found) = types::not_send(ty) {
-        problems.span(found.span, found.text);
+    if let Some(found) = types::not_send(ty) {
+        let advice = types::advice(ty).filter(|_| !local);
+        let text = advice.map(|it| format!("this type cannot travel between nodes; {it}"));
+        problems.span(found.span, text.unwrap_or(found.text));
+    }
+}
+
+/// Has the compiler check the types that may not be `Send` in one place, and not at each use.
+fn guard_send(actor: &mut Actor) {
+    for message in &mut actor.messages {
+        let params = message.params.iter_mut().map(|it| match &mut it.kind {
+            ParamKind::Port(reply) => reply,
+            _ => &mut it.ty,
+        });
+        for ty in params.chain([&mut message.output]) {
+            if types::may_not_be_send(ty) && !types::is_generic(ty, &actor.generics) {
+                *ty = syn::parse_quote!(<#ty as ::quorate::__private::Checked<{ ::quorate::__private::expect_send::<#ty>() }>>::Type);
+            }
+        }
     }
 }
 
@@ -212,7 +222,7 @@ fn check_owned(ty: &Type, local: bool, problems: &mut Problems) {
 /// Two methods of the same name are left alone: the compiler reports them, or they have different
 /// `#[cfg]`s.
 fn check_variants(actor: &mut Actor, problems: &mut Problems) {
-    let mut seen: HashMap<String, syn::Ident> = HashMap::new();
+    let mut seen: HashMap<String, Ident> = HashMap::new();
     actor.messages.retain(|message| {
         let Some(variant) = &message.variant else {
             return false;
@@ -238,7 +248,7 @@ fn check_hooks(actor: &mut Actor, problems: &mut Problems) {
     let hooks = &mut actor.hooks;
     let before = problems.len();
     if let Some(init) = &hooks.init {
-        check_init(init, problems);
+        check_init(init, &actor.ty.ident, problems);
         if problems.len() != before {
             hooks.init = None;
         }
@@ -272,7 +282,7 @@ fn check_hooks(actor: &mut Actor, problems: &mut Problems) {
     }
 }
 
-fn check_init(init: &Hook, problems: &mut Problems) {
+fn check_init(init: &Hook, actor: &Ident, problems: &mut Problems) {
     if let Some(receiver) = &init.receiver {
         problems.at(receiver, "`#[init]` makes the actor, so there is no `self` yet: remove it, and return `Self` or `Result<Self, E>`");
     } else if is_unit(&init.output) {
@@ -307,7 +317,7 @@ fn check_init(init: &Hook, problems: &mut Problems) {
                 &param.ty,
                 "an argument of `#[init]` is kept for restarts: write its type instead of `impl Trait`",
             );
-        } else if is_context(&param.ty) {
+        } else if is_context(&param.ty, actor) {
             problems.at(
                 &param.ty,
                 "`#[init]` borrows its context: write `&mut Context<Self>`",
@@ -419,8 +429,9 @@ fn is_unit(ty: &Type) -> bool {
     matches!(ty, Type::Tuple(tuple) if tuple.elems.is_empty())
 }
 
-/// Returns whether a type is a `Context<..>` that is not borrowed.
-fn is_context(ty: &Type) -> bool {
-    last_segment(ty)
-        .is_some_and(|segment| segment.ident == "Context" && !segment.arguments.is_none())
+/// Returns whether a type is the `Context<..>` of this actor, and not borrowed.
+fn is_context(ty: &Type, actor: &Ident) -> bool {
+    let context = last_segment(ty).filter(|segment| segment.ident == "Context");
+    let argument = context.and_then(type_argument).and_then(last_segment);
+    argument.is_some_and(|segment| segment.ident == *actor)
 }

@@ -1,182 +1,214 @@
-//! Generates the impls of a message: rkyv's, by its derives, and `Message` with the shape.
+//! Generates the impls of a message: rkyv's, by its derives, `Message` and `Encodable`.
 //!
 //! The shape is a hash of all field names, field types and variant names, in order. The name of the
 //! type is not part of it, so a type can be renamed while nodes of both versions run.
 //!
-//! # One error for a field that cannot travel
-//!
-//! The derives write a bound for each field, such as `Line: Archive`. When `Line` is not a message,
-//! the compiler reports each of these bounds, in rkyv's words. So the derives see such a field
-//! through `quorate::__private::Field`, which keeps the bounds silent until `impl Message` needs
-//! them. All tokens of that impl have one span, because the compiler reports a missing trait once a
-//! span.
+//! The derives see a field through `quorate::__private::Field`, in the encoding that a
+//! [probe](crate::probe) has chosen. Fields of plain types are left as they are: that compiles
+//! faster, and lets rkyv copy a slice of structs of numbers in one step.
 
-use proc_macro2::{Span, TokenStream};
+use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote, quote_spanned};
 use syn::ext::IdentExt;
-use syn::{Attribute, Data, DeriveInput, Field, Fields, parse_quote};
+use syn::spanned::Spanned;
+use syn::{Data, DeriveInput, Field, Fields, Generics, parse_quote};
 
+use super::attributes::{self, Conditional, cfgs, rkyv_has};
+use super::{enums, hidden_name};
 use crate::diag::Problems;
+use crate::probe::Probe;
 use crate::types;
 
 pub(crate) fn expand(mut input: DeriveInput, problems: Problems) -> TokenStream {
     let errors = problems.into_tokens();
-    let (cfgs, hash) = (cfgs(&input.attrs), hash(&input.data));
-    let schema = schema(&input.data);
-    let unknown = wrap_fields(&mut input.data);
-    let mut ident = input.ident.clone();
-    // With several such fields, only the compiler knows which of them is wrong. Its text names the
-    // type.
-    if let [span] = unknown[..] {
-        ident.set_span(span);
-    }
-    let message = quote_spanned! {ident.span()=>
-        impl ::quorate::Message for #ident {
-            const SHAPE: u64 = #hash;
-            const SCHEMA: &'static ::quorate::__private::Schema = #schema;
-        }
+    let original = enums::needs_copy(&input).then(|| enums::without_helpers(input.clone()));
+    let mut parts = Parts {
+        ident: input.ident.clone(),
+        generics: input.generics.clone(),
+        items: enums::assign_tags(&mut input),
+        shapes: Vec::new(),
     };
+    let schema = parts.schema(&mut input.data);
+    let impls = parts.impls(&schema, rkyv_has(&input.attrs, &["as", "remote", "repr"]));
+    let aliases = original.is_some().then(|| enums::make_copy(&mut input));
     quote! {
         #errors
+        #original
+        #aliases
 
         #[derive(::quorate::__private::rkyv::Archive, ::quorate::__private::rkyv::Serialize, ::quorate::__private::rkyv::Deserialize)]
         #[rkyv(crate = ::quorate::__private::rkyv, attr(allow(missing_docs)))]
         #input
 
-        #cfgs
-        #message
+        #impls
     }
 }
 
-/// Wraps the fields that may have no archive. Returns the spans of those that only the compiler can
-/// check.
-fn wrap_fields(data: &mut Data) -> Vec<Span> {
-    let fields: Vec<&mut Field> = match data {
-        Data::Struct(data) => data.fields.iter_mut().collect(),
-        Data::Enum(data) => data
-            .variants
-            .iter_mut()
-            .flat_map(|variant| variant.fields.iter_mut())
-            .collect(),
-        Data::Union(_) => Vec::new(),
-    };
-    let mut unknown = Vec::new();
-    for field in fields {
-        field.attrs.retain(|it| !it.path().is_ident("ignorable"));
-        let part = types::unknown(&field.ty);
-        let with: Attribute = if types::local_only_field(&field.ty).is_some() {
-            parse_quote!(#[rkyv(with = ::quorate::__private::RefusedField)])
+/// Collects the code that follows from the fields.
+struct Parts {
+    ident: Ident,
+    /// The parameters of the type, with the bounds that its fields need.
+    generics: Generics,
+    /// The constants that stand beside the type.
+    items: TokenStream,
+    /// The shapes of the fields of all variants.
+    shapes: Vec<TokenStream>,
+}
+
+impl Parts {
+    fn impls(mut self, schema: &TokenStream, is_opaque: bool) -> TokenStream {
+        if !self.generics.params.is_empty() {
+            self.require(&quote!(Self: ::core::marker::Send + 'static));
+        }
+        let Self {
+            ident,
+            generics,
+            items,
+            shapes,
+        } = self;
+        let (parameters, arguments, bounds) = generics.split_for_impl();
+        let constants = if is_opaque {
+            quote!(const SHAPE: u64 = __quorate::shape_of(#schema, &[#(#shapes),*]);)
         } else {
-            unknown.extend(part);
-            if types::collection(&field.ty).is_some() {
-                parse_quote!(#[rkyv(with = ::quorate::__private::Collected)])
-            } else if part.is_some() {
-                parse_quote!(#[rkyv(with = ::quorate::__private::Field)])
-            } else {
-                continue;
+            quote! {
+                const SHAPE: u64 = __quorate::shape_of(<Self as ::quorate::Message>::SCHEMA, &[#(#shapes),*]);
+                const SCHEMA: &'static __quorate::Schema = #schema;
             }
         };
-        field.attrs.push(with);
-    }
-    unknown
-}
+        quote! {
+            #items
 
-/// Returns the constant expression that computes the shape.
-fn hash(data: &Data) -> TokenStream {
-    let steps = match data {
-        Data::Struct(data) => {
-            let fields = hash_fields(&data.fields);
-            quote!(let __hash = ::quorate::remote::shape::start("struct"); #fields)
-        }
-        Data::Enum(data) => {
-            let variants = data.variants.iter().map(|variant| {
-                let (cfgs, name) = (cfgs(&variant.attrs), variant.ident.unraw().to_string());
-                let fields = hash_fields(&variant.fields);
-                quote! {
-                    #cfgs
-                    let __hash = {
-                        let __hash = ::quorate::remote::shape::text(__hash, #name);
-                        #fields
-                        __hash
-                    };
+            const _: () = {
+                use ::quorate::__private::{self as __quorate, NoShape as _};
+
+                #[automatically_derived]
+                impl #parameters ::quorate::Message for #ident #arguments #bounds { #constants }
+
+                #[automatically_derived]
+                impl #parameters ::quorate::Encodable for #ident #arguments #bounds {
+                    type Codec = __quorate::Native;
                 }
-            });
-            quote!(let __hash = ::quorate::remote::shape::start("enum"); #(#variants)*)
+            };
         }
-        Data::Union(_) => TokenStream::new(),
-    };
-    quote!({ use ::quorate::__private::NoShape as _; #steps __hash })
-}
-
-fn hash_fields(fields: &Fields) -> TokenStream {
-    fields
-        .iter()
-        .enumerate()
-        .map(|(index, field)| hash_field(index, field))
-        .collect()
-}
-
-/// Returns the constant expression of the schema.
-fn schema(data: &Data) -> TokenStream {
-    let kind = match data {
-        Data::Struct(data) => {
-            let fields = schema_fields(&data.fields);
-            quote!(Struct(#fields))
-        }
-        Data::Enum(data) => {
-            let variants = data.variants.iter().map(|variant| {
-                let (cfgs, name) = (cfgs(&variant.attrs), variant.ident.unraw().to_string());
-                let tag = variant.discriminant.as_ref();
-                let tag = tag.map_or_else(|| quote!(None), |(_, tag)| quote!(Some(#tag)));
-                let fields = schema_fields(&variant.fields);
-                quote!(#cfgs (#name, ::core::option::Option::#tag, #fields))
-            });
-            quote!(Enum(&[#(#variants),*]))
-        }
-        Data::Union(_) => TokenStream::new(),
-    };
-    quote!({
-        use ::quorate::__private::NoShape as _;
-        &::quorate::__private::Schema::#kind
-    })
-}
-
-fn schema_fields(fields: &Fields) -> TokenStream {
-    let fields = fields.iter().enumerate().map(|(index, field)| {
-        let (cfgs, (name, ty)) = (cfgs(&field.attrs), name_and_type(index, field));
-        let is_ignorable = field.attrs.iter().any(|it| it.path().is_ident("ignorable"));
-        quote!(#cfgs (#name, #is_ignorable, <::quorate::__private::FieldShape<#ty>>::SCHEMA))
-    });
-    quote!(&[#(#fields),*])
-}
-
-fn name_and_type(index: usize, field: &Field) -> (String, TokenStream) {
-    let mut ty = field.ty.to_token_stream();
-    if types::collection(&field.ty).is_some() {
-        ty = quote!(::quorate::__private::Collected<#ty>);
     }
-    let name = field.ident.as_ref();
-    (
-        name.map_or_else(|| index.to_string(), |ident| ident.unraw().to_string()),
-        ty,
-    )
-}
 
-fn hash_field(index: usize, field: &Field) -> TokenStream {
-    let (cfgs, (name, ty)) = (cfgs(&field.attrs), name_and_type(index, field));
-    quote! {
-        #cfgs
-        let __hash = ::quorate::remote::shape::number(
-            ::quorate::remote::shape::text(__hash, #name),
-            <::quorate::__private::FieldShape<#ty>>::SHAPE,
-        );
+    /// Returns the constant expression of the schema, and prepares the fields for the derives.
+    fn schema(&mut self, data: &mut Data) -> TokenStream {
+        match data {
+            Data::Struct(data) => {
+                let fields = self.fields(&mut data.fields, &TokenStream::new());
+                quote!(&__quorate::Schema::Struct(#fields))
+            }
+            Data::Enum(data) => {
+                let variants = data.variants.iter_mut().map(|variant| {
+                    let (cfgs, name) = (cfgs(&variant.attrs), variant.ident.unraw().to_string());
+                    let tag = variant.discriminant.as_ref();
+                    let tag =
+                        tag.map_or_else(|| quote!(None), |(_, tag)| quote!(Some(const { #tag })));
+                    let fields = self.fields(&mut variant.fields, &cfgs);
+                    quote!(#cfgs (#name, ::core::option::Option::#tag, #fields))
+                });
+                quote!(&__quorate::Schema::Enum(&[#(#variants),*]))
+            }
+            Data::Union(_) => TokenStream::new(),
+        }
     }
-}
 
-fn cfgs(attrs: &[Attribute]) -> TokenStream {
-    attrs
-        .iter()
-        .filter(|attribute| attribute.path().is_ident("cfg"))
-        .map(ToTokens::to_token_stream)
-        .collect()
+    fn fields(&mut self, fields: &mut Fields, variant_cfgs: &TokenStream) -> TokenStream {
+        let fields = fields.iter_mut().enumerate().map(|(index, field)| {
+            let name = field.ident.as_ref();
+            let name = name.map_or_else(|| index.to_string(), |it| it.unraw().to_string());
+            let mut cfgs = cfgs(&field.attrs);
+            cfgs.extend(variant_cfgs.clone());
+            let (shape, schema) = self.shape_and_schema(field, &cfgs);
+            self.shapes.push(quote!(#cfgs #shape));
+            let is_ignorable = self.is_ignorable(field, &schema, &cfgs);
+            quote!(#cfgs (#name, #is_ignorable, #schema))
+        });
+        quote!(&[#(#fields),*])
+    }
+
+    fn shape_and_schema(
+        &mut self,
+        field: &mut Field,
+        cfgs: &TokenStream,
+    ) -> (TokenStream, TokenStream) {
+        let is_serde = !attributes::take(&mut field.attrs, "message").is_empty();
+        let (ty, is_generic) = (&field.ty, types::is_generic(&field.ty, &self.generics));
+        // On other types, our `with` overrides that of the field. Stored data depends on that.
+        let has_own_with = rkyv_has(&field.attrs, &["with"]) && types::is_standard(ty);
+        if !is_serde && (has_own_with || !is_generic && types::is_plain(ty)) {
+            let shape = quote!(<__quorate::FieldShape<#ty>>::SHAPE);
+            let schema = if has_own_with {
+                quote!(&__quorate::Schema::Opaque(#shape))
+            } else {
+                quote!(<__quorate::FieldShape<#ty>>::SCHEMA)
+            };
+            return (shape, schema);
+        }
+        let encoding = match (is_serde, is_generic) {
+            (false, false) => Probe::Field.encoding(ty),
+            (false, true) => quote!({ ::quorate::__private::BY_CODEC }),
+            (true, false) => Probe::Serde.encoding(ty),
+            (true, true) if types::is_named(ty, &["Option"]) => {
+                Probe::Serde.encoding(&parse_quote!(::core::option::Option<()>))
+            }
+            (true, true) => Probe::Serde.encoding(&parse_quote!(())),
+        };
+        // The derives repeat the wrapper many times. With an alias, the probe is compiled once.
+        let with = hidden_name(&self.ident, &format!("Field{}", self.shapes.len()));
+        self.items
+            .extend(quote!(#cfgs type #with = ::quorate::__private::Field<#encoding>;));
+        field.attrs.push(parse_quote!(#[rkyv(with = #with)]));
+        if is_generic && is_serde {
+            self.require(&quote!(#ty: __quorate::FieldType<#encoding>));
+        } else if is_generic && cfgs.is_empty() {
+            self.require(&quote!(#ty: ::quorate::Encodable));
+        } else if is_generic {
+            // A bound cannot have a `#[cfg]`, and the field's type may exist only under it.
+            for parameter in self.generics.clone().type_params().map(|it| &it.ident) {
+                if types::mentions(ty.to_token_stream(), parameter) {
+                    self.require(&quote!(#parameter: ::quorate::Encodable));
+                }
+            }
+        } else if types::advice(ty).is_some() {
+            // Keeps a field that is not `Send` from being a second error.
+            self.require(&quote!(for<'__any> Self: ::core::marker::Send));
+        }
+        let described = quote!(<#with as __quorate::Describes<#ty>>);
+        (quote!(#described::SHAPE), quote!(#described::SCHEMA))
+    }
+
+    /// Returns the expression that says whether a field is ignorable, and has its type checked.
+    fn is_ignorable(
+        &mut self,
+        field: &mut Field,
+        schema: &TokenStream,
+        cfgs: &TokenStream,
+    ) -> TokenStream {
+        let marks = attributes::take(&mut field.attrs, "ignorable");
+        let Some(first) = marks.first() else {
+            return quote!(false);
+        };
+        let predicates = marks.iter().map(Conditional::predicate);
+        let is_marked = quote!(::core::cfg!(any(#(#predicates),*)));
+        let refusal = quote_spanned! {first.meta.span()=>
+            ::core::panic!("`#[ignorable]` needs a type with an empty value, such as a number, a string or a list: write `Option<T>`")
+        };
+        let check = quote!(if #is_marked && !__quorate::has_empty_value(#schema) { #refusal });
+        if types::is_generic(&field.ty, &self.generics) {
+            return quote!({ #check #is_marked });
+        }
+        // The compiler evaluates the schema only when it is used, but a free constant always.
+        self.items.extend(quote! {
+            #cfgs
+            const _: () = { use ::quorate::__private::{self as __quorate, NoShape as _}; #check };
+        });
+        is_marked
+    }
+
+    fn require(&mut self, bound: &TokenStream) {
+        let clause = self.generics.make_where_clause();
+        clause.predicates.push(parse_quote!(#bound));
+    }
 }

@@ -5,11 +5,15 @@
 //! ```
 //! There is no model of its own: `DeriveInput` has all that the expansion needs.
 
+mod attributes;
+mod enums;
 mod expand;
 mod validate;
 
-use proc_macro2::TokenStream;
-use syn::DeriveInput;
+use proc_macro2::{Ident, Span, TokenStream};
+use quote::{ToTokens, format_ident};
+use syn::visit_mut::{self, VisitMut};
+use syn::{Data, DeriveInput, Field, PathSegment, parse_quote};
 
 use crate::attr;
 use crate::diag::Problems;
@@ -28,9 +32,14 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
             "`#[message]` takes no arguments: remove them",
         );
     }
+    let (ident, (_, arguments, _)) = (&input.ident, input.generics.split_for_impl());
+    let arguments = arguments.as_turbofish();
+    SelfReplacer(parse_quote!(#ident #arguments)).visit_data_mut(&mut input.data);
     match validate::validate(&mut input, &mut problems) {
         validate::Outcome::Expand => expand::expand(input, problems),
-        validate::Outcome::GiveBack => fallback::verbatim(item, problems),
+        validate::Outcome::GiveBack => {
+            fallback::verbatim(&enums::without_helpers(input).to_token_stream(), problems)
+        }
     }
 }
 
@@ -40,4 +49,35 @@ fn not_a_type(item: &TokenStream) -> syn::Error {
         first,
         "`#[message]` stands on a struct or an enum: for the impl of an actor write `#[actor]`",
     )
+}
+
+/// Returns the fields of a struct, or those of all variants.
+fn fields_mut(data: &mut Data) -> Vec<&mut Field> {
+    match data {
+        Data::Struct(data) => data.fields.iter_mut().collect(),
+        Data::Enum(data) => data
+            .variants
+            .iter_mut()
+            .flat_map(|it| &mut it.fields)
+            .collect(),
+        Data::Union(_) => Vec::new(),
+    }
+}
+
+/// Returns the name of a generated item that stands in the user's scope.
+fn hidden_name(owner: &Ident, suffix: &str) -> Ident {
+    format_ident!("__{}{suffix}", owner, span = Span::call_site())
+}
+
+/// Replaces `Self` by the name of the type, because the fields are repeated in other items.
+struct SelfReplacer(PathSegment);
+
+impl VisitMut for SelfReplacer {
+    fn visit_path_segment_mut(&mut self, segment: &mut PathSegment) {
+        if segment.ident == "Self" {
+            self.0.ident.set_span(segment.ident.span());
+            *segment = self.0.clone();
+        }
+        visit_mut::visit_path_segment_mut(self, segment);
+    }
 }

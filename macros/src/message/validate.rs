@@ -1,8 +1,8 @@
 //! Checks that a type can be a message, and says at the wrong token what to write instead.
 
-use syn::visit::{self, Visit};
-use syn::{Data, DeriveInput, Field, Ident, PathSegment};
+use syn::{Data, DeriveInput, Field, Ident, Meta, Type};
 
+use super::{attributes, fields_mut};
 use crate::diag::Problems;
 use crate::types;
 
@@ -16,16 +16,14 @@ pub(crate) enum Outcome {
 
 /// Checks a type, and replaces the type of each borrowed field by `()`.
 pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outcome {
-    if let Some(param) = input.generics.params.first() {
+    if let Some(lifetime) = input.generics.lifetimes().next() {
         problems.at(
-            param,
-            "a message has no type parameters and no lifetimes: write owned types in its fields",
+            lifetime,
+            "a message has no lifetimes: write owned types in its fields",
         );
         return Outcome::GiveBack;
     }
-    let ident = input.ident.clone();
-    let fields: Vec<&mut Field> = match &mut input.data {
-        Data::Struct(data) => data.fields.iter_mut().collect(),
+    match &input.data {
         Data::Enum(data) if data.variants.is_empty() => {
             problems.at(
                 &input.ident,
@@ -33,11 +31,6 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
             );
             return Outcome::GiveBack;
         }
-        Data::Enum(data) => data
-            .variants
-            .iter_mut()
-            .flat_map(|variant| variant.fields.iter_mut())
-            .collect(),
         Data::Union(data) => {
             problems.at(
                 data.union_token,
@@ -45,9 +38,23 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
             );
             return Outcome::GiveBack;
         }
-    };
+        _ => {}
+    }
+    if let Data::Enum(data) = &mut input.data {
+        for variant in &mut data.variants {
+            for name in ["message", "ignorable"] {
+                for misplaced in attributes::take(&mut variant.attrs, name) {
+                    problems.at(
+                        misplaced.meta,
+                        "this attribute stands on a field: move it into the variant",
+                    );
+                }
+            }
+        }
+    }
     let mut outcome = Outcome::Expand;
-    for field in fields {
+    for field in fields_mut(&mut input.data) {
+        check_attributes(field, problems);
         if let Some(found) = types::borrow(&field.ty) {
             problems.span(
                 found.span,
@@ -55,37 +62,38 @@ pub(crate) fn validate(input: &mut DeriveInput, problems: &mut Problems) -> Outc
             );
             // The compiler would ask for a lifetime here, and a message cannot have one.
             field.ty = syn::parse_quote!(());
-        } else if let Some(found) = types::local_only_field(&field.ty) {
-            problems.span(found.span, found.text);
-            // `Message` requires `Send`.
-            if types::not_send(&field.ty).is_some() {
-                outcome = Outcome::GiveBack;
-            }
-        } else if let Some(own) = itself(&ident, field) {
-            problems.at(own, "a message cannot contain itself, because a hostile archive could nest without end: write a `Vec` of nodes that refer to each other by index");
+        } else if let Some(own) = itself(&input.ident, field) {
+            problems.at(own, "a message can contain itself only through serde, which limits the nesting: write `#[message(serde)]` on this field");
             outcome = Outcome::GiveBack;
         }
     }
     outcome
 }
 
-/// Finds the type's own name in the type of a field.
-fn itself(ident: &Ident, field: &Field) -> Option<Ident> {
-    let mut search = Search { ident, found: None };
-    search.visit_type(&field.ty);
-    search.found
-}
-
-struct Search<'a> {
-    ident: &'a Ident,
-    found: Option<Ident>,
-}
-
-impl<'ast> Visit<'ast> for Search<'_> {
-    fn visit_path_segment(&mut self, segment: &'ast PathSegment) {
-        if segment.ident == *self.ident || segment.ident == "Self" {
-            self.found.get_or_insert(segment.ident.clone());
+fn check_attributes(field: &mut Field, problems: &mut Problems) {
+    for mark in attributes::find(&field.attrs, "ignorable") {
+        if !matches!(mark.meta, Meta::Path(_)) {
+            problems.at(mark.meta, "`#[ignorable]` takes no arguments: remove them");
         }
-        visit::visit_path_segment(self, segment);
     }
+    for mark in attributes::find(&field.attrs, "message") {
+        let text = if mark.arguments().to_string() != "serde" {
+            "the only key for a field is `serde`: write `#[message(serde)]`"
+        } else if !mark.conditions.is_empty() {
+            "a field is stored in the same form in every build: remove the `cfg_attr`"
+        } else {
+            continue;
+        };
+        problems.at(mark.meta, text);
+        attributes::take(&mut field.attrs, "message");
+    }
+}
+
+/// Finds the type itself among the values that the archive of a field would contain.
+fn itself<'f>(ident: &Ident, field: &'f Field) -> Option<&'f Type> {
+    let is_serde = !attributes::find(&field.attrs, "message").is_empty();
+    types::owned_parts(&field.ty).into_iter().find(|part| {
+        !is_serde && matches!(part, Type::Path(it)
+            if it.qself.is_none() && it.path.segments.len() == 1 && it.path.segments[0].ident == *ident)
+    })
 }

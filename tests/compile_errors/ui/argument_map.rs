@@ -1,4 +1,4 @@
-//! Maps, shared pointers and machine-sized numbers cannot travel between nodes.
+//! Shared pointers and machine-sized numbers cannot travel between nodes.
 
 use quorate::prelude::*;
 
@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 #[actor]
 impl Counter {
-    pub fn totals(&mut self, totals: HashMap<String, u64>) {
+    pub fn totals(&mut self, totals: HashMap<String, isize>) {
         drop(totals);
     }
 
@@ -19,7 +19,7 @@ impl Counter {
         BTreeMap::new()
     }
 
-    pub fn shared(&mut self, text: Option<Arc<str>>) {
+    pub fn shared(&mut self, text: Option<Arc<String>>) {
         drop(text);
     }
 

@@ -19,6 +19,10 @@ impl Counter {
     pub fn load(&mut self) -> Result<u64, Box<dyn std::error::Error>> {
         Ok(0)
     }
+
+    pub fn keep(&mut self, _n: Rc<u64>) {}
 }
+
+use std::rc::Rc;
 
 fn main() {}

@@ -1,4 +1,4 @@
-//! A message owns its fields, and has no parameters.
+//! A message owns its fields, and has no lifetimes.
 
 use quorate::prelude::*;
 
@@ -10,11 +10,6 @@ pub struct Entry {
 #[message]
 pub struct Page<'a> {
     pub name: &'a str,
-}
-
-#[message]
-pub struct Book<T> {
-    pub pages: Vec<T>,
 }
 
 fn main() {}

@@ -8,7 +8,7 @@ pub struct Line {
 
 #[message]
 pub struct Order {
-    pub at: std::time::SystemTime,
+    pub at: std::time::Instant,
     pub took: Duration,
 }
 

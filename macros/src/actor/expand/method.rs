@@ -7,6 +7,7 @@ use syn::ext::IdentExt;
 use syn::spanned::Spanned;
 use syn::{Token, Type};
 
+use super::super::encoding;
 use super::super::model::{Actor, Message, ParamKind};
 use super::actor::{call, is_async};
 use super::generics::{declared, envelope_type, marker_variant, method_type};
@@ -133,12 +134,20 @@ fn travels(actor: &Actor, message: &Message) -> TokenStream {
     let (cfgs, method, reply) = (cfgs(message), method_type(actor, message), message.reply());
     let args = tuple_type(actor, message);
     let reply_type = type_at("Reply", reply, reply);
+    let reply_encoding = encoding_at(encoding::of(reply, &actor.generics), reply);
     let arguments = message.arguments().enumerate().map(|(index, param)| {
         let argument_type = type_at("Argument", &held_type(param), &param.ty);
+        let encoding = if let ParamKind::Owned = param.kind {
+            encoding::of(&param.ty, &actor.generics)
+        } else {
+            quote!(::quorate::__private::Field<{ ::quorate::__private::NATIVE }>)
+        };
+        let encoding = encoding_at(encoding, &param.ty);
         quote! {
             #cfgs
             impl #generics ::quorate::__private::HasArgument<#index> for #method #bounds {
                 #argument_type
+                #encoding
             }
         }
     });
@@ -153,8 +162,19 @@ fn travels(actor: &Actor, message: &Message) -> TokenStream {
         #cfgs
         impl #generics ::quorate::__private::HasReply for #method #bounds {
             #reply_type
+            #reply_encoding
         }
     }
+}
+
+/// Returns `type Encoding = ..;`, whose error appears at the user's type.
+fn encoding_at(encoding: TokenStream, at: &Type) -> TokenStream {
+    let span = Span::call_site().located_at(at.span());
+    let encoding = encoding.into_iter().map(|mut token| {
+        token.set_span(span);
+        token
+    });
+    quote!(type Encoding = #(#encoding)*;)
 }
 
 /// Returns `type Name = value;` with the place of the user's type. The compiler reports there that
@@ -227,7 +247,7 @@ fn older_arguments(actor: &Actor, message: &Message, older: &Type) -> TokenStrea
         let (field, held) = (syn::Index::from(index), held_type(param));
         match (types.get(index), &param.kind) {
             (Some(ty), _) => {
-                quote_spanned!(ty.span()=> <#ty as ::core::convert::Into<#held>>::into(#old.#field))
+                quote_spanned!(ty.span()=> <#ty as ::core::convert::Into<#held>>::into((#old.#field).0))
             }
             (None, ParamKind::Text) => quote!(::core::convert::Into::into("")),
             (None, ParamKind::Bytes) => quote!(::core::convert::Into::into(b"")),
@@ -235,7 +255,8 @@ fn older_arguments(actor: &Actor, message: &Message, older: &Type) -> TokenStrea
         }
     });
     let (envelope, variant) = (envelope_ident(actor), &message.variant);
-    let arguments = quote!(<(#(#types,)*) as ::quorate::__private::Arguments>);
+    let encodings = types.iter().map(|ty| encoding::of(ty, &actor.generics));
+    let arguments = quote!(<(#(::quorate::__private::OlderArgument<#types, #encodings>,)*) as ::quorate::__private::Arguments>);
     quote! {
         ::quorate::__private::OlderArguments {
             schema: &::quorate::__private::Schema::Arguments(&[], #arguments::SCHEMAS),

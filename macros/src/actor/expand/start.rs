@@ -164,18 +164,11 @@ pub(super) fn saved_schemas(actor: &Actor) -> Option<TokenStream> {
         param.saved_type()?,
         param.saved_from(&mut Problems::default()),
     );
-    let schemas = std::iter::once(state).chain(&older).map(|ty| {
-        if actor.is_generic() {
-            // `FieldShape` has no schema for a parameter whose only bound is `Storable`.
-            quote!(<#ty as ::quorate::message::Storable>::STORED_SCHEMA)
-        } else {
-            quote!(<::quorate::__private::FieldShape<#ty>>::SCHEMA)
-        }
-    });
+    let types = std::iter::once(state).chain(&older);
     Some(quote! {
         const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = {
             use ::quorate::__private::NoShape as _;
-            &[#(#schemas),*]
+            &[#(<::quorate::__private::FieldShape<#types>>::SCHEMA),*]
         };
     })
 }

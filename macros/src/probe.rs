@@ -1,0 +1,55 @@
+//! Generates the constant expression by which the compiler chooses the encoding of a type.
+//!
+//! The expression is also the only error for a type that cannot travel. The framework's
+//! `__private/fields.rs` explains how that works.
+
+use proc_macro2::TokenStream;
+use quote::{format_ident, quote};
+use syn::Type;
+
+use crate::types;
+
+/// The place in which a type is used.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Probe {
+    Field,
+    /// A field with `#[message(serde)]`.
+    Serde,
+    /// An argument or a reply.
+    Value,
+}
+
+impl Probe {
+    /// Returns a block whose value is the encoding of a type without generic parameters.
+    pub(crate) fn encoding(self, ty: &Type) -> TokenStream {
+        let (name, otherwise) = match self {
+            Self::Field => ("Field", Some("or write `#[message(serde)]` on this field")),
+            Self::Serde => ("Serde", None),
+            Self::Value => (
+                "Value",
+                Some(
+                    "if the actor is only called on its own node, annotate its impl with `#[actor(local)]`",
+                ),
+            ),
+        };
+        let (probe, bound) = (format_ident!("{name}Probe"), format_ident!("{name}Type"));
+        let found = quote!(<::quorate::__private::#probe<#ty>>::ENCODING);
+        let checked = if let Some((advice, otherwise)) = types::advice(ty).zip(otherwise) {
+            quote! {
+                #[diagnostic::on_unimplemented(message = "`{Self}` cannot travel between nodes", label = #advice, note = #otherwise)]
+                trait __Travels<const __E: u8> {}
+                #[diagnostic::do_not_recommend]
+                impl<__T: ::quorate::__private::#bound<__E>, const __E: u8> __Travels<__E> for __T {}
+                const fn __check<__T: __Travels<__E>, const __E: u8>() -> u8 { __E }
+                __check::<#ty, { #found.number() }>()
+            }
+        } else {
+            let check = format_ident!("for_{}", name.to_lowercase());
+            quote!(#found.#check::<#ty>())
+        };
+        quote!({
+            use ::quorate::__private::ProbeFallback as _;
+            #checked
+        })
+    }
+}
