@@ -11,7 +11,7 @@ use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener, Peer};
 
 /// Serves one system, and connects another to it.
-async fn connect(client: &System, server: &System) -> (Listener, Peer) {
+pub(crate) async fn connect(client: &System, server: &System) -> (Listener, Peer) {
     let (address, options) = (([127, 0, 0, 1], 0).into(), ListenOptions::cluster("test"));
     let listener = Listener::bind_with(address, options).await.unwrap();
     listener.serve("app", server).unwrap();
