@@ -60,7 +60,13 @@ pub(super) fn assign_tags(input: &mut DeriveInput) -> TokenStream {
         let (cfgs, name) = (cfgs(&variant.attrs), hidden_name(&variant.ident, ""));
         let tag = parse_quote!(#numbers::TAGS.of(#numbers::#name as i128));
         let number = variant.discriminant.replace((parse_quote!(=), tag));
-        let number = number.map(|(_, number)| quote!(= #number));
+        let number = number.map(|(_, number)| {
+            if depends_on_width(&number) {
+                quote!(= ::core::convert::identity::<u8>(#number) as _)
+            } else {
+                quote!(= #number)
+            }
+        });
         variants.push(quote!(#cfgs #name #number));
         values.push(quote!(#cfgs (Self::#name as i128)));
     }
@@ -126,6 +132,16 @@ fn numbers_are_bytes(data: &DataEnum) -> bool {
         }
         Some(_) => false,
     })
+}
+
+/// Finds a number such as `!0 >> 1`. Stored data has the value that it has as a `u8`.
+fn depends_on_width(number: &Expr) -> bool {
+    let tokens = number.to_token_stream();
+    let text = tokens.to_string();
+    text.contains('!')
+        && text.contains(['>', '/', '%'])
+        && !text.contains(['i', 'u'])
+        && !types::any_name(tokens, &|_| true)
 }
 
 /// Returns the names of the types that the derives declare for an enum.

@@ -74,6 +74,8 @@ fn check_attributes(field: &mut Field, problems: &mut Problems) {
     for mark in attributes::find(&field.attrs, "ignorable") {
         if !matches!(mark.meta, Meta::Path(_)) {
             problems.at(mark.meta, "`#[ignorable]` takes no arguments: remove them");
+        } else if field.ident.is_none() {
+            problems.at(mark.meta, "a field without a name cannot be dropped, because the next one would take its place: name the fields, or write `Option<T>`");
         }
     }
     for mark in attributes::find(&field.attrs, "message") {

@@ -71,3 +71,12 @@ fn types_can_have_the_names_that_the_derives_of_rkyv_use() {
         Discriminant::Archived(1_u64),
     ));
 }
+
+#[test]
+fn a_number_that_depends_on_its_width_keeps_its_released_tag() {
+    #[message]
+    enum Mask {
+        Low = !0 >> 1,
+    }
+    assert_eq!(Archive::of(&Mask::Low).as_bytes(), [127]);
+}
