@@ -213,7 +213,7 @@ pub(crate) fn decode<A: Stateful<S>, S: Storable>(
     match read_state::<A, S>(system, &saved) {
         Ok(Ok(state)) => Ok(Some(state)),
         Ok(Err(error)) => Err(ExitReason::error(format_args!(
-            "its saved state is damaged: {error}"
+            "its saved state is damaged, or a serde or time type in it refuses its value: {error}"
         ))),
         Err(_) if saved.shape == in_other_order() => Err(ExitReason::error(
             "its saved state was written by a build with another byte order; the saved state was \

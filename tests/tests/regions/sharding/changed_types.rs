@@ -128,9 +128,9 @@ async fn roll_out_and_back(files: &[String; 2]) {
             let mut versions = Vec::new();
             for (node, is_new) in ready.by_ref().take(2) {
                 if *is_new {
-                    new::say(node, key, number).await
+                    new::say(node, key, number).await;
                 } else {
-                    old::say(node, key, number).await
+                    old::say(node, key, number).await;
                 }
                 versions.push(*is_new);
                 drop(is_new);
@@ -172,7 +172,7 @@ async fn roll_out_and_back(files: &[String; 2]) {
     };
     tokio::join!(
         roll,
-        join_all(["lobby", "old bot", "a", "b", "c"].map(|it| load(it)))
+        join_all(["lobby", "old bot", "a", "b", "c"].map(&load))
     );
     assert!(across_versions.get() > 50, "{across_versions:?}");
 }
