@@ -98,7 +98,7 @@ impl SchemaCheck {
         };
         assert!(
             report.errors.is_empty(),
-            "the program does not fit {name}:\n{report}To accept a breaking change, delete its line."
+            "the program does not fit {name}:\n{report}To accept a change of a type, delete its line."
         );
         if report.missing.is_empty() {
             return print!("{report}");
@@ -121,6 +121,10 @@ impl SchemaCheck {
             Ok(SchemaFile(lines)) => {
                 for line in &lines {
                     verdict::judge(line, &self.0, &mut report);
+                }
+                for present in self.0.iter().filter(|it| it.has_hidden_from()) {
+                    report.errors.push(format!("{}: a `from` never runs, because two of the types have the same structure; \
+                         rename the field that has changed", present.stored.subject));
                 }
                 report.updated = self.update(text, lines, &mut report.missing);
             }

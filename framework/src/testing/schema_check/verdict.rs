@@ -1,6 +1,8 @@
 //! Judges one line of a schema file: whether the program still reads what that version has stored
 //! or sends, and the other way round.
 
+use std::collections::BTreeSet;
+
 use super::SchemaReport;
 use crate::actor::saved::StoredTypes;
 use crate::message::schema::{Conversion, Layout, Mismatch, OwnSchema, SchemaLine};
@@ -73,6 +75,17 @@ impl PresentType {
                 old.take_marks(new);
             }
         }
+    }
+
+    /// Returns whether the data of a `from` is always taken for that of another type.
+    pub(super) fn has_hidden_from(&self) -> bool {
+        let shapes: BTreeSet<_> = self
+            .stored
+            .readers
+            .iter()
+            .map(|it| it.layout.shape)
+            .collect();
+        self.reply.is_none() && shapes.len() < self.stored.readers.len()
     }
 
     fn written(&self) -> &'static Layout {

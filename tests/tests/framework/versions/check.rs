@@ -109,3 +109,34 @@ fn a_run_fails_for_a_breaking_change() {
     std::fs::write(&file, check::<old::Desk>("").updated).unwrap();
     SchemaCheck::new().actor::<counted::Desk>().run(&file);
 }
+
+#[message]
+struct Euros(u32);
+
+#[message]
+struct Cents(u32);
+
+impl From<Euros> for Cents {
+    fn from(euros: Euros) -> Self {
+        Self(100 * euros.0)
+    }
+}
+
+#[actor]
+struct Till;
+
+#[actor]
+impl Till {
+    #[init]
+    fn open(#[saved(from = Euros)] _price: Option<Cents>) -> Self {
+        Self
+    }
+}
+
+#[test]
+fn a_from_that_has_the_present_structure_is_an_error() {
+    assert_has(
+        &check::<Till>("").errors,
+        &["never runs", "rename the field"],
+    );
+}
