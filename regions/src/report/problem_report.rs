@@ -79,10 +79,10 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             "{actor} cannot be stopped or moved, because a handler does not end; if the handler never returns, kill this node's process"
         ),
         ActorProblem::UnknownState => format!(
-            "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the earlier program"
+            "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the one that saved it"
         ),
         ActorProblem::SchemaMismatch => format!(
-            "calls of `{name}::{key}`{others} fail with SchemaMismatch, because the caller's program has other types for the method; give callers and nodes the same types, or add a new method beside the old one"
+            "calls of `{name}::{key}`{others} fail with SchemaMismatch, because the caller's program has other types for the method; the log names the field; finish the upgrade, or roll it back"
         ),
         ActorProblem::UnknownMessage => format!(
             "calls of `{name}` fail with UnknownMessage, because this node's program lacks the method; deploy a new method to all nodes before it is called"
@@ -106,7 +106,7 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
             commands(", and `quorate cancel-reminder` removes the reminder")
         ),
         ActorProblem::ReminderUnreadable => format!(
-            "{actor} cannot deliver a reminder, which is kept: {detail}; bring the method back, or give it `#[reminded(from = OldArguments)]`"
+            "{actor} cannot deliver a reminder, which is kept: {detail}; run the program that set it, or add `#[reminded(from = OldArguments)]`"
         ),
         ActorProblem::LargeState => format!(
             "{actor} saved more than 80 % of 1 MiB, and saves beyond that are refused; save less"
