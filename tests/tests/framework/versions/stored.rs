@@ -265,3 +265,21 @@ fn a_reminder_runs_in_another_version_or_waits_for_one_that_reads_it() {
         assert_eq!(orders.unwrap()[3..], [with_coupon("d")]);
     });
 }
+
+#[tokio::test]
+async fn a_state_without_a_schema_is_shown_by_the_present_type_or_by_the_file() {
+    let system = System::builder("a")
+        .schemas(&updated::<old::Desk>(""))
+        .start();
+    let state = released(&vec![old::paid("tea")]);
+    let views = [
+        old::Desk::spec().json_view().state_view(),
+        new::Desk::spec().json_view().state_view(),
+    ];
+    for view in views {
+        assert_eq!(
+            view.unwrap().of(&system, &state).unwrap(),
+            r#"[{"item":"tea","status":"Paid"}]"#
+        );
+    }
+}
