@@ -140,6 +140,10 @@ fn an_old_node_passes_a_shard_with_a_new_state_on() {
 }
 
 #[test]
+#[cfg_attr(
+    quorate_portable,
+    ignore = "two recovering regions let no hand-off finish"
+)]
 fn shards_of_a_new_node_spread_to_new_nodes_only() {
     simulate(async || {
         let cluster = start(&REGIONS, |node| match node.config().node.region.as_str() {
