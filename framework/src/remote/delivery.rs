@@ -386,7 +386,7 @@ impl Delivery {
     }
 
     fn wait_for_room(&mut self, to: Arc<dyn Endpoint>) {
-        metrics::found_full(to.wire_name());
+        metrics::found_full(to.interface().name);
         self.recipients.insert(to.number(), Arc::clone(&to));
         self.waits.spawn(find_room(to));
     }

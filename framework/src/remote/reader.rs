@@ -277,10 +277,10 @@ impl Reader {
     fn resolve(&mut self, lookup: u64, name: &str, actor: &str) {
         let (target, code, detail) = match self.system.registry().endpoint(name) {
             None => (0, code::lookup::NOT_FOUND, String::new()),
-            Some(endpoint) if endpoint.wire_name() != actor => (
+            Some(endpoint) if endpoint.interface().name != actor => (
                 0,
                 code::lookup::OTHER_ACTOR,
-                endpoint.wire_name().to_owned(),
+                endpoint.interface().name.to_owned(),
             ),
             Some(endpoint) => {
                 let target = self.system.nodes().export(&endpoint);

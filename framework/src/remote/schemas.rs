@@ -72,8 +72,8 @@ impl Announced {
             head,
             archive: archive.into(),
         });
-        // Only now, so that no other thread sends a message before the announcement. Two threads
-        // may both announce a type, which does no harm.
+        // The type is marked after the send, so that no message of another thread overtakes the
+        // announcement. Two threads may both announce a type, which does no harm.
         announced().0.insert(interface.id);
     }
 }
@@ -84,7 +84,7 @@ pub(super) struct PeerSchemas {
     actors: BTreeMap<String, Signatures>,
     bytes: usize,
     parsed_bytes: usize,
-    /// The results for the own types of actors.
+    /// The conversions for each of this node's types of actors that the peer has called.
     compared: Vec<(&'static Interface, Option<Arc<CallConversions>>)>,
 }
 

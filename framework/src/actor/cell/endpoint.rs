@@ -165,10 +165,6 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         self.header_ref()
     }
 
-    fn wire_name(&self) -> &'static str {
-        A::NAME
-    }
-
     fn interface(&self) -> &'static Interface {
         Interface::of::<A>()
     }

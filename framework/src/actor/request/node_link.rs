@@ -155,10 +155,7 @@ pub(crate) trait Endpoint: Any + Send + Sync {
     /// Returns the header, which knows the calls that the actor waits for.
     fn to_header(&self) -> HeaderRef;
 
-    /// Returns the wire name of the actor's type. A lookup must ask for the same one.
-    fn wire_name(&self) -> &'static str;
-
-    /// Returns the methods of the actor's type.
+    /// Returns the wire name and the methods of the actor's type.
     fn interface(&self) -> &'static Interface;
 
     /// Returns the time without a message after which the actor ends.

@@ -385,7 +385,7 @@ impl RemotePort {
         Self(Some((session, id)))
     }
 
-    /// Returns the port with something between it and its session.
+    /// Returns a port that answers through a wrapper around the session.
     pub(super) fn through(mut self, wrap: impl FnOnce(Arc<dyn Answer>) -> Arc<dyn Answer>) -> Self {
         Self(self.0.take().map(|(session, id)| (wrap(session), id)))
     }

@@ -281,7 +281,7 @@ impl Layout {
         self.word.starts_with("actor<")
     }
 
-    /// Returns a layout without the structure, which is still told apart from each other one.
+    /// Returns an opaque layout with the same shape, numbering and names of arguments.
     pub(crate) fn collapsed(&self) -> Self {
         match &self.structure {
             Structure::Record(fields) if self.word == "arguments" => {

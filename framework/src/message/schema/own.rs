@@ -8,7 +8,7 @@ use super::{Layout, Schema};
 /// Has an entry for each constant of the program that was asked for, by its address.
 static KNOWN: RwLock<BTreeMap<usize, &OwnSchema>> = RwLock::new(BTreeMap::new());
 
-/// A type of this program, as others get to know it.
+/// The schema that this program stores and announces for one of its types.
 #[derive(Debug)]
 pub struct OwnSchema {
     /// The layout. That of a type beyond the limits of a schema is opaque.
