@@ -116,6 +116,13 @@ async fn roll_out_and_back(files: &[String; 2]) {
     let site = TestCluster::start(&regions, old::program(&files[0]))
         .await
         .unwrap();
+    for (a, b, millis) in [
+        ("east", "south", 60),
+        ("east", "west", 90),
+        ("south", "west", 150),
+    ] {
+        site.set_round_trip(a, b, Duration::from_millis(millis));
+    }
     // A node says whether it is new. It is locked while it restarts, as if it took no requests.
     let nodes: Vec<_> = site.nodes().map(|it| (it, RwLock::new(false))).collect();
     let (is_done, across_versions) = (Cell::new(false), Cell::new(0));

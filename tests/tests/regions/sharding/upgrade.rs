@@ -140,10 +140,6 @@ fn an_old_node_passes_a_shard_with_a_new_state_on() {
 }
 
 #[test]
-#[cfg_attr(
-    quorate_portable,
-    ignore = "two recovering regions let no hand-off finish"
-)]
 fn shards_of_a_new_node_spread_to_new_nodes_only() {
     simulate(async || {
         let cluster = start(&REGIONS, |node| match node.config().node.region.as_str() {
@@ -158,6 +154,9 @@ fn shards_of_a_new_node_spread_to_new_nodes_only() {
             let node = cluster.node(region, 0);
             node.leave().await.expect("it leaves");
             node.restart_with(program).await.expect("it joins");
+            // Without commit marks, a restarted region grants no lease for about 12 s. No hand-off
+            // can finish while two regions do so. This time is virtual.
+            tokio::time::sleep(std::time::Duration::from_secs(15)).await;
         }
         until("shards on the new node", async || has("south", 8).await).await;
         // The old node may win a lease when the target of a hand-off is slow.
