@@ -1,0 +1,62 @@
+//! Deliberate faults, by which the simulations show that they check each rule of entries.
+
+/// A fault that breaks one rule of `docs/internals/tables.md` or `durable-sends.md`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
+pub enum EntryFault {
+    /// A record also has the changes of later saves (T1).
+    WritesLaterChanges,
+    /// Changes are filed before their record is firm (T2).
+    FilesEarly,
+    /// A change leaves the tail although its row has failed (T3).
+    LeavesUnconfirmed,
+    /// A later change of an entry leaves the tail with the filed one (T3).
+    LeavesWithLaterChanges,
+    /// A range takes the tail after the rows have arrived (T4).
+    ReadsTailLate,
+    /// Rows are written into a space that the store has not created (T7).
+    CreatesNoSpace,
+    /// A key that was read ahead keeps its result after a save (T9).
+    KeepsLookups,
+    /// Two messages of one millisecond get the same number (D1).
+    RepeatsNumbers,
+    /// A message is sent before its record is firm (D2).
+    SendsEarly,
+    /// A record with an outbox is not listed as due (D2).
+    WakesNoSender,
+    /// A receiver runs a message whatever its mark is (D3).
+    IgnoresMark,
+    /// A receiver runs a message whose predecessor is missing (D4).
+    IgnoresOrder,
+    /// A message whose attempt has failed counts as delivered (D5).
+    DropsFailed,
+    /// A release is sent before the removal of its messages is firm (D6).
+    ReleasesEarly,
+    /// A receiver runs an attempt of any age (D7).
+    TakesLateAttempts,
+    /// `forget` deletes the marks (D8).
+    ForgetsMarks,
+}
+
+#[cfg(feature = "test-util")]
+static PLANTED: std::sync::OnceLock<EntryFault> = std::sync::OnceLock::new();
+
+#[cfg(feature = "test-util")]
+impl EntryFault {
+    /// Gives this fault to all actors of this process.
+    pub fn plant(self) {
+        assert_eq!(PLANTED.set(self), Ok(()), "a process has one fault");
+    }
+
+    pub(super) fn is_planted(self) -> bool {
+        PLANTED.get() == Some(&self)
+    }
+}
+
+#[cfg(not(feature = "test-util"))]
+impl EntryFault {
+    #[allow(clippy::unused_self)]
+    pub(super) fn is_planted(self) -> bool {
+        false
+    }
+}
