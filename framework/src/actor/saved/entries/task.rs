@@ -1,0 +1,36 @@
+//! [`ScopedTask`]: a task whose future is gone when its owner is.
+//!
+//! An aborted task of tokio may still be in its last poll on another thread. A filer could then
+//! begin a write after the next incarnation has filed a later value (T2).
+
+use std::future::poll_fn;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::task::Poll;
+
+use tokio::task::JoinHandle;
+
+type Work = Mutex<Option<Pin<Box<dyn Future<Output = ()> + Send>>>>;
+
+/// The owner of a task. Its drop waits for a poll that is under way.
+pub(crate) struct ScopedTask(Arc<Work>, JoinHandle<()>);
+
+impl ScopedTask {
+    pub(crate) fn spawn(work: impl Future<Output = ()> + Send + 'static) -> Self {
+        let work: Arc<Work> = Arc::new(Mutex::new(Some(Box::pin(work))));
+        let polled = Arc::clone(&work);
+        let task = tokio::spawn(poll_fn(move |task| {
+            let mut work = polled.lock().unwrap_or_else(PoisonError::into_inner);
+            work.as_mut()
+                .map_or(Poll::Ready(()), |it| it.as_mut().poll(task))
+        }));
+        Self(work, task)
+    }
+}
+
+impl Drop for ScopedTask {
+    fn drop(&mut self) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        self.1.abort();
+    }
+}
