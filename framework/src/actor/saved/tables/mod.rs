@@ -1,0 +1,163 @@
+//! [`Table`]: typed and ordered entries that an actor saves beside its state.
+//!
+//! ```text
+//! key       the types of keys, and their bytes
+//! layout    the entries in which tables keep their values and schemas
+//! writing   puts and removals
+//! reading   reads by key and by range
+//! ```
+
+mod key;
+mod layout;
+mod reading;
+mod writing;
+
+use std::fmt;
+use std::marker::PhantomData;
+
+pub use self::key::TableKey;
+pub(super) use self::layout::{EncodedEntry, StoredTable};
+pub use self::reading::{ReadError, TableCursor};
+use super::StoredTypes;
+use crate::message::schema::Schema;
+use crate::message::{Body, DecodeError, Storable};
+
+/// The longest name of a table.
+const NAME_BYTES_MAX: usize = 64;
+/// The most types of one table that [`Table::from`] adds.
+const OLDER_MAX: usize = 4;
+
+/// The name and the types of a table. Each actor that uses it has entries of its own.
+///
+/// A table holds data that grows. A save writes only the entries that it changes, atomically with
+/// the state, and an actor starts without reading its tables. Entries are ordered by their keys.
+///
+/// - A key has up to 256 bytes, and a value 128 KiB. One save changes up to 256 KiB.
+/// - Only the disk bounds the entries of an actor. With a [`StateStore`](crate::StateStore) of
+///   your own, they stay in the stored state, and are bounded by 512 KiB.
+/// - The type of the values may change as that of a state may.
+/// - [`forget`](crate::Context::forget) and the end of a lifetime delete all tables of an actor.
+///
+/// # Examples
+///
+/// ```
+/// use quorate::prelude::*;
+/// use quorate::{MemoryStore, ReadError, Table};
+///
+/// static LINES: Table<u64, String> = Table::new("lines");
+///
+/// #[actor]
+/// pub struct Room(u64);
+///
+/// #[actor]
+/// impl Room {
+///     #[init]
+///     fn open(#[saved] count: Option<u64>) -> Self {
+///         Self(count.unwrap_or(0))
+///     }
+///
+///     pub async fn say(&mut self, line: String, cx: &mut Context<Self>) -> Result<(), SaveError> {
+///         self.0 += 1;
+///         cx.save(&self.0).put(LINES, &self.0, &line).await
+///     }
+///
+///     pub async fn last(&self, cx: &mut Context<Self>) -> Result<Vec<(u64, String)>, ReadError> {
+///         cx.range(LINES, ..).rev().limit(50).collect().await
+///     }
+/// }
+///
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// let system = System::new("chat");
+/// let room = system.spawn(Room::spec().store(MemoryStore::default())).await?;
+/// room.say("hello".to_owned()).await??;
+/// assert_eq!(room.last().await??, [(1, "hello".to_owned())]);
+/// # Ok(())
+/// # }
+/// ```
+pub struct Table<K, V> {
+    name: &'static str,
+    older: [Option<ValueReader<V>>; OLDER_MAX],
+    key: PhantomData<fn(K) -> K>,
+}
+
+/// A type of stored values, and the function that reads one as a `V`.
+type ValueReader<V> = (&'static Schema, fn(&Body) -> Result<V, DecodeError>);
+
+impl<K: TableKey, V: Storable> Table<K, V> {
+    /// Names a table. Its entries are stored under this name, so another name is another table.
+    ///
+    /// # Panics
+    /// If the name is empty, is longer than 64 bytes, or has a control character. For a `static` or
+    /// a `const`, the build fails instead.
+    pub const fn new(name: &'static str) -> Self {
+        assert!(
+            !name.is_empty() && name.len() <= NAME_BYTES_MAX,
+            "the name of a table has 1 to 64 bytes"
+        );
+        let mut rest = name.as_bytes();
+        while let [first, after @ ..] = rest {
+            assert!(
+                !first.is_ascii_control(),
+                "the name of a table has no control character"
+            );
+            rest = after;
+        }
+        Self {
+            name,
+            older: [None; OLDER_MAX],
+            key: PhantomData,
+        }
+    }
+
+    /// Reads values that were saved as an `Old`, like `#[saved(from = Old)]` for a state. A value
+    /// stays as it is stored until it is put again.
+    ///
+    /// # Panics
+    /// At the fifth such type.
+    #[must_use]
+    pub const fn from<Old: Storable + Into<V>>(mut self) -> Self {
+        let mut free = 0;
+        while self.older[free].is_some() {
+            free += 1;
+            assert!(free < OLDER_MAX, "a table reads at most four older types");
+        }
+        self.older[free] = Some((Old::STORED_SCHEMA, |body| {
+            Old::decode_stored(body).map(Into::into)
+        }));
+        self
+    }
+
+    /// Returns the types as which an actor of this name reads the values.
+    pub(crate) fn types(&self, actor: &str) -> StoredTypes {
+        let schemas: Vec<_> = self.readers().iter().map(|it| it.0).collect();
+        StoredTypes::of_table(actor, self.name, &schemas)
+    }
+
+    /// Returns the present type, and then those of `from`.
+    fn readers(&self) -> Vec<ValueReader<V>> {
+        let own: ValueReader<V> = (V::STORED_SCHEMA, V::decode_stored);
+        [own]
+            .into_iter()
+            .chain(self.older.into_iter().flatten())
+            .collect()
+    }
+
+    fn stored(&self) -> StoredTable<'static> {
+        StoredTable(self.name)
+    }
+}
+
+impl<K, V> Clone for Table<K, V> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<K, V> Copy for Table<K, V> {}
+
+impl<K, V> fmt::Debug for Table<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Table({:?})", self.name)
+    }
+}

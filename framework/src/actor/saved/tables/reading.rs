@@ -1,0 +1,282 @@
+//! Reads the entries of a table, by key or by range, and converts values of other versions.
+
+use std::borrow::Borrow;
+use std::collections::VecDeque;
+use std::fmt;
+use std::ops::RangeBounds;
+
+use bytes::Bytes;
+
+use super::key::sealed::Encode;
+use super::layout::value_head;
+use super::{Table, TableKey};
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::saved::entries::{Entries, PAGE_ROWS_MAX};
+use crate::actor::saved::saving::no_store;
+use crate::actor::saved::{RowRange, SaveError, SpaceId, StoredState};
+use crate::actor::system::System;
+use crate::message::{Body, Storable};
+
+/// The rows in the first page of a cursor without a limit. Each further page has twice as many.
+const FIRST_PAGE_ROWS: u16 = 64;
+
+/// Reason why an entry was not read. Nothing has changed, and the actor goes on. It can be a reply,
+/// also to another node.
+#[quorate::message]
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ReadError {
+    /// The store did not answer, for this reason. A later read may succeed.
+    Unavailable(String),
+    /// An entry does not fit the types of the table. The text names the entry and the difference.
+    Unreadable(String),
+}
+
+/// The entries of a range, in the order of their keys. [`Context::range`] returns it.
+///
+/// It borrows the context, so no entry changes while it is read.
+#[must_use = "a range is read by `collect` or `next`"]
+pub struct TableCursor<'c, K, V> {
+    /// `None` for an actor that has no entry in any table.
+    reader: Result<Option<TableReader<'c, K, V>>, ReadError>,
+    page: VecDeque<(Bytes, Bytes)>,
+    rest: Option<RowRange>,
+    left: usize,
+    has_begun: bool,
+}
+
+/// One table of one actor.
+struct TableReader<'c, K, V> {
+    table: Table<K, V>,
+    entries: &'c Entries,
+    space: SpaceId,
+    system: &'c System,
+    actor: &'static str,
+    /// The first bytes of a value that needs no conversion.
+    own_head: [[u8; 8]; 2],
+}
+
+impl<A: Actor> Context<A> {
+    /// Returns the value of a key in a [`Table`]. A read sees all earlier saves of this actor.
+    ///
+    /// # Errors
+    /// See [`ReadError`]. A value that cannot be read is an error, and never `None`.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time.
+    pub fn get<'c, K, Q, V>(
+        &'c self,
+        table: Table<K, V>,
+        key: &Q,
+    ) -> impl Future<Output = Result<Option<V>, ReadError>> + Send + use<'c, A, K, Q, V>
+    where
+        K: TableKey + Borrow<Q>,
+        Q: Encode + ?Sized,
+        V: Storable,
+    {
+        let (reader, key) = (self.reader(table), table.stored().key(key));
+        async move {
+            let Some(reader) = reader? else {
+                return Ok(None);
+            };
+            match reader
+                .entries
+                .get((reader.space, key.clone()))
+                .await
+                .map_err(unavailable)?
+            {
+                Some(value) => reader.value(&key, &value).await.map(Some),
+                None => Ok(None),
+            }
+        }
+    }
+
+    /// Returns the entries of a [`Table`] whose keys are in a range; `..` stands for all.
+    pub fn range<K: TableKey, V: Storable>(
+        &self,
+        table: Table<K, V>,
+        keys: impl RangeBounds<K>,
+    ) -> TableCursor<'_, K, V> {
+        let [start, end] =
+            [keys.start_bound(), keys.end_bound()].map(|it| it.map(|key| table.stored().key(key)));
+        let range = table.stored().range(start, end);
+        TableCursor {
+            reader: self.reader(table),
+            page: VecDeque::new(),
+            rest: range.map(|it| RowRange {
+                limit: FIRST_PAGE_ROWS,
+                ..it
+            }),
+            left: usize::MAX,
+            has_begun: false,
+        }
+    }
+
+    fn reader<K, V: Storable>(
+        &self,
+        table: Table<K, V>,
+    ) -> Result<Option<TableReader<'_, K, V>>, ReadError> {
+        let storage = self.storage_ref().filter(|it| !it.needs_load);
+        let storage = storage.ok_or_else(|| unavailable(no_store()))?;
+        let tables = storage.entries().zip(storage.saved.extras.spaces.tables());
+        Ok(tables.map(|(entries, space)| TableReader {
+            table,
+            entries,
+            space,
+            system: self.system(),
+            actor: A::NAME,
+            own_head: value_head(V::STORED_SCHEMA.own()),
+        }))
+    }
+}
+
+impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
+    /// Reverses the order, so that the highest key comes first.
+    ///
+    /// # Panics
+    /// After [`next`](Self::next).
+    pub fn rev(mut self) -> Self {
+        assert!(!self.has_begun, "a range was reversed after it was read");
+        if let Some(range) = &mut self.rest {
+            range.is_reversed ^= true;
+        }
+        self
+    }
+
+    /// Ends the range after so many entries, in the order in which they are read.
+    pub fn limit(mut self, count: usize) -> Self {
+        self.left = count;
+        if let Some(range) = &mut self.rest {
+            range.limit = u16::try_from(count)
+                .unwrap_or(u16::MAX)
+                .clamp(1, PAGE_ROWS_MAX);
+        }
+        self
+    }
+
+    /// Returns the next entry, or `None` at the end. One page at a time is in memory.
+    ///
+    /// # Errors
+    /// After [`ReadError::Unreadable`], the next call returns the following entry. After any other
+    /// error, it tries the same entry again.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time, and no entry is skipped.
+    pub async fn next(&mut self) -> Result<Option<(K, V)>, ReadError> {
+        self.has_begun = true;
+        let Some(reader) = self.reader.as_ref().map_err(Clone::clone)? else {
+            return Ok(None);
+        };
+        while self.left > 0
+            && self.page.is_empty()
+            && let Some(range) = self.rest.clone()
+        {
+            let (page, rest) = reader
+                .entries
+                .page(reader.space, range)
+                .await
+                .map_err(unavailable)?;
+            self.page = page.into();
+            self.rest = rest.map(|it| RowRange {
+                limit: PAGE_ROWS_MAX.min(2 * it.limit),
+                ..it
+            });
+        }
+        let Some((key, value)) = self.page.front().filter(|_| self.left > 0) else {
+            return Ok(None);
+        };
+        let entry = reader
+            .value(key, value)
+            .await
+            .and_then(|value| Ok((reader.key(key)?, value)));
+        if !matches!(entry, Err(ReadError::Unavailable(_))) {
+            self.page.pop_front();
+            self.left -= 1;
+        }
+        entry.map(Some)
+    }
+
+    /// Returns all remaining entries. Give a range that may be large a [`limit`](Self::limit).
+    ///
+    /// # Errors
+    /// The first error of [`next`](Self::next).
+    pub async fn collect(mut self) -> Result<Vec<(K, V)>, ReadError> {
+        let mut entries = Vec::new();
+        while let Some(entry) = self.next().await? {
+            entries.push(entry);
+        }
+        Ok(entries)
+    }
+}
+
+impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
+    fn key(&self, key: &[u8]) -> Result<K, ReadError> {
+        let mut input = self.table.stored().own_part(key);
+        let decoded = K::decode(&mut input).filter(|_| input.is_empty());
+        decoded.ok_or_else(|| {
+            self.unreadable(
+                key,
+                "its key has another type; other keys need a table of another name",
+            )
+        })
+    }
+
+    async fn value(&self, key: &[u8], value: &Bytes) -> Result<V, ReadError> {
+        let decoded = if let Some(archive) = value.strip_prefix(self.own_head.as_flattened()) {
+            self.system
+                .read_saved(|| V::decode_stored(&Body::new(value.slice_ref(archive))))
+        } else {
+            let stored = self
+                .table
+                .stored()
+                .with_schema(self.entries, self.space, value)
+                .await
+                .map_err(unavailable)?;
+            let data = stored.as_ref().and_then(StoredState::data);
+            let data = data.ok_or_else(|| self.unreadable(key, "its value is damaged"))?;
+            let converted = self
+                .table
+                .types(self.actor)
+                .in_system(self.system)
+                .convert(data);
+            let (reader, body) = converted.map_err(|why| {
+                self.unreadable(key, format_args!("{why}; read its type by `Table::from`"))
+            })?;
+            self.system
+                .read_saved(|| self.table.readers()[reader].1(&body))
+        };
+        decoded.map_err(|error| self.unreadable(key, error))
+    }
+
+    fn unreadable(&self, key: &[u8], why: impl fmt::Display) -> ReadError {
+        let (name, key) = (self.table.name, self.table.stored().key_as_json(key));
+        ReadError::Unreadable(format!(
+            "the entry {key} of the table {name:?} cannot be read: {why}"
+        ))
+    }
+}
+
+fn unavailable(error: SaveError) -> ReadError {
+    ReadError::Unavailable(match error {
+        SaveError::Failed(why) => why,
+        _ => "the store did not answer in time".to_owned(),
+    })
+}
+
+impl fmt::Display for ReadError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unavailable(why) => write!(f, "the table was not read: {why}"),
+            Self::Unreadable(why) => f.write_str(why),
+        }
+    }
+}
+
+impl std::error::Error for ReadError {}
+
+impl<K, V> fmt::Debug for TableCursor<'_, K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("TableCursor")
+    }
+}
