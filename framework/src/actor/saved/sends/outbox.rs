@@ -1,0 +1,338 @@
+//! [`Outbox`]: decides which messages are sent, and when they leave the record (D2, D4 to D6).
+//! Pure code.
+//!
+//! ```text
+//!  added -- firm --> waiting -- confirmed --> last of its lane -- its flag is firm --> releasable
+//!                                                  |  a later one is confirmed           |
+//!                                                  +-------------> removed <-- released -+
+//! ```
+//! The messages for one receiver form a lane. A lane has one batch under way at a time.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::unsent::Unsent;
+use crate::actor::saved::{EntryFault, SaveError};
+use crate::header::ref_name::RefName;
+
+/// The most messages of one sender, and their size. The courier has all of them in memory.
+const UNSENT_MAX: usize = 16_384;
+const UNSENT_BYTES_MAX: usize = 16 << 20;
+/// The messages in the first batch of a lane, and the bounds of later ones.
+const FIRST_BATCH: usize = 8;
+const BATCH_MAX: usize = 512;
+const BATCH_BYTES_MAX: usize = 1 << 20;
+/// A batch that takes longer is followed by a smaller one, so that the receiver serves others too.
+const BATCH_TIME: Duration = Duration::from_millis(500);
+/// The time for which progress waits for a save of the actor, before it gets a write of its own.
+const WRITE_DELAY: Duration = Duration::from_millis(500);
+/// The most changes that one save takes along.
+const CHANGES_MAX: usize = 4_096;
+/// The bounds of the pause after a failed batch.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_mins(1);
+/// The shortest pause after a refusal. With less, a panicking method would near the restart limit.
+const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
+/// The time without progress from which a lane is a problem. It outlasts a fail-over.
+const PROBLEM_AFTER: Duration = Duration::from_secs(20);
+/// The time after which a refused release is given up.
+const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+
+/// The messages of one sender.
+#[derive(Default)]
+pub(crate) struct Outbox {
+    lanes: BTreeMap<RefName, Lane>,
+    /// The lanes that have work and no batch under way, by the time of their next batch.
+    due: BTreeSet<(Duration, RefName)>,
+    /// The messages and flags of unconfirmed saves, with the numbers of those saves.
+    unconfirmed: VecDeque<(u64, OutboxEntry)>,
+    /// The removals and flags for the next save. A flag has its message.
+    unsaved: BTreeMap<Bytes, Option<Arc<Unsent>>>,
+    unsaved_since: Duration,
+    problems: BTreeMap<RefName, String>,
+    count: usize,
+    bytes: usize,
+}
+
+enum OutboxEntry {
+    Message(Arc<Unsent>),
+    Flag(Arc<Unsent>),
+}
+
+#[derive(Default)]
+struct Lane {
+    waiting: VecDeque<Arc<Unsent>>,
+    /// The last confirmed message.
+    last: Option<Arc<Unsent>>,
+    is_releasable: bool,
+    /// Whether the lane is in `due`, or has a batch under way.
+    is_scheduled: bool,
+    /// The size of the next batch, once a batch has ended.
+    batch: Option<usize>,
+    /// The time of the last progress, or of the load.
+    progress_at: Duration,
+    /// The time without progress before the load.
+    stalled_before: Duration,
+}
+
+/// Messages for one receiver that are sent together, or one release.
+pub(super) struct SendBatch {
+    pub(super) to: RefName,
+    pub(super) messages: Vec<Arc<Unsent>>,
+    pub(super) is_release: bool,
+    began: Duration,
+}
+
+/// The number of messages that the receiver has confirmed, and the fate of the next one.
+pub(crate) type BatchResult = (usize, Option<BatchFailure>);
+
+pub(crate) struct BatchFailure {
+    pub(crate) why: String,
+    /// Whether the cause is the receiver or the message, and not the way between them.
+    pub(crate) is_refusal: bool,
+}
+
+impl Outbox {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
+    /// Adds a message of the save with this number.
+    pub(super) fn add(&mut self, save: u64, unsent: Unsent) -> Result<(), SaveError> {
+        if self.count >= UNSENT_MAX || self.bytes + unsent.size() > UNSENT_BYTES_MAX {
+            let cause = self
+                .problem()
+                .unwrap_or("it sends faster than its receivers save");
+            return Err(SaveError::Failed(format!(
+                "the actor has too many unsent messages: {cause}"
+            )));
+        }
+        let unsent = self.counted(unsent);
+        self.unconfirmed
+            .push_back((save, OutboxEntry::Message(unsent)));
+        Ok(())
+    }
+
+    /// Adds the next message of a loaded record, at the time zero. It may have taken the last
+    /// process down, so it waits like one that has failed. `jitter` is between 0 and 1.
+    pub(super) fn load(&mut self, unsent: Unsent, is_confirmed: bool, age: Duration, jitter: f64) {
+        let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
+        let lane = self.lanes.entry(to.clone()).or_default();
+        if lane.waiting.is_empty() {
+            lane.stalled_before = age;
+        }
+        if is_confirmed {
+            (lane.last, lane.is_releasable) = (Some(unsent), true);
+        } else {
+            lane.waiting.push_back(unsent);
+        }
+        self.schedule(PAUSE_MAX.min(age / 2).mul_f64(jitter), &to);
+    }
+
+    /// Notes that the save with this number is firm. Returns whether it had a message or a flag.
+    pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
+        let before = self.unconfirmed.len();
+        while let Some((_, entry)) = self.unconfirmed.pop_front_if(|(number, _)| *number <= save) {
+            let (OutboxEntry::Message(unsent) | OutboxEntry::Flag(unsent)) = &entry;
+            let to = unsent.to.clone();
+            let lane = self.lanes.entry(to.clone()).or_default();
+            if lane.waiting.is_empty() {
+                lane.note_progress(now);
+            }
+            match entry {
+                OutboxEntry::Message(unsent) => lane.waiting.push_back(unsent),
+                OutboxEntry::Flag(unsent) => {
+                    lane.is_releasable = lane
+                        .last
+                        .as_ref()
+                        .is_some_and(|it| Arc::ptr_eq(it, &unsent));
+                }
+            }
+            self.schedule(now, &to);
+        }
+        self.unconfirmed.len() < before
+    }
+
+    /// Returns the time of the next batch.
+    pub(super) fn next_deadline(&self) -> Option<Duration> {
+        self.due.first().map(|(at, _)| *at)
+    }
+
+    /// Returns a batch to send now. [`handle_result`](Self::handle_result) must follow.
+    pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
+        self.next_deadline().filter(|at| *at <= now)?;
+        let (_, to) = self.due.pop_first()?;
+        let (lane, mut bytes) = (self.lanes.get(&to)?, 0);
+        let is_release = lane.waiting.is_empty();
+        let waiting = lane
+            .waiting
+            .iter()
+            .take(lane.batch.unwrap_or(FIRST_BATCH))
+            .take_while(|it| {
+                bytes += it.size();
+                bytes <= BATCH_BYTES_MAX
+            });
+        let messages = waiting
+            .chain(lane.last.iter().filter(|_| is_release))
+            .cloned()
+            .collect();
+        Some(SendBatch {
+            to,
+            messages,
+            is_release,
+            began: now,
+        })
+    }
+
+    pub(super) fn handle_result(
+        &mut self,
+        now: Duration,
+        batch: &SendBatch,
+        (mut confirmed, failure): BatchResult,
+        jitter: f64,
+    ) {
+        let to = &batch.to;
+        let Some(lane) = self.lanes.get_mut(to) else {
+            return;
+        };
+        if EntryFault::DropsFailed.is_planted() {
+            confirmed = batch.messages.len();
+        }
+        if confirmed > 0 {
+            lane.note_progress(now);
+            self.problems.remove(to);
+        }
+        let stalled = lane.stalled_before + now.saturating_sub(lane.progress_at);
+        let is_refused = failure.as_ref().is_some_and(|it| it.is_refusal);
+        let is_quick = failure.is_none() && now.saturating_sub(batch.began) <= BATCH_TIME;
+        let size = if is_quick {
+            FIRST_BATCH.max(2 * confirmed)
+        } else {
+            confirmed / 2
+        };
+        (lane.batch, lane.is_scheduled) = (Some(size.clamp(1, BATCH_MAX)), false);
+        if !batch.is_release {
+            (0..confirmed).for_each(|_| self.note_delivered(now, to));
+        } else if confirmed > 0 || (is_refused && stalled >= RELEASE_TIMEOUT) {
+            lane.is_releasable = false;
+            if let Some(released) = lane.last.take() {
+                self.remove(now, &released);
+            }
+        }
+        let Some(BatchFailure { why, .. }) = failure else {
+            return self.schedule(now, to);
+        };
+        if let Some(stuck) = batch
+            .messages
+            .first()
+            .filter(|_| !batch.is_release && stalled >= PROBLEM_AFTER)
+        {
+            self.problems
+                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+        }
+        let pause = (stalled / 2).clamp(
+            if is_refused {
+                REFUSAL_PAUSE_MIN
+            } else {
+                PAUSE_MIN
+            },
+            PAUSE_MAX,
+        );
+        self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
+    }
+
+    /// Lets a message count as delivered, if it is the first that waits for its receiver. No
+    /// courier may run.
+    pub(crate) fn drop_first(&mut self, number: u64) -> bool {
+        let mut first = self.lanes.values().filter_map(|it| it.waiting.front());
+        let to = first
+            .find(|it| it.mark.number == number)
+            .map(|it| it.to.clone());
+        to.inspect(|to| self.note_delivered(Duration::ZERO, to))
+            .is_some()
+    }
+
+    /// Describes one of the messages that do not arrive.
+    pub(super) fn problem(&self) -> Option<&str> {
+        self.problems.values().next().map(String::as_str)
+    }
+
+    /// Returns the time at which the progress needs a write of its own.
+    pub(super) fn write_at(&self) -> Option<Duration> {
+        (!self.unsaved.is_empty()).then_some(self.unsaved_since + WRITE_DELAY)
+    }
+
+    /// Returns the changes for the save with this number. They go in the order of their keys, so a
+    /// flag is never firm before the removals of the messages before it.
+    pub(crate) fn take_unsaved(&mut self, save: u64) -> Vec<(Bytes, Option<Bytes>)> {
+        if self.is_empty() {
+            // The save drops the whole space.
+            self.unsaved.clear();
+        }
+        let mut changes = Vec::new();
+        while changes.len() < CHANGES_MAX
+            && let Some((key, flagged)) = self.unsaved.pop_first()
+        {
+            changes.push((key, flagged.is_some().then(Bytes::new)));
+            self.unconfirmed
+                .extend(flagged.map(|it| (save, OutboxEntry::Flag(it))));
+        }
+        changes
+    }
+
+    fn note_delivered(&mut self, now: Duration, to: &RefName) {
+        let Some(lane) = self.lanes.get_mut(to) else {
+            return;
+        };
+        let Some(delivered) = lane.waiting.pop_front() else {
+            return;
+        };
+        lane.is_releasable = EntryFault::ReleasesEarly.is_planted();
+        if let Some(earlier) = lane.last.replace(Arc::clone(&delivered)) {
+            self.remove(now, &earlier);
+        }
+        self.note_unsaved(now, delivered.flag_key(), Some(delivered));
+    }
+
+    fn remove(&mut self, now: Duration, unsent: &Unsent) {
+        (self.count, self.bytes) = (self.count - 1, self.bytes - unsent.size());
+        self.note_unsaved(now, unsent.key(), None);
+        if self.unsaved.remove(&unsent.flag_key()).is_none() {
+            self.note_unsaved(now, unsent.flag_key(), None);
+        }
+    }
+
+    fn note_unsaved(&mut self, now: Duration, key: Bytes, flagged: Option<Arc<Unsent>>) {
+        if self.unsaved.is_empty() {
+            self.unsaved_since = now;
+        }
+        self.unsaved.insert(key, flagged);
+    }
+
+    fn counted(&mut self, unsent: Unsent) -> Arc<Unsent> {
+        (self.count, self.bytes) = (self.count + 1, self.bytes + unsent.size());
+        Arc::new(unsent)
+    }
+
+    /// Gives a lane its next batch, or ends a lane that is empty.
+    fn schedule(&mut self, at: Duration, to: &RefName) {
+        let Some(lane) = self.lanes.get_mut(to).filter(|it| !it.is_scheduled) else {
+            return;
+        };
+        lane.is_scheduled = !lane.waiting.is_empty() || lane.is_releasable;
+        if lane.is_scheduled {
+            self.due.insert((at, to.clone()));
+        } else if lane.last.is_none() {
+            self.lanes.remove(to);
+        }
+    }
+}
+
+impl Lane {
+    fn note_progress(&mut self, now: Duration) {
+        (self.progress_at, self.stalled_before) = (now, Duration::ZERO);
+    }
+}
