@@ -1,0 +1,134 @@
+//! The attempts of durable messages, which a courier sends without knowing the receiver's type.
+
+use std::pin::Pin;
+use std::time::Duration;
+
+use tokio::time::{Instant, timeout_at};
+
+use super::sending::{is_transient, locate, send, unless_moved};
+use crate::actor::Actor;
+use crate::actor::raw_ref::RawRef;
+use crate::actor::request::{CallError, Failure};
+use crate::actor::saved::{BatchFailure, BatchResult, Mark, SaveError, SavedMessage, StoredState};
+use crate::message::shape;
+
+/// The id of an attempt. No method can have this name.
+pub(crate) const DURABLE_ID: u64 = shape::message_id("quorate", "durable message");
+/// The time for one batch, with the search for its receiver.
+const BATCH_TIMEOUT: Duration = Duration::from_secs(30);
+/// The pause before a batch follows its receiver to another location.
+const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
+
+/// One attempt of a durable message, or its release (rule W58).
+#[quorate::message]
+pub(crate) struct DurableAttempt {
+    pub(crate) life: u128,
+    pub(crate) number: u64,
+    /// The number of the message before this one in its batch, or 0 (D4).
+    pub(crate) previous: u64,
+    /// The time after which this attempt must not run, in milliseconds since 1970 (D7).
+    pub(crate) valid_until: u64,
+    pub(crate) is_release: bool,
+    pub(crate) method: String,
+    /// The stored shape and the bytes of the arguments, which begin with their schema.
+    pub(crate) shape: u64,
+    pub(crate) arguments: Vec<u8>,
+}
+
+impl DurableAttempt {
+    pub(crate) fn mark(&self) -> Mark {
+        Mark {
+            life: self.life,
+            number: self.number,
+        }
+    }
+
+    pub(crate) fn take_message(&mut self) -> SavedMessage {
+        let (shape, bytes) = (self.shape, std::mem::take(&mut self.arguments));
+        SavedMessage {
+            method: std::mem::take(&mut self.method),
+            arguments: StoredState { shape, bytes },
+        }
+    }
+}
+
+type Delivering<'a> = Pin<Box<dyn Future<Output = BatchResult> + Send + 'a>>;
+
+/// A ref of any type that follows its actor.
+pub(crate) trait DurableReceiver: Send + Sync {
+    /// Sends all attempts in their order, and waits until the first of them fails.
+    fn deliver<'a>(&'a self, attempts: &'a [DurableAttempt]) -> Delivering<'a>;
+}
+
+impl<A: Actor> DurableReceiver for RawRef<A> {
+    fn deliver<'a>(&'a self, attempts: &'a [DurableAttempt]) -> Delivering<'a> {
+        Box::pin(async move {
+            let (deadline, mut rest) = (Instant::now() + BATCH_TIMEOUT, attempts);
+            let followed = timeout_at(deadline, follow(self, &mut rest, deadline)).await;
+            let silent = || BatchFailure {
+                why: "its receiver does not answer".to_owned(),
+                is_refusal: false,
+            };
+            (
+                attempts.len() - rest.len(),
+                followed.unwrap_or_else(|_| Err(silent())).err(),
+            )
+        })
+    }
+}
+
+/// Sends to each location that the receiver has. Confirmed attempts are taken off `rest`.
+async fn follow<A: Actor>(
+    to: &RawRef<A>,
+    rest: &mut &[DurableAttempt],
+    deadline: Instant,
+) -> Result<(), BatchFailure> {
+    let mut outdated = 0;
+    loop {
+        let located = locate(to, outdated).await;
+        let (at, version) = located.map_err(|it| BatchFailure {
+            is_refusal: true,
+            ..explain(it, A::NAME)
+        })?;
+        match send_all(to, &at, rest, deadline).await {
+            Err(failure) if failure.may_redirect() => outdated = failure.outdated_version(version),
+            sent => return sent.map_err(|it| explain(it, A::NAME)),
+        }
+        tokio::time::sleep(REDIRECT_PAUSE).await;
+    }
+}
+
+async fn send_all<A: Actor>(
+    to: &RawRef<A>,
+    at: &RawRef<A>,
+    rest: &mut &[DurableAttempt],
+    deadline: Instant,
+) -> Result<(), Failure> {
+    let mut replies = Vec::new();
+    let sent = rest.iter().try_for_each(|it| {
+        send(at, (DURABLE_ID, it), deadline, true).map(|reply| replies.push(reply))
+    });
+    for reply in replies {
+        match unless_moved(to, reply).await {
+            Ok(_) | Err(Failure::Lost(CallError::AlreadyHandled)) => *rest = &rest[1..],
+            Err(failure) => return Err(failure),
+        }
+    }
+    sent
+}
+
+fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
+    let is_refusal = !is_transient(&failure, true);
+    let why = match failure.into_error(actor, "a durable message") {
+        CallError::NotSaved(SaveError::Failed(why)) => why,
+        CallError::TooOld => {
+            "it was too long under way, or the clocks of its sender and its receiver differ"
+                .to_owned()
+        }
+        CallError::UnknownMessage { .. } => {
+            "its receiver runs on an earlier release of quorate".to_owned()
+        }
+        error => error.to_string(),
+    };
+    BatchFailure { why, is_refusal }
+}

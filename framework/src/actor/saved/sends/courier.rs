@@ -1,0 +1,201 @@
+//! [`Courier`]: drives an [`Outbox`], outside of its sender's turn.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use super::outbox::{BatchFailure, BatchResult, Outbox, SendBatch};
+use super::unsent::{ATTEMPT_LASTS, Unsent, saved_at};
+use crate::actor::once::DurableAttempt;
+use crate::actor::saved::clock::millis_of;
+use crate::actor::saved::entries::{Entries, SpaceKind, Spaces};
+use crate::actor::saved::pauses::random_share;
+use crate::actor::saved::{EntryFault, SaveError, StateStore};
+use crate::actor::system::System;
+use crate::lease::Lease;
+use crate::runtime::log_limiter::LogLimiter;
+
+/// The most batches of one sender that are under way, each for another receiver.
+const BATCHES_MAX: usize = 1_024;
+
+/// The outbox of an actor, with the means to wait for it.
+pub(crate) struct SharedOutbox {
+    outbox: Mutex<Outbox>,
+    origin: Instant,
+    /// Wakes the courier.
+    confirmed: Notify,
+    /// Wakes the actor.
+    progress: Notify,
+    has_asked_for_write: AtomicBool,
+}
+
+/// The sender on whose behalf messages are delivered.
+#[derive(Clone)]
+pub(crate) struct Courier {
+    pub(crate) system: System,
+    pub(crate) lease: Option<Lease>,
+}
+
+impl Default for SharedOutbox {
+    fn default() -> Self {
+        Self {
+            outbox: Mutex::default(),
+            origin: Instant::now(),
+            confirmed: Notify::new(),
+            progress: Notify::new(),
+            has_asked_for_write: AtomicBool::new(false),
+        }
+    }
+}
+
+impl SharedOutbox {
+    /// Takes the messages of a loaded record. `now` is the time by the clock of the store.
+    pub(crate) fn load(&self, all: Vec<(Unsent, bool)>, now: u64) {
+        for (unsent, is_confirmed) in all {
+            let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
+            self.lock().load(unsent, is_confirmed, age, random_share());
+        }
+    }
+
+    /// See [`Outbox::add`].
+    pub(crate) fn add(&self, save: u64, unsent: Unsent) -> Result<(), SaveError> {
+        self.lock().add(save, unsent)?;
+        if EntryFault::SendsEarly.is_planted() {
+            self.confirm(save);
+        }
+        Ok(())
+    }
+
+    /// See [`Outbox::confirm`].
+    pub(crate) fn confirm(&self, save: u64) {
+        if self.lock().confirm(self.origin.elapsed(), save) {
+            self.confirmed.notify_one();
+        }
+    }
+
+    /// Completes when the courier's progress needs a write of its own.
+    pub(crate) async fn needs_write(&self) {
+        loop {
+            let progress = self.progress.notified();
+            let write_at = self.lock().write_at();
+            match write_at {
+                Some(at) if at <= self.origin.elapsed() => break,
+                Some(at) => sleep_until(self.origin + at).await,
+                None => progress.await,
+            }
+        }
+        self.has_asked_for_write.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns true once after [`needs_write`](Self::needs_write) has completed.
+    pub(crate) fn take_write_request(&self) -> bool {
+        self.has_asked_for_write.swap(false, Ordering::Relaxed)
+    }
+
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Outbox> {
+        self.outbox.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Entries {
+    /// Returns the messages in the outbox of a record, and whether each is confirmed.
+    pub(crate) async fn read_outbox(
+        &self,
+        spaces: &Spaces,
+    ) -> Result<Vec<(Unsent, bool)>, SaveError> {
+        for space in &spaces.0 {
+            if let SpaceKind::Outbox { life, .. } = space.kind {
+                let entries = self.all_below(space.id, &[0xff; 10]).await?;
+                let damaged = || SaveError::Failed("its unsent messages are damaged".to_owned());
+                return Unsent::decode_all(life, &entries).ok_or_else(damaged);
+            }
+        }
+        Ok(Vec::new())
+    }
+}
+
+impl Courier {
+    /// Sends messages until the future is dropped.
+    pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
+        let (mut under_way, origin) = (JoinSet::new(), shared.origin);
+        let mut had_problem = false;
+        loop {
+            while under_way.len() < BATCHES_MAX {
+                let Some(batch) = shared.lock().poll_batch(origin.elapsed()) else {
+                    break;
+                };
+                let (courier, now) = (self.clone(), millis_of(store.clock().now().await));
+                under_way.spawn(async move { (courier.send(&batch, now).await, batch) });
+            }
+            let next = shared
+                .lock()
+                .next_deadline()
+                .filter(|_| under_way.len() < BATCHES_MAX);
+            tokio::select! {
+                biased;
+                Some(Ok((result, batch))) = under_way.join_next() => {
+                    let mut outbox = shared.lock();
+                    outbox.handle_result(origin.elapsed(), &batch, result, random_share());
+                    shared.progress.notify_waiters();
+                    let problem = outbox.problem();
+                    store.note_undelivered(problem);
+                    if let Some(problem) = problem.filter(|_| !had_problem) {
+                        self.log(problem);
+                    }
+                    had_problem = problem.is_some();
+                }
+                () = shared.confirmed.notified() => {}
+                () = sleep_until(origin + next.unwrap_or_default()), if next.is_some() => {}
+            }
+        }
+    }
+
+    /// Sends one batch. `now` was read before the lease is checked here (D7).
+    async fn send(&self, batch: &SendBatch, now: u64) -> BatchResult {
+        let failed = |why: &str, is_refusal| {
+            (
+                0,
+                Some(BatchFailure {
+                    why: why.to_owned(),
+                    is_refusal,
+                }),
+            )
+        };
+        if self.lease.as_ref().is_some_and(|it| !it.is_valid()) {
+            return failed("the lease of its sender has expired", false);
+        }
+        let Some(receiver) = self.system.receiver_named(&batch.to) else {
+            return failed(
+                "the sender's node has not registered the name of the receiver",
+                true,
+            );
+        };
+        let mut previous = 0;
+        let attempt = |unsent: &Arc<Unsent>| DurableAttempt {
+            life: unsent.mark.life,
+            number: unsent.mark.number,
+            previous: std::mem::replace(&mut previous, unsent.mark.number),
+            valid_until: now + ATTEMPT_LASTS,
+            is_release: batch.is_release,
+            method: unsent.message.method.clone(),
+            shape: unsent.message.arguments.shape,
+            arguments: unsent.message.arguments.bytes.clone(),
+        };
+        let attempts: Vec<_> = batch.messages.iter().map(attempt).collect();
+        receiver.deliver(&attempts).await
+    }
+
+    /// Logs the problem of a sender outside of a cluster, which has no status.
+    fn log(&self, problem: &str) {
+        static LIMITER: LogLimiter = LogLimiter::new();
+        if self.lease.is_none()
+            && let Some(last_10s) = LIMITER.count()
+        {
+            tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message is kept for later; check its receiver");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Durable sends: messages that are saved with their sender, and change their receiver once.
+//!
+//! ```text
+//! unsent    a saved message and its number; their entries                      (pure)
+//! outbox    decides which messages are sent, and when they leave the record    (pure)
+//! courier   the task that sends them
+//! ```
+//! The rules D1 to D8 are in `docs/internals/durable-sends.md`. The receiver decides in
+//! [`receipts`](super::receipts), and [`once`](crate::actor::once) carries the attempts.
+
+mod courier;
+mod outbox;
+mod unsent;
+
+pub(crate) use self::courier::Courier;
+pub(super) use self::courier::SharedOutbox;
+pub(crate) use self::outbox::{BatchFailure, BatchResult};
+pub(crate) use self::unsent::Mark;
+pub(super) use self::unsent::{RELEASED_MARK_LASTS, Unsent, next_number, saved_at};
+use super::entries::EntryChange;
+use super::packed::SavedMessage;
+use super::{SaveError, Saving};
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::request::{Method, Request};
+use crate::header::ref_name::Named;
+use crate::message::form::Form;
+
+impl<A: Actor> Context<A> {
+    /// Saves a message that must arrive, and leaves the state as it is. See [`Saving::send`].
+    pub fn send<M: Method>(&mut self, message: Request<'_, M>) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).send(message)
+    }
+}
+
+impl<A: Actor> Saving<'_, A> {
+    /// Saves a message for another actor in this write, and has it delivered afterwards.
+    ///
+    /// - **It arrives**, also after this actor has ended, was forgotten, or all nodes were down.
+    ///   This actor does not wait for that, so two actors may send to each other at once.
+    /// - **It changes the receiver's saved state once.** The first save of its method counts as the
+    ///   delivery. The method runs again if that write was lost, so its other effects may repeat.
+    /// - **It keeps its order** among the durable messages of this actor to the same receiver.
+    /// - **It is never dropped in silence.** If the method panics or returns `Err` before it saves,
+    ///   the message comes again. Later messages for that receiver wait, and the status names it.
+    ///
+    /// The receiver is a singleton, a keyed actor or a child of `quorate-regions`. Its reply is
+    /// discarded. Arguments are read by later versions as those of a [reminder](Context::remind).
+    ///
+    /// # Errors
+    /// The write fails, and nothing is saved, for any other receiver, for arguments of more than
+    /// 64 KiB, and when this actor has 16,384 unsent messages or 16 MiB of them.
+    ///
+    /// # Examples
+    ///
+    /// ```
+    /// # use quorate::prelude::*;
+    /// # #[actor] pub struct Wallet { cents: i64 }
+    /// #[actor]
+    /// impl Wallet {
+    /// #   #[init] fn open(#[saved] cents: Option<i64>) -> Self { Self { cents: 0 } }
+    ///     pub async fn pay(
+    ///         &mut self,
+    ///         to: ActorRef<Wallet>,
+    ///         cents: i64,
+    ///         cx: &mut Context<Self>,
+    ///     ) -> Result<(), SaveError> {
+    ///         self.cents -= cents;
+    ///         cx.save(&self.cents).send(to.add(cents)).await
+    ///     }
+    ///
+    ///     pub async fn add(&mut self, n: i64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+    ///         self.cents += n;
+    ///         cx.save(&self.cents).await
+    ///     }
+    /// }
+    /// ```
+    pub fn send<M: Method>(self, message: Request<'_, M>) -> Self {
+        let (to, method, _) = message.into_parts();
+        let no_name = || {
+            "its receiver is no singleton, keyed actor or child that this node has registered"
+                .to_owned()
+        };
+        let unsent = Named::of(to).ok_or_else(no_name).and_then(|(to, _)| {
+            let message = SavedMessage::of(&method, Form::Saved).map_err(|it| it.to_string())?;
+            Ok(Unsent {
+                mark: Mark::default(),
+                to: to.name,
+                message,
+            })
+        });
+        let refused =
+            |why| SaveError::Failed(format!("`{}` cannot be sent durably: {why}", M::NAME));
+        self.with_entry(unsent.map(EntryChange::Send).map_err(refused))
+    }
+}
