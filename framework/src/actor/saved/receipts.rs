@@ -1,0 +1,247 @@
+//! Decides whether an attempt runs, by the receipt of an earlier one: an idempotency key (T9), or
+//! the mark of a sender (D3, D4, D6, D7). Each write of a method that runs has its receipt.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use super::change::Change;
+use super::clock::{millis, millis_of};
+use super::encoding::Input;
+use super::entries::EntryChange;
+use super::repetition::ReceivedRequest;
+use super::requests::{REQUESTS_MAX, SavedRequest};
+use super::sends::Mark;
+use super::{EntryFault, RowKey, SaveError, Storage, StoredState};
+use crate::actor::once::{AttemptAnswer, DurableAttempt};
+use crate::message::Body;
+use crate::message::schema::OwnMethod;
+
+/// The shortest lifetime of a key. It outlasts the attempts of a call with the default timeout.
+const KEY_LIFETIME_MIN: Duration = Duration::from_mins(1);
+
+/// An attempt at its actor.
+pub(crate) enum ReceivedAttempt {
+    /// A call with an idempotency key, with its age at the instant of its arrival.
+    Call(ReceivedRequest, Duration, Instant),
+    Durable(DurableAttempt),
+}
+
+/// The attempt whose method runs.
+pub(crate) struct OpenRequest {
+    receipt: Receipt,
+    /// Whether the method has asked for its reply to be saved.
+    pub(super) saves_reply: bool,
+    /// The result of the method's last write. A failure stays.
+    written: Option<Result<(), SaveError>>,
+    /// The text of the `Err` that the method of a durable message has returned without a write.
+    pub(crate) refusal: Option<String>,
+}
+
+enum Receipt {
+    Key(SavedRequest, OwnMethod),
+    Mark { mark: Mark, is_first: bool },
+    Release(Mark),
+}
+
+impl Storage {
+    /// Sets the time for which new idempotency keys are kept.
+    pub(crate) fn keep_keys(&mut self, time: Duration) {
+        self.key_lifetime = time.max(KEY_LIFETIME_MIN);
+    }
+
+    /// Notes the attempts behind one that begins, so that one request reads all their receipts.
+    pub(crate) fn expect_attempts<'a>(
+        &mut self,
+        first: &'a ReceivedAttempt,
+        others: impl Iterator<Item = &'a ReceivedAttempt>,
+    ) {
+        let Some(entries) = self.entries() else {
+            return;
+        };
+        let now = millis_of(self.store.clock().now_at_once());
+        if entries.needs_store(&self.receipt_keys(first, now)) {
+            self.expected = others
+                .chain([first])
+                .flat_map(|it| self.receipt_keys(it, now))
+                .collect();
+        }
+    }
+
+    /// Notes that an attempt begins. Returns the answer if it must change nothing.
+    pub(crate) async fn begin_request(
+        &mut self,
+        attempt: &ReceivedAttempt,
+    ) -> Result<(), AttemptAnswer> {
+        let now = millis_of(self.store.clock().now().await);
+        let receipts = self
+            .read_receipts(attempt, now)
+            .await
+            .map_err(AttemptAnswer::NotSaved)?;
+        let receipt = match attempt {
+            ReceivedAttempt::Call(request, age, at) => {
+                self.admit_call(now, request, age.saturating_add(at.elapsed()), &receipts)?
+            }
+            ReceivedAttempt::Durable(attempt) => self.admit_durable(now, attempt, &receipts)?,
+        };
+        self.request = Some(OpenRequest {
+            receipt,
+            saves_reply: false,
+            written: None,
+            refusal: None,
+        });
+        Ok(())
+    }
+
+    /// Returns the entries that may have the receipt: among the marks, and then newest first.
+    fn receipt_keys(&self, attempt: &ReceivedAttempt, now: u64) -> Vec<RowKey> {
+        let spaces = &self.saved.extras.spaces;
+        let (marks, key) = match attempt {
+            ReceivedAttempt::Call(request, ..) => (None, SavedRequest::entry_key(&request.key)),
+            ReceivedAttempt::Durable(attempt) => (spaces.marks(), attempt.mark().key()),
+        };
+        let spaces = marks
+            .into_iter()
+            .chain(spaces.expiring(now).map(|it| it.id));
+        spaces.map(|space| (space, key.clone())).collect()
+    }
+
+    async fn read_receipts(
+        &mut self,
+        attempt: &ReceivedAttempt,
+        now: u64,
+    ) -> Result<Vec<Option<Bytes>>, SaveError> {
+        let expected = std::mem::take(&mut self.expected);
+        let Some(entries) = self.entries() else {
+            return Ok(Vec::new());
+        };
+        let keys = self.receipt_keys(attempt, now);
+        if !expected.is_empty() {
+            entries.read_ahead(expected).await?;
+        }
+        entries.get_all(&keys).await
+    }
+
+    fn admit_call(
+        &self,
+        now: u64,
+        request: &ReceivedRequest,
+        age: Duration,
+        receipts: &[Option<Bytes>],
+    ) -> Result<Receipt, AttemptAnswer> {
+        let (requests, entries) = (
+            &self.saved.extras.requests,
+            decode(receipts, SavedRequest::decode)?,
+        );
+        let in_record = || requests.handled.iter().filter(|it| it.expires > now);
+        let first = in_record().find(|it| it.key == request.key);
+        match first.or_else(|| entries.iter().find(|it| it.expires > now)) {
+            Some(first) => Err(request.answer(first, &requests.signatures)),
+            // The rest of the lifetime is for the errors of clocks.
+            None if age >= self.key_lifetime / 24 * 23 => Err(AttemptAnswer::TooOld),
+            None if in_record().count() >= REQUESTS_MAX && !self.may_get_rows() => {
+                Err(AttemptAnswer::TooManyKeys)
+            }
+            None => {
+                let saved = SavedRequest {
+                    key: request.key.clone(),
+                    digest: request.own_digest(),
+                    expires: now.saturating_add(millis(self.key_lifetime)),
+                    reply: None,
+                };
+                Ok(Receipt::Key(saved, request.method))
+            }
+        }
+    }
+
+    fn admit_durable(
+        &self,
+        now: u64,
+        attempt: &DurableAttempt,
+        receipts: &[Option<Bytes>],
+    ) -> Result<Receipt, AttemptAnswer> {
+        let highest = decode(receipts, |it| Input(it).number())?
+            .into_iter()
+            .max()
+            .unwrap_or(0);
+        let is_counted =
+            self.saved.extras.spaces.marks().is_some() && matches!(receipts, [Some(_), ..]);
+        let mark = attempt.mark();
+        if attempt.is_release {
+            let is_last = is_counted && highest <= mark.number;
+            return is_last
+                .then_some(Receipt::Release(mark))
+                .ok_or(AttemptAnswer::AlreadyHandled);
+        }
+        if mark.number <= highest && !EntryFault::IgnoresMark.is_planted() {
+            return Err(AttemptAnswer::AlreadyHandled);
+        }
+        let is_early = attempt.previous > highest && !EntryFault::IgnoresOrder.is_planted();
+        let is_late = attempt.valid_until < now && !EntryFault::TakesLateAttempts.is_planted();
+        if is_early || is_late {
+            return Err(AttemptAnswer::TooOld);
+        }
+        Ok(Receipt::Mark {
+            mark,
+            is_first: !is_counted,
+        })
+    }
+}
+
+fn decode<T>(
+    receipts: &[Option<Bytes>],
+    decode: fn(&[u8]) -> Option<T>,
+) -> Result<Vec<T>, AttemptAnswer> {
+    let all: Option<_> = receipts.iter().flatten().map(|it| decode(it)).collect();
+    let why = "the saved result of an earlier attempt is damaged";
+    all.ok_or_else(|| AttemptAnswer::NotSaved(SaveError::Failed(why.to_owned())))
+}
+
+impl OpenRequest {
+    pub(super) fn is_call(&self) -> bool {
+        matches!(self.receipt, Receipt::Key(..))
+    }
+
+    /// Returns the receipt for a write of the method.
+    pub(super) fn receipt(&mut self) -> Change {
+        match &mut self.receipt {
+            Receipt::Key(saved, method) => Change::Request(saved.clone(), *method),
+            Receipt::Mark { mark, is_first } => Change::Entry(EntryChange::Mark {
+                mark: *mark,
+                is_first: std::mem::take(is_first),
+            }),
+            Receipt::Release(mark) => Change::Entry(EntryChange::Release(*mark)),
+        }
+    }
+
+    pub(super) fn note_write(&mut self, result: &Result<(), SaveError>) {
+        if !matches!(self.written, Some(Err(_))) {
+            self.written = Some(result.clone());
+        }
+    }
+
+    /// Notes that the method has returned `Err`. Returns whether somebody learns of that.
+    pub(super) fn note_error(&mut self, text: impl FnOnce() -> String) -> bool {
+        self.refusal = (!self.is_call() && self.written.is_none()).then(text);
+        self.is_call() || self.written != Some(Ok(()))
+    }
+
+    /// Notes the reply of the method. Returns whether a further write must follow.
+    pub(crate) fn finish(&mut self, reply: Option<Body>) -> bool {
+        if let Receipt::Key(saved, method) = &mut self.receipt {
+            let shape = StoredState::shape_for(method.shape);
+            saved.reply = reply.map(|it| StoredState {
+                shape,
+                bytes: it.as_bytes().to_vec(),
+            });
+        }
+        self.saves_reply || self.written.is_none()
+    }
+
+    /// Returns the error of the write that has failed. One that was dropped is in doubt.
+    pub(crate) fn error(&self) -> SaveError {
+        let error = self.written.clone().and_then(Result::err);
+        error.unwrap_or(SaveError::InDoubt)
+    }
+}
