@@ -1,0 +1,160 @@
+//! Takes one attempt to its actor, in this process or on another node, and brings the answer back.
+
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+use tokio::time::Instant;
+
+use super::AttemptAnswer;
+use crate::actor::Actor;
+use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::request::node_link::{
+    Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
+    archived,
+};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::saved::SaveError;
+use crate::actor::system::System;
+use crate::header::current;
+use crate::header::exit::ExitReason;
+use crate::id::NodeId;
+use crate::lease::fencing::FencingToken;
+use crate::message::{Body, Message, decode_reply, encode};
+use crate::runtime::sync::{Mutex, lock};
+use crate::trace;
+
+/// Gives an attempt up when its actor has a successor. The key makes it safe to ask that one.
+pub(super) async fn unless_moved<A: Actor>(
+    to: &RawRef<A>,
+    sending: impl Future<Output = Result<ReceivedReply, Failure>>,
+) -> Result<ReceivedReply, Failure> {
+    match &to.to {
+        To::Redirected(target) if !target.has_many_actors() => tokio::select! {
+            biased;
+            sent = sending => sent,
+            () = target.moved_on() => Err(Failure::Lost(CallError::NodeDown)),
+        },
+        _ => sending.await,
+    }
+}
+
+/// Returns whether a further attempt may succeed. `follows` says that the ref is redirected.
+pub(super) fn is_transient(failure: &Failure, follows: bool) -> bool {
+    match failure {
+        Failure::Refused(Refusal::Full | Refusal::Exited(_))
+        | Failure::Lost(CallError::Overloaded | CallError::NotSaved(SaveError::InDoubt)) => true,
+        Failure::Refused(Refusal::Gone | Refusal::LeaseExpired)
+        | Failure::Lost(CallError::NodeDown | CallError::LeaseExpired) => {
+            follows && current::may_act()
+        }
+        // A method that has panicked or failed would do so again, until its supervisor gives up.
+        Failure::Lost(CallError::Exited(reason)) => matches!(
+            reason,
+            ExitReason::Shutdown | ExitReason::Killed | ExitReason::LeaseExpired
+        ),
+        _ => false,
+    }
+}
+
+/// Returns the present location of a ref, and its version.
+pub(super) async fn locate<A: Actor>(
+    to: &RawRef<A>,
+    outdated: u64,
+) -> Result<(RawRef<A>, u64), Failure> {
+    let To::Redirected(target) = &to.to else {
+        return Ok((to.clone(), 0));
+    };
+    let located = Arc::clone(target).next_for_call(outdated).await;
+    let failed = || Failure::Refused(located.failure.map_or(Refusal::Gone, Refusal::Exited));
+    Ok((located.raw.ok_or_else(failed)?, located.version))
+}
+
+/// Sends an attempt at once, so that attempts keep their order. Returns the wait for its reply.
+pub(super) fn send<A: Actor, M: Message>(
+    to: &RawRef<A>,
+    (id, attempt): (u64, &M),
+    deadline: Instant,
+    follows: bool,
+) -> Result<impl Future<Output = Result<ReceivedReply, Failure>>, Failure> {
+    let gone = Failure::Refused(Refusal::Gone);
+    let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));
+    let token = current::token_for_effect();
+    let mut head = MessageHead {
+        target: 0,
+        id,
+        shape: M::SHAPE,
+        token: token.map_err(|_| Failure::Refused(Refusal::LeaseExpired))?,
+        deadline: Some(deadline.saturating_duration_since(Instant::now())),
+        trace: trace::current(),
+    };
+    let (sender, reply) = oneshot::channel();
+    let sent = match &to.to {
+        To::Local(cell) if current::is(cell.header.id) => {
+            return Err(Failure::Lost(CallError::SelfCall));
+        }
+        To::Local(cell) if to.may_reach(cell) => {
+            let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
+            let caller = LocalCaller(cell.system().clone(), Mutex::new(Some(sender)));
+            let port = RemotePort::new(Arc::new(caller), RequestId(0));
+            let deliver = || cell.deliver_attempt(&head, &body, port, to.incarnation);
+            let delivered = cell.system().clone().receive(deliver);
+            delivered.map_err(Failure::Refused)?;
+            None
+        }
+        To::Remote(remote) => {
+            head.target = remote.target;
+            let link = &*remote.link;
+            match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
+                Ok(id) => id.map(|id| SentCall(link, id)),
+                Err(SendError::Full) => return Err(Failure::Refused(Refusal::Full)),
+                Err(SendError::Overloaded) => return Err(Failure::Lost(CallError::Overloaded)),
+                Err(SendError::Encode(error)) => return Err(not_encoded(error)),
+                Err(SendError::Down) if !follows => return Err(Failure::Lost(CallError::NodeDown)),
+                Err(SendError::Down | SendError::Gone) => return Err(gone),
+            }
+        }
+        To::Local(_) | To::Redirected(_) => return Err(gone),
+    };
+    Ok(async move {
+        let _sent = sent;
+        unpack(
+            reply
+                .await
+                .map_err(|_| Failure::Lost(CallError::NodeDown))??,
+        )
+    })
+}
+
+/// Takes the reply out of the answer to an attempt.
+fn unpack((body, system): ReceivedReply) -> Result<ReceivedReply, Failure> {
+    let answer = decode_reply::<AttemptAnswer>(&body).map_err(|_| CallError::Malformed);
+    let reply = answer.and_then(AttemptAnswer::into_reply);
+    Ok((Body::new(reply.map_err(Failure::Lost)?.into()), system))
+}
+
+/// Stands for the session, when the caller is in the actor's process.
+struct LocalCaller(System, Mutex<Option<ReplySender>>);
+
+impl LocalCaller {
+    fn answer(&self, answer: Result<Body, Failure>) {
+        if let Some(caller) = lock(&self.1).take() {
+            drop(caller.send(answer.map(|body| (body, self.0.clone()))));
+        }
+    }
+}
+
+impl Answer for LocalCaller {
+    fn node(&self) -> Option<&NodeId> {
+        None
+    }
+
+    fn reply(&self, _: RequestId, _: FencingToken, encode: Encode<'_>) {
+        let not_encoded = |error| Failure::Lost(CallError::reply_not_encoded(&error));
+        self.answer(archived(encode).map(Body::from_buf).map_err(not_encoded));
+    }
+
+    fn fail(&self, _: RequestId, failure: Failure) {
+        self.answer(Err(failure));
+    }
+}
