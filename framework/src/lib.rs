@@ -163,8 +163,8 @@ pub use crate::actor::request::{
     Request,
 };
 pub use crate::actor::saved::{
-    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, Saving, StateStore, Stateful,
-    StoredState, Storing, WallClock,
+    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, ReadError, SaveError, Saving, StateStore,
+    Stateful, StoredState, Storing, Table, TableCursor, TableKey, WallClock,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start_error::StartError;

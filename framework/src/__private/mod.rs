@@ -29,8 +29,12 @@ pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
+#[cfg(feature = "test-util")]
+pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
-    ReminderFacts, StartWatch, StateView, StoredTypes, pause_after_death, read_state,
+    EntryFacts, ROW_KEY_BYTES_MAX, ReminderFacts, RowKey, RowPage, RowRange, RowSpace, RowStore,
+    SavedEntries, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts, deliver_unsent,
+    drop_unsent, pause_after_death, read_state,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;

@@ -19,7 +19,7 @@ use crate::actor::cell::sampler::Sampler;
 use crate::actor::names::Name;
 use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::saved::{StateStore, Storage};
+use crate::actor::saved::{Courier, StateStore, Storage};
 use crate::actor::system::System;
 use crate::header::current::{self, Current};
 use crate::header::exit::{ExitReason, log_failure};
@@ -413,7 +413,9 @@ impl<A: Actor> Context<A> {
 
     /// Returns the storage, which the first start of this incarnation makes for `store`.
     pub(crate) fn storage_in(&mut self, store: &Arc<dyn StateStore>) -> &mut Storage {
-        let make = || Box::new(Storage::new(Arc::clone(store)));
+        let (system, lease) = (self.system().clone(), self.header().lease().cloned());
+        let courier = Some(Courier { system, lease });
+        let make = || Box::new(Storage::new(Arc::clone(store), courier));
         self.owned().storage.get_or_insert_with(make)
     }
 

@@ -182,7 +182,7 @@ impl<A: Actor> ChildSpec<A> {
     /// Calls `hook` after each `#[init]` that has made the actor.
     #[doc(hidden)]
     pub fn after_init(mut self, hook: impl Fn(&Context<A>) + Send + Sync + 'static) -> Self {
-        self.start = self.start.followed_by(hook);
+        self.start = self.start.followed_by(move |cx| hook(cx));
         self
     }
 
@@ -201,12 +201,21 @@ impl<A: Actor> ChildSpec<A> {
 
     /// Deletes the saved state of a keyed actor of `quorate-regions` so long after its last save.
     /// Nothing is deleted while the actor runs or a reminder waits. The keys of
-    /// [requests](crate::Request::once) stay for their 24 h, also if the state ends earlier.
+    /// [requests](crate::Request::once) stay for their time, also if the state ends earlier.
     ///
     /// A cluster refuses this for singletons and supervised children. Outside of a cluster it has
     /// no effect.
     pub fn forget_after(mut self, lifetime: Duration) -> Self {
         self.custom().lifetime = Some(lifetime);
+        self
+    }
+
+    /// Sets how long the actor keeps the key of a call with [`once`](crate::Request::once). The
+    /// default is 24 hours, and less than a minute counts as a minute. Saved keys keep their time.
+    pub fn keep_idempotency_keys(mut self, time: Duration) -> Self {
+        self.start = self
+            .start
+            .followed_by(move |cx| cx.storage().into_iter().for_each(|it| it.keep_keys(time)));
         self
     }
 

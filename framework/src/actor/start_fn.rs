@@ -46,8 +46,11 @@ impl<A: Actor> StartFn<A> {
     }
 
     /// Returns the start that calls `hook` once the actor is made.
-    pub(crate) fn followed_by(self, hook: impl Fn(&Context<A>) + Send + Sync + 'static) -> Self {
-        let finish = Arc::new(move |started, cx: &Context<A>| {
+    pub(crate) fn followed_by(
+        self,
+        hook: impl Fn(&mut Context<A>) + Send + Sync + 'static,
+    ) -> Self {
+        let finish = Arc::new(move |started, cx: &mut Context<A>| {
             if matches!(started, Ok(Start::Ready(_))) {
                 hook(cx);
             }

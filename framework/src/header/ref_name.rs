@@ -16,7 +16,7 @@ const RANK_END: char = 'n';
 /// The name and the key of an actor that may move, such as a singleton. Both are the same on all
 /// nodes, and for ever: they are a part of saved states.
 #[doc(hidden)]
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RefName(Arc<str>);
 
 impl RefName {

@@ -21,6 +21,7 @@ use rkyv::{Archive, Deserialize, Place, Serialize};
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
+use crate::actor::once::DurableReceiver;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
@@ -168,17 +169,31 @@ impl ActorAddress {
 
 type Resolver<A> = Box<dyn Fn(&str) -> Option<ActorRef<A>> + Send + Sync>;
 
+/// A [`Resolver`] of any type.
+trait AnyResolver: Any + Send + Sync {
+    fn receiver(&self, key: &str) -> Option<Box<dyn DurableReceiver>>;
+}
+
+impl<A: Actor> AnyResolver for Resolver<A> {
+    fn receiver(&self, key: &str) -> Option<Box<dyn DurableReceiver>> {
+        Some(Box::new(ActorRef::raw(&self(key)?).clone()))
+    }
+}
+
 /// The [`Resolver`] of each name that a system follows.
 #[derive(Default)]
-pub(super) struct Resolvers(RwLock<HashMap<String, Arc<dyn Any + Send + Sync>>>);
+pub(super) struct Resolvers(RwLock<HashMap<String, Arc<dyn AnyResolver>>>);
 
 impl Resolvers {
+    fn get(&self, name: &str) -> Option<Arc<dyn AnyResolver>> {
+        let resolvers = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        resolvers.get(name).cloned()
+    }
+
     /// Returns the target of the system's own ref. `None` if it has none of this name and type.
     fn resolve<A: Actor>(&self, name: &RefName) -> Option<Arc<RedirectTarget<A>>> {
         let (name, key) = name.parts();
-        let resolvers = self.0.read().unwrap_or_else(PoisonError::into_inner);
-        let resolver = Arc::clone(resolvers.get(name)?);
-        drop(resolvers);
+        let resolver: Arc<dyn Any> = self.get(name)?;
         let actor = resolver.downcast_ref::<Resolver<A>>()?(key)?;
         match &ActorRef::raw(&actor).to {
             To::Redirected(target) => Some(Arc::clone(target)),
@@ -188,6 +203,12 @@ impl Resolvers {
 }
 
 impl System {
+    /// Returns this system's own ref of a name, for durable messages.
+    pub(crate) fn receiver_named(&self, name: &RefName) -> Option<Box<dyn DurableReceiver>> {
+        let (name, key) = name.parts();
+        self.nodes().resolvers.get(name)?.receiver(key)
+    }
+
     /// Makes refs with this [name](RefName) follow their actors when they are read here. `resolve`
     /// takes a key, and returns a redirected ref. It must not block, nor keep this system alive.
     #[doc(hidden)]

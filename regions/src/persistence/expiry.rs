@@ -12,7 +12,7 @@ use quorate::SaveError;
 use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, WallTime};
 
-use super::lifetime::{first_end, without_state};
+use super::lifetime::{after_first_end, first_end};
 use super::migration::StoreLayout;
 use super::shard_records::ShardRecords;
 
@@ -68,8 +68,10 @@ impl ShardRecords {
         if self.has_passed(end).await?
             && let Some(record) = loaded.record.take()
         {
-            if !self.has_passed(record.expires_at).await? {
-                loaded.record = Some(without_state(record));
+            if let Some(rest) = after_first_end(&record)
+                && !self.has_passed(rest.expires_at).await?
+            {
+                loaded.record = Some(rest);
             }
             self.write(layout, key, loaded.record.clone()).await?;
         }

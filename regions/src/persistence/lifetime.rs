@@ -3,6 +3,9 @@
 //! A record ends as a whole at `expires_at`. The keys of requests may keep it beyond the lifetime
 //! of its state. Then the state has an earlier end, which is packed with it: a holder of an earlier
 //! release deletes all at `expires_at`, and must not drop those keys early.
+//!
+//! Earlier releases never hold a record with entries. Its `expires_at` is the end of its state, and
+//! afterwards that of its keys, so that its tables are deleted in time.
 
 use std::time::Duration;
 
@@ -12,21 +15,34 @@ use crate::records::{Agenda, Record, WallTime};
 
 use super::convert::{record_of, stored};
 
+/// The end of the year 9999, which every database can express.
+const LAST_EXPIRY: u64 = 253_402_300_799_999;
+
 /// Returns the record as it is saved at `now`, for a spec with the lifetime `wanted`.
 pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration>) -> Record {
-    let mut lifetime = wanted;
+    let mut expires_at = wanted.map(|it| now.after(it));
     // A child stays until it is stopped.
-    if let Some(state) = packed(&record).filter(|_| record.arguments.is_none()) {
-        lifetime = state.lifetime(wanted);
-        if let Some(wanted) = wanted.filter(|it| Some(*it) < lifetime && record.shape.is_some()) {
-            record = record_of(Some(state.with_state_end(now.0, now.after(wanted).0)), None);
+    if let Some(state) = packed(&record).filter(|_| record.arguments.is_none())
+        && let Some(keys_end) = state.keys_end()
+    {
+        if !state.has_own_data() {
+            expires_at = expiry_at(keys_end);
+        } else if let Some(end) = expires_at.filter(|it| it.0 < keys_end && !state.has_entries()) {
+            expires_at = Some(WallTime(keys_end.min(LAST_EXPIRY)));
+            if record.shape.is_some() {
+                record = record_of(Some(state.with_state_end(now.0, end.0)), None);
+            }
         }
     }
     Record {
         saved_at: now,
-        expires_at: lifetime.map(|it| now.after(it)),
+        expires_at,
         ..record
     }
+}
+
+fn expiry_at(keys_end: u64) -> Option<WallTime> {
+    (keys_end <= LAST_EXPIRY).then_some(WallTime(keys_end))
 }
 
 /// Returns the time at which the record loses its state, or is deleted. A record with a reminder
@@ -38,14 +54,17 @@ pub(crate) fn first_end(record: &Record) -> Option<WallTime> {
     Some(of_state.map_or(whole, WallTime))
 }
 
-/// Returns the record with only the keys of its requests. They end when they would have ended.
-pub(super) fn without_state(record: Record) -> Record {
-    let requests = record.state.and_then(|it| stored(it).into_parts().1);
-    Record {
+/// Returns the rest of a record after its [first end](first_end): the keys and marks that outlive
+/// its state. Their own end may have passed too.
+pub(super) fn after_first_end(record: &Record) -> Option<Record> {
+    let rest = packed(record)
+        .filter(StoredState::has_own_data)?
+        .forgotten()?;
+    Some(Record {
         saved_at: record.saved_at,
-        expires_at: record.expires_at,
-        ..record_of(StoredState::from_parts(None, requests), None)
-    }
+        expires_at: expiry_at(rest.keys_end()?),
+        ..record_of(Some(rest), None)
+    })
 }
 
 fn packed(record: &Record) -> Option<StoredState> {
@@ -62,7 +81,7 @@ mod tests {
 
     /// The extras of version 1 with one request, whose key is empty.
     fn request() -> Vec<u8> {
-        [&[1, 2, 20, 0, 0, 0][..], &[0; 20]].concat()
+        [&[1, 2, 20, 0, 0, 0][..], &(1 + DAY).to_le_bytes(), &[0; 12]].concat()
     }
 
     fn saved(now: u64, lifetime: u64) -> Record {
@@ -76,7 +95,7 @@ mod tests {
         let record = saved(1, 2);
         assert_eq!(record.expires_at, Some(WallTime(1 + DAY)));
         assert_eq!(first_end(&record), Some(WallTime(3)));
-        let rest = without_state(record);
+        let rest = after_first_end(&record).expect("the key stays");
         assert_eq!((rest.shape, first_end(&rest)), (None, rest.expires_at));
         assert_eq!(rest.expires_at, Some(WallTime(1 + DAY)));
         assert_eq!(first_end(&saved(1, 2 * DAY)), Some(WallTime(1 + 2 * DAY)));

@@ -6,15 +6,15 @@ use std::time::Duration;
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
-use crate::actor::once::{self, Attempt, OnceDelivery};
+use crate::actor::once::{self, Attempt, DurableAttempt, OnceDelivery};
 use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{IncomingMethod, Interface, Refusal, probe};
 use crate::header::HeaderRef;
 use crate::header::monitor::{MonitorId, Watcher};
-use crate::message::Body;
 use crate::message::schema::CallConversions;
+use crate::message::{Body, Message, decode_reply};
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::panics;
 
@@ -30,9 +30,14 @@ impl<A: Actor> ActorCell<A> {
         if method.shape != head.shape {
             return Err(self.refuse_shape(method));
         }
+        self.check_room(has_room).map(|()| method)
+    }
+
+    #[inline]
+    fn check_room(&self, has_room: bool) -> Result<(), Refusal> {
         match self.room() {
-            Err(NoRoom::Full) if has_room => Ok(method),
-            room => room.map(|()| method).map_err(Refusal::from),
+            Err(NoRoom::Full) if has_room => Ok(()),
+            room => room.map_err(Refusal::from),
         }
     }
 
@@ -104,6 +109,9 @@ impl<A: Actor> ActorCell<A> {
         has_room: bool,
         conversions: &CallConversions,
     ) -> Result<(), Refusal> {
+        if head.id == once::DURABLE_ID {
+            return self.enqueue_durable(head, body, port, has_room);
+        }
         let (attempt, sent) = Attempt::receive(head, body, &port).inspect_err(|_| port.defuse())?;
         let converted = self.convert((attempt.id, attempt.shape), &sent, conversions);
         let (method, arguments, converter) = converted.inspect_err(|_| port.defuse())?;
@@ -113,17 +121,53 @@ impl<A: Actor> ActorCell<A> {
             shape: method.shape,
             ..*head
         };
-        let ext = || {
-            Some(PoolBox::new(MessageExt {
-                token: head.token,
-                stamp: self.stamp_of(&head, body),
-                incarnation,
-                bounce: None,
-                once: Some(Arc::clone(&call)),
-            }))
-        };
+        let ext = || Some(self.ext_of_attempt(&head, body, incarnation, &call));
         let delivered = self.enqueue(&head, &arguments, call.port(), has_room, ext);
         delivered.inspect_err(|_| call.defuse())
+    }
+
+    /// Delivers a durable message. It has its schema, since an earlier version may have saved it.
+    fn enqueue_durable(
+        &self,
+        head: &MessageHead,
+        body: &Body,
+        mut port: RemotePort,
+        has_room: bool,
+    ) -> Result<(), Refusal> {
+        let attempt = decode_reply::<DurableAttempt>(body).ok();
+        let attempt = attempt.filter(|_| head.shape == DurableAttempt::SHAPE && port.is_call());
+        let attempt = self
+            .check_room(has_room)
+            .and(attempt.ok_or(Refusal::Malformed));
+        let mut attempt = attempt.inspect_err(|_| port.defuse())?;
+        let (message, system) = (attempt.take_message(), self.system());
+        let call = OnceDelivery::durable(attempt, port);
+        match system.read_saved(|| message.read::<A>(system)) {
+            Ok(mut envelope) => {
+                // The port has no deadline, because a message that has waited is still wanted.
+                A::port(&mut envelope).attach(call.port(), None);
+                let ext = Some(self.ext_of_attempt(head, body, 0, &call));
+                self.send_beyond(Item::Message { envelope, ext });
+            }
+            Err(why) => call.refuse(format!("its receiver cannot read it: {why}")),
+        }
+        Ok(())
+    }
+
+    fn ext_of_attempt(
+        &self,
+        head: &MessageHead,
+        body: &Body,
+        incarnation: u64,
+        call: &Arc<OnceDelivery>,
+    ) -> PoolBox<MessageExt<A>> {
+        PoolBox::new(MessageExt {
+            token: head.token,
+            stamp: self.stamp_of(head, body),
+            incarnation,
+            bounce: None,
+            once: Some(Arc::clone(call)),
+        })
     }
 
     #[inline]
@@ -180,7 +224,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         port: Option<RemotePort>,
         room: Option<&Reservation>,
     ) -> Result<(), Refusal> {
-        if head.id == once::ID {
+        if once::is_attempt(head.id) {
             return self.deliver_converted(head, body, port, room, &CallConversions::new());
         }
         let port = port.unwrap_or(RemotePort::none());
@@ -198,7 +242,7 @@ impl<A: Actor> Endpoint for ActorCell<A> {
         conversions: &CallConversions,
     ) -> Result<(), Refusal> {
         let mut port = port.unwrap_or(RemotePort::none());
-        if head.id == once::ID {
+        if once::is_attempt(head.id) {
             return self.enqueue_attempt(head, body, port, 0, room.is_some(), conversions);
         }
         let converted = self.convert((head.id, head.shape), body, conversions);

@@ -2,35 +2,22 @@
 
 use std::fmt;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
-use super::{Attempt, AttemptAnswer, ID};
+use super::sending::{is_transient, locate, send, unless_moved};
+use super::{Attempt, ID};
 use crate::actor::Actor;
 use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::request::node_link::{
-    Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
-    archived,
-};
-use crate::actor::request::reply::RemotePort;
-use crate::actor::request::{CallError, Failure, LONGEST, Method, Refusal, Request};
-use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, SaveError, digest};
-use crate::actor::system::System;
-use crate::header::current;
-use crate::header::exit::ExitReason;
+use crate::actor::request::node_link::{ReceivedReply, archived};
+use crate::actor::request::{CallError, Failure, LONGEST, Method, Request};
+use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, digest};
 use crate::header::ref_name::RefName;
-use crate::id::NodeId;
-use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
-use crate::message::{Body, Message, decode_reply, encode};
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::runtime::sync::{Mutex, lock};
-use crate::trace;
 
 /// The timeout of a call with a [key](Request::once) that sets none. It outlasts a fail-over.
 pub const DEFAULT_ONCE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -60,8 +47,9 @@ impl<'a, M: Method> Request<'a, M> {
     ///   `Err` counts too.
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
-    /// - An actor keeps a key for 24 h. It keeps at most 1,000, and refuses further ones. A key has
-    ///   at most 256 bytes. Replies beyond 256 KiB together are not kept.
+    /// - An actor keeps a key for 24 h, or as [its spec](crate::ChildSpec::keep_idempotency_keys)
+    ///   says. A key has at most 256 bytes, and a reply of more than 256 KiB is not kept. With a
+    ///   store of your own, an actor keeps at most 1,000 keys, and 256 KiB of replies together.
     /// - The same key needs the same method, and arguments with the same archive. Two equal
     ///   `HashMap`s may have different ones. Another version of the program may repeat the call, if
     ///   it leaves the fields empty that the first attempt did not have.
@@ -139,8 +127,9 @@ impl<M: Method> OnceCall<'_, M> {
 
     /// Says when the request was first made, for one that is repeated from a queue or a log.
     ///
-    /// After 23 h, the actor may soon have dropped the key. A request whose key it lacks then ends
-    /// in [`CallError::TooOld`], and does not run. Without this, each call counts as new.
+    /// After 23 h, or the same share of another lifetime of keys, the actor may soon have dropped
+    /// the key. A request whose key it lacks then ends in [`CallError::TooOld`], and does not run.
+    /// Without this, each call counts as new.
     pub fn first_attempt(mut self, at: SystemTime) -> Self {
         self.earlier = at.elapsed().unwrap_or_default();
         self
@@ -217,9 +206,11 @@ async fn repeat<A: Actor>(
         let failure = match located.map_err(|_| CallError::Timeout)? {
             Ok((at, version)) => {
                 attempt.age = earlier.saturating_add(began.elapsed());
-                let sending = unless_moved(&to, send(&at, &attempt, deadline, follows));
+                let sending = unless_moved(&to, async {
+                    send(&at, (ID, &attempt), deadline, follows)?.await
+                });
                 let sent = timeout_at(deadline, sending).await;
-                let failure = match sent.map_err(|_| CallError::Timeout)?.and_then(unpack) {
+                let failure = match sent.map_err(|_| CallError::Timeout)? {
                     Ok(reply) => return Ok(reply),
                     Err(failure) => failure,
                 };
@@ -262,21 +253,6 @@ async fn repeat<A: Actor>(
     }
 }
 
-/// Gives an attempt up when its actor has a successor. The key makes it safe to ask that one.
-async fn unless_moved<A: Actor>(
-    to: &RawRef<A>,
-    sending: impl Future<Output = Result<ReceivedReply, Failure>>,
-) -> Result<ReceivedReply, Failure> {
-    match &to.to {
-        To::Redirected(target) if !target.has_many_actors() => tokio::select! {
-            biased;
-            sent = sending => sent,
-            () = target.moved_on() => Err(Failure::Lost(CallError::NodeDown)),
-        },
-        _ => sending.await,
-    }
-}
-
 fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_nodes: u32) {
     static LIMITER: LogLimiter = LogLimiter::new();
     let (To::Redirected(target), Some(last_10s)) = (&to.to, LIMITER.count()) else {
@@ -293,115 +269,4 @@ fn log_lost_nodes<A: Actor>(to: &RawRef<A>, method: &str, request: &str, lost_no
         lost_nodes,
         "a call has lost one node after another; check whether its method takes the process down"
     );
-}
-
-/// Returns whether a further attempt may succeed. `follows` says that the ref is redirected.
-fn is_transient(failure: &Failure, follows: bool) -> bool {
-    match failure {
-        Failure::Refused(Refusal::Full | Refusal::Exited(_))
-        | Failure::Lost(CallError::Overloaded | CallError::NotSaved(SaveError::InDoubt)) => true,
-        Failure::Refused(Refusal::Gone | Refusal::LeaseExpired)
-        | Failure::Lost(CallError::NodeDown | CallError::LeaseExpired) => {
-            follows && current::may_act()
-        }
-        // A method that has panicked or failed would do so again, until its supervisor gives up.
-        Failure::Lost(CallError::Exited(reason)) => matches!(
-            reason,
-            ExitReason::Shutdown | ExitReason::Killed | ExitReason::LeaseExpired
-        ),
-        _ => false,
-    }
-}
-
-/// Returns the present location of a ref, and its version.
-async fn locate<A: Actor>(to: &RawRef<A>, outdated: u64) -> Result<(RawRef<A>, u64), Failure> {
-    let To::Redirected(target) = &to.to else {
-        return Ok((to.clone(), 0));
-    };
-    let located = Arc::clone(target).next_for_call(outdated).await;
-    let failed = || Failure::Refused(located.failure.map_or(Refusal::Gone, Refusal::Exited));
-    Ok((located.raw.ok_or_else(failed)?, located.version))
-}
-
-async fn send<A: Actor>(
-    to: &RawRef<A>,
-    attempt: &Attempt,
-    deadline: Instant,
-    follows: bool,
-) -> Result<ReceivedReply, Failure> {
-    let gone = Failure::Refused(Refusal::Gone);
-    let not_encoded = |error| Failure::Lost(CallError::not_encoded(&error));
-    let token = current::token_for_effect();
-    let mut head = MessageHead {
-        target: 0,
-        id: ID,
-        shape: Attempt::SHAPE,
-        token: token.map_err(|_| Failure::Refused(Refusal::LeaseExpired))?,
-        deadline: Some(deadline.saturating_duration_since(Instant::now())),
-        trace: trace::current(),
-    };
-    let (sender, reply) = oneshot::channel();
-    let _sent = match &to.to {
-        To::Local(cell) if current::is(cell.header.id) => {
-            return Err(Failure::Lost(CallError::SelfCall));
-        }
-        To::Local(cell) if to.may_reach(cell) => {
-            let body = Body::from_buf(archived(|buf| encode(attempt, buf)).map_err(not_encoded)?);
-            let caller = LocalCaller(cell.system().clone(), Mutex::new(Some(sender)));
-            let port = RemotePort::new(Arc::new(caller), RequestId(0));
-            let deliver = || cell.deliver_attempt(&head, &body, port, to.incarnation);
-            let delivered = cell.system().clone().receive(deliver);
-            delivered.map_err(Failure::Refused)?;
-            None
-        }
-        To::Remote(remote) => {
-            head.target = remote.target;
-            let link = &*remote.link;
-            match link.send(head, &mut |buf| encode(attempt, buf), Some(sender)) {
-                Ok(id) => id.map(|id| SentCall(link, id)),
-                Err(SendError::Full) => return Err(Failure::Refused(Refusal::Full)),
-                Err(SendError::Overloaded) => return Err(Failure::Lost(CallError::Overloaded)),
-                Err(SendError::Encode(error)) => return Err(not_encoded(error)),
-                Err(SendError::Down) if !follows => return Err(Failure::Lost(CallError::NodeDown)),
-                Err(SendError::Down | SendError::Gone) => return Err(gone),
-            }
-        }
-        To::Local(_) | To::Redirected(_) => return Err(gone),
-    };
-    reply
-        .await
-        .map_err(|_| Failure::Lost(CallError::NodeDown))?
-}
-
-/// Takes the reply out of the answer to an attempt.
-fn unpack((body, system): ReceivedReply) -> Result<ReceivedReply, Failure> {
-    let answer = decode_reply::<AttemptAnswer>(&body).map_err(|_| CallError::Malformed);
-    let reply = answer.and_then(AttemptAnswer::into_reply);
-    Ok((Body::new(reply.map_err(Failure::Lost)?.into()), system))
-}
-
-/// Stands for the session, when the caller is in the actor's process.
-struct LocalCaller(System, Mutex<Option<ReplySender>>);
-
-impl LocalCaller {
-    fn answer(&self, answer: Result<Body, Failure>) {
-        if let Some(caller) = lock(&self.1).take() {
-            drop(caller.send(answer.map(|body| (body, self.0.clone()))));
-        }
-    }
-}
-
-impl Answer for LocalCaller {
-    fn node(&self) -> Option<&NodeId> {
-        None
-    }
-
-    fn reply(&self, _: RequestId, _: FencingToken, encode: Encode<'_>) {
-        let not_encoded = |error| Failure::Lost(CallError::reply_not_encoded(&error));
-        self.answer(archived(encode).map(Body::from_buf).map_err(not_encoded));
-    }
-
-    fn fail(&self, _: RequestId, failure: Failure) {
-        self.answer(Err(failure));
-    }
 }

@@ -1,19 +1,21 @@
 //! Runs the method of an attempt unless its key is saved, and answers once the key is saved.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Attempt, AttemptAnswer};
+use super::{Attempt, AttemptAnswer, DurableAttempt};
 use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
 use crate::actor::context::Context;
 use crate::actor::handler::run_method;
 use crate::actor::request::converted::Converter;
 use crate::actor::request::node_link::{Answer, Encode, MessageHead, RequestId, archived};
 use crate::actor::request::reply::{Answerer, Port, RemotePort, ReplyPort};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, ReceivedRequest, SaveError, Saving};
+use crate::actor::saved::{
+    REQUEST_KEY_BYTES_MAX, ReceivedAttempt, ReceivedRequest, SaveError, Saving,
+};
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -22,11 +24,12 @@ use crate::message::schema::OwnMethod;
 use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::sync::{Mutex, lock};
 
+/// The most messages in the mailbox whose receipts are read ahead.
+const READ_AHEAD_MAX: usize = 255;
+
 /// An attempt at its actor. It stands between the method's reply port and the caller.
 pub(crate) struct OnceDelivery {
-    request: ReceivedRequest,
-    /// The age of the request at its arrival, and that instant.
-    age: (Duration, Instant),
+    attempt: ReceivedAttempt,
     node: Option<NodeId>,
     route: Mutex<ReplyRoute>,
 }
@@ -67,15 +70,28 @@ impl OnceDelivery {
         converter: Option<Converter>,
         caller: RemotePort,
     ) -> Arc<Self> {
+        let request = ReceivedRequest {
+            key: attempt.key,
+            digest: attempt.digest,
+            arguments,
+            method,
+            conversion: converter.as_ref().map(|it| Arc::clone(&it.conversion)),
+        };
+        Self::of(
+            ReceivedAttempt::Call(request, attempt.age, Instant::now()),
+            converter,
+            caller,
+        )
+    }
+
+    /// Begins the delivery of a durable message.
+    pub(crate) fn durable(attempt: DurableAttempt, caller: RemotePort) -> Arc<Self> {
+        Self::of(ReceivedAttempt::Durable(attempt), None, caller)
+    }
+
+    fn of(attempt: ReceivedAttempt, converter: Option<Converter>, caller: RemotePort) -> Arc<Self> {
         Arc::new(Self {
-            request: ReceivedRequest {
-                key: attempt.key,
-                digest: attempt.digest,
-                arguments,
-                method,
-                conversion: converter.as_ref().map(|it| Arc::clone(&it.conversion)),
-            },
-            age: (attempt.age, Instant::now()),
+            attempt,
             node: caller.node().cloned(),
             route: Mutex::new(ReplyRoute {
                 caller,
@@ -95,6 +111,19 @@ impl OnceDelivery {
     /// Drops the caller's port without an answer, as its creator answers.
     pub(crate) fn defuse(&self) {
         lock(&self.route).caller.defuse();
+    }
+
+    /// Answers that a durable message has changed nothing, for this reason.
+    pub(crate) fn refuse(&self, why: String) {
+        lock(&self.route).send(
+            FencingToken::NONE,
+            AttemptAnswer::NotSaved(SaveError::Failed(why)),
+        );
+    }
+
+    /// Returns whether this is a durable message, whose sender takes no reply.
+    fn is_durable(&self) -> bool {
+        matches!(self.attempt, ReceivedAttempt::Durable(_))
     }
 
     /// Sends this answer, or else the method's reply, which may still come.
@@ -143,6 +172,9 @@ impl Answer for OnceDelivery {
     }
 
     fn reply(&self, id: RequestId, token: FencingToken, encode: Encode<'_>) {
+        if self.is_durable() {
+            return;
+        }
         let reply = match Form::Saved.scope(|| archived(encode)) {
             Ok(reply) => Body::from_buf(reply),
             Err(error) => {
@@ -158,7 +190,25 @@ impl Answer for OnceDelivery {
     }
 
     fn fail(&self, _: RequestId, failure: Failure) {
-        lock(&self.route).caller.fail(failure);
+        if !(self.is_durable() && matches!(failure, Failure::Lost(CallError::NoReply))) {
+            lock(&self.route).caller.fail(failure);
+        }
+    }
+}
+
+/// Tells the storage which attempts wait behind one that begins.
+#[cold]
+pub(crate) fn expect_attempts<'a, A: Actor>(
+    cx: &mut Context<A>,
+    first: &'a OnceDelivery,
+    behind: impl Iterator<Item = &'a Item<A>>,
+) {
+    let others = behind.take(READ_AHEAD_MAX).filter_map(|item| match item {
+        Item::Message { ext: Some(ext), .. } => Some(&ext.once.as_ref()?.attempt),
+        _ => None,
+    });
+    if let Some(storage) = cx.storage() {
+        storage.expect_attempts(&first.attempt, others);
     }
 }
 
@@ -169,20 +219,25 @@ pub(crate) async fn deliver<A: Actor>(
     envelope: A::Envelope,
     call: Arc<OnceDelivery>,
 ) {
-    let age = call.age.0.saturating_add(call.age.1.elapsed());
     let begun = match cx.storage() {
-        Some(it) => it.begin_request(&call.request, age).await,
+        Some(it) => it.begin_request(&call.attempt).await,
         None => Err(AttemptAnswer::NoStore),
     };
     if let Err(answer) = begun {
         // Before the envelope is dropped, whose port would answer `NoReply`.
         return call.release(cx, Some(answer));
     }
-    run_method(actor, envelope, cx).await;
+    if !matches!(&call.attempt, ReceivedAttempt::Durable(it) if it.is_release) {
+        run_method(actor, envelope, cx).await;
+    }
     let reply = lock(&call.route).held.clone();
 
     let saved = save_request(cx, reply).await;
-    call.release(cx, saved.err().map(AttemptAnswer::NotSaved));
+    let confirmation = call.is_durable().then_some(AttemptAnswer::AlreadyHandled);
+    call.release(
+        cx,
+        saved.err().map(AttemptAnswer::NotSaved).or(confirmation),
+    );
 }
 
 /// Writes the key of the request whose method has returned, unless the method has done so. After a
@@ -194,12 +249,17 @@ async fn save_request<A: Actor>(cx: &mut Context<A>, reply: Option<Body>) -> Res
     if has_failed {
         return Err(request.error());
     }
+    let refusal = request.refusal.take();
     // The reply of a pipelined method costs no further write, so it is always saved.
-    if request.finish(reply) || current::is_pipelined() {
+    if refusal.is_none() && (request.finish(reply) || current::is_pipelined()) {
         Saving::new(cx, Vec::new()).await?;
     }
     if let Some(storage) = cx.storage() {
         storage.request = None;
     }
-    Ok(())
+    refusal.map_or(Ok(()), |error| {
+        Err(SaveError::Failed(format!(
+            "its method has returned an error: {error}"
+        )))
+    })
 }

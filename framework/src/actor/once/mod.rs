@@ -2,6 +2,8 @@
 //!
 //! ```text
 //! call       the caller's side: sends attempts until one has an answer
+//! durable    the same for the messages of an outbox, which have numbers in place of keys
+//! sending    the way of one attempt to its actor
 //! delivery   the actor's side: holds the reply back until the key is saved
 //! ```
 //! An attempt is a message of its own kind, with the real message inside. So a node of an older
@@ -10,17 +12,26 @@
 
 mod call;
 mod delivery;
+mod durable;
+mod sending;
 
 use std::time::Duration;
 
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
-pub(crate) use self::delivery::{OnceDelivery, deliver};
+pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
+pub(crate) use self::durable::{DURABLE_ID, DurableAttempt, DurableReceiver};
 use crate::actor::request::CallError;
 use crate::actor::saved::SaveError;
 use crate::message::shape;
 
 /// The id of an attempt. No method can have this name.
-pub(crate) const ID: u64 = shape::message_id("quorate", "once-only call");
+const ID: u64 = shape::message_id("quorate", "once-only call");
+
+/// Returns whether a request with this id is an attempt.
+#[inline]
+pub(crate) fn is_attempt(id: u64) -> bool {
+    id == ID || id == DURABLE_ID
+}
 
 /// One attempt of a call.
 #[quorate::message]

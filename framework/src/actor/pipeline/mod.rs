@@ -31,11 +31,10 @@ use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
 use crate::actor::request::CallError;
-use crate::actor::saved::{SaveError, StoredState};
+use crate::actor::saved::{SaveError, UnwrittenRecord};
 use crate::id::ActorId;
 
-/// A save of `None` deletes the state.
-type ActorGate = Gate<Option<StoredState>, Effect>;
+type ActorGate = Gate<UnwrittenRecord, Effect>;
 
 /// The gate of an actor, with the means to wait for it.
 pub(crate) struct Pipeline {
@@ -85,12 +84,8 @@ impl Pipeline {
     }
 
     /// Collects a save of the running method, for a store that takes up to `bytes_max`.
-    pub(crate) fn save(
-        &self,
-        state: Option<StoredState>,
-        bytes_max: usize,
-    ) -> Result<(), SaveError> {
-        let bytes = state.as_ref().map_or(0, |it| it.bytes.len());
+    pub(crate) fn save(&self, state: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError> {
+        let bytes = state.bytes();
         if bytes > bytes_max {
             return Err(SaveError::TooLarge(bytes_max as u64));
         }

@@ -14,7 +14,7 @@ use tracing::Instrument;
 use super::Pipeline;
 use super::effects::{CastTarget, Effect, Sending};
 use crate::actor::request::CallError;
-use crate::actor::saved::{SaveError, StateStore, Storing, log_not_saved};
+use crate::actor::saved::{SaveError, StateStore, Storing, UnwrittenRecord, log_not_saved};
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};
@@ -102,8 +102,7 @@ impl Writing {
             if beginning.is_none() {
                 let state = pipeline.gate().poll_write(origin.elapsed());
                 let store = Arc::clone(&self.store);
-                beginning =
-                    state.map(|state| Box::pin(async move { store.begin_save(state).await }) as _);
+                beginning = state.map(|state| Box::pin(begin_write(store, state)) as _);
             }
             poll_fn(|task| {
                 self.release(&mut lanes, task);
@@ -164,6 +163,16 @@ impl Writing {
         self.pipeline.fail(|gate| gate.fail_write(error));
         (self.wake)();
     }
+}
+
+/// Gives a record its place in the store's order, and returns the rest of its write.
+async fn begin_write(
+    store: Arc<dyn StateStore>,
+    record: UnwrittenRecord,
+) -> Result<Storing<()>, SaveError> {
+    let (state, save) = record.finish();
+    let writing = store.begin_save(state).await?;
+    Ok(Box::pin(async { writing.await.map(|()| save.confirm()) }))
 }
 
 /// Waits for a step of the store, or for ever without one. A panic of the store is a failure.

@@ -252,10 +252,10 @@ impl<U, E: 'static> ReplyPort<Result<U, E>> {
     ) {
         static LIMITER: LogLimiter = LogLimiter::new();
         if let Err(error) = &reply
-            && !self.is_call()
             && !cx
                 .storage()
-                .is_some_and(|it| it.fail_reminder(|| text_of(error)))
+                .and_then(|it| it.note_error(|| text_of(error)))
+                .unwrap_or(self.is_call())
             && let Some(last_10s) = LIMITER.count()
         {
             tracing::warn!(target: "quorate::cast", last_10s, actor = A::NAME, method, "a cast ended in an error");

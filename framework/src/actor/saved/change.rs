@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::StoredState;
 use super::attempts::Risk;
 use super::clock::millis;
+use super::entries::EntryChange;
 use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
 use super::requests::SavedRequest;
@@ -33,6 +34,7 @@ pub(crate) enum Change {
     /// Notes that the process has outlived the counted attempt of the reminder with this number.
     Survived(u64),
     Request(SavedRequest, OwnMethod),
+    Entry(EntryChange),
 }
 
 #[derive(Clone, Copy)]
@@ -68,12 +70,8 @@ impl Change {
         let reminders = &mut to.extras.reminders;
         match self {
             Self::State(state) => to.state = Some(state),
-            Self::Forget => {
-                // Without its key, a late attempt would run again.
-                let requests = std::mem::take(&mut to.extras.requests);
-                *to = Contents::default();
-                to.extras.requests = requests;
-            }
+            Self::Forget => to.forget(),
+            Self::Entry(_) => unreachable!("a write with entries has a draft"),
             Self::Request(request, method) => to.extras.requests.insert(request, &method),
             Self::Remind(name, message, DueTime::At(due)) => {
                 set(reminders, serving, Reminder::new(name, message, due, None));

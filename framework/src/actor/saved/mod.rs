@@ -1,7 +1,7 @@
 //! Saved state and reminders: the part of an actor that outlives its instances.
 //!
 //! ```text
-//! store, clock     the stores, and their time
+//! stores, clock    the stores, and their time
 //! saving, storage  one write; the contents that an incarnation knows to be saved
 //! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
@@ -9,8 +9,14 @@
 //! watch            the same danger in the start of an actor that a cluster keeps running
 //! pauses, period   the time between two attempts of a reminder, and between two runs
 //! requests         the keys and replies of calls that may be repeated
+//! receipts         decides whether such a call, or a durable message, runs
 //! repetition       tells a repeated call from another one, also across versions of a program
 //! packed, format   the bytes of a state with reminders and requests; their byte order
+//! encoding         the numbers and bytes in the packed form
+//! entries          data that grows, in the record and in rows beside it
+//! tables, sends    the entries of users; messages that must arrive
+//! unattended       work on entries without their actor
+//! faults           deliberate faults in all this, for simulations
 //! stored, types    a value with its schema; its conversion for the types of this program
 //! facts            the reminders of a stored state, for operators
 //! state_end        the end of a state that its requests outlive
@@ -20,20 +26,27 @@
 pub(crate) mod attempts;
 mod change;
 mod clock;
+mod encoding;
+mod entries;
 mod facts;
+mod faults;
 mod format;
 mod packed;
 mod pauses;
 mod period;
+mod receipts;
 pub(crate) mod reminders;
 mod repetition;
 mod requests;
 mod saving;
+mod sends;
 mod state_end;
 mod storage;
-mod store;
 mod stored;
+mod stores;
+mod tables;
 mod types;
+mod unattended;
 mod view;
 pub(crate) mod watch;
 
@@ -41,17 +54,28 @@ use std::fmt;
 
 use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
+pub(crate) use self::entries::UnwrittenRecord;
 pub use self::facts::ReminderFacts;
+#[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
+pub use self::faults::EntryFault;
+pub(crate) use self::packed::SavedMessage;
 pub use self::pauses::pause_after_death;
+pub(crate) use self::receipts::ReceivedAttempt;
 pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
+pub(crate) use self::sends::{BatchFailure, BatchResult, Courier, Mark};
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
-pub use self::store::{FileStore, MemoryStore, StateStore, Storing};
 pub use self::stored::StoredState;
+pub use self::stores::{
+    FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
+    SpaceId, StateStore, Storing,
+};
+pub use self::tables::{ReadError, Table, TableCursor, TableKey};
 pub use self::types::StoredTypes;
+pub use self::unattended::{EntryFacts, SavedEntries, UnsentFacts, deliver_unsent, drop_unsent};
 pub use self::view::StateView;
 pub use self::watch::StartWatch;
 use crate::actor::Actor;
@@ -83,7 +107,7 @@ pub trait Stateful<S: Storable>: Actor {
 pub enum SaveError {
     /// The store did not confirm the state in time. Nobody knows whether it has it.
     InDoubt,
-    /// The state is larger than this number of bytes.
+    /// The state, a value of a table, or the changes of one save exceed this number of bytes.
     TooLarge(u64),
     /// The store is full.
     Full,
@@ -169,8 +193,9 @@ impl<A: Actor> Context<A> {
         self.save(state).with_reply()
     }
 
-    /// Deletes the saved state and all reminders. Otherwise like [`save`](Self::save). The keys of
-    /// [requests](crate::Request::once) stay for their 24 h.
+    /// Deletes the saved state, all tables and all reminders. Otherwise like [`save`](Self::save).
+    /// [Idempotency keys](crate::Request::once) stay for their time, and [durable
+    /// messages](Saving::send) are still delivered.
     ///
     /// # Errors
     /// As for [`save`](Self::save).

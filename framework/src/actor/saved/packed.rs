@@ -10,38 +10,51 @@
 //! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
 //! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
 //! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of requests
+//! tag 5      see `entries/spaces.rs`                                     the spaces of entries
+//! tag 6      see `entries/tail.rs`                                       the unfiled entries
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
 //! A change that this release must not ignore needs another version: the actor then does not start.
+//! Version 2 is written only with spaces.
 //!
 //! The method of a reminder also has its [period](super::period).
 //!
 //! An entry of tag 3 belongs to the reminder with its number and time. An earlier release keeps the
 //! entry when it changes that reminder, so an entry that fits no reminder is dropped.
 
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use super::StoredState;
 use super::attempts::Risk;
 use super::clock::time_of;
+use super::encoding::{BorrowedState, Input, owned, put_bytes, put_state};
+use super::entries::Spaces;
 use super::period::Period;
 use super::repetition::SavedSignature;
-use super::requests::{REQUEST_LIFETIME, SavedRequest, SavedRequests};
+use super::requests::{SavedRequest, SavedRequests};
 use crate::message::shape;
 
 const VERSION: u8 = 1;
+const VERSION_WITH_SPACES: u8 = 2;
 const REMINDER_TAG: u8 = 1;
 const REQUEST_TAG: u8 = 2;
 const UNFINISHED_TAG: u8 = 3;
 const SIGNATURE_TAG: u8 = 4;
+const SPACES_TAG: u8 = 5;
+const TAIL_TAG: u8 = 6;
+
+/// The bytes of a tag and of its length.
+pub(super) const TAG_BYTES: usize = 5;
 
 /// All that an actor has saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Contents {
     pub(super) state: Option<StoredState>,
     pub(super) extras: Extras,
+    /// Counts the saves since the load, and is not saved.
+    pub(super) number: u64,
 }
 
 /// The data that is saved beside a state.
@@ -49,6 +62,9 @@ pub(super) struct Contents {
 pub(super) struct Extras {
     pub(super) reminders: Vec<Reminder>,
     pub(super) requests: SavedRequests,
+    pub(super) spaces: Spaces,
+    /// The encoded tail. An incarnation takes it out, and adds the present one to each write.
+    pub(super) tail: Vec<u8>,
     /// The entries of the store and of later releases, with their tags.
     pub(super) unknown: Vec<(u8, Vec<u8>)>,
 }
@@ -79,11 +95,11 @@ pub(super) struct Unfinished {
     pub(super) retry_at: u64,
 }
 
-/// The message of a reminder. It does not name the actor's type, which may be renamed.
+/// A reminder or a durable message. It does not name the actor's type, which may be renamed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SavedMessage {
-    pub(super) method: String,
-    pub(super) arguments: StoredState,
+    pub(crate) method: String,
+    pub(crate) arguments: StoredState,
 }
 
 impl Contents {
@@ -96,7 +112,22 @@ impl Contents {
             }
             state => (state, Extras::default()),
         };
-        Some(Self { state, extras })
+        Some(Self {
+            state,
+            extras,
+            number: 0,
+        })
+    }
+
+    /// Deletes all but the outbox, and the keys and marks, without which late attempts would run.
+    pub(super) fn forget(&mut self) {
+        let Extras {
+            requests,
+            mut spaces,
+            ..
+        } = std::mem::take(&mut self.extras);
+        spaces.forget();
+        (self.state, self.extras.requests, self.extras.spaces) = (None, requests, spaces);
     }
 
     pub(super) fn pack(&self) -> Option<StoredState> {
@@ -123,7 +154,12 @@ impl Extras {
         let unfinished = self.reminders.iter();
         let unfinished =
             unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
-        let mut out = vec![VERSION];
+        let spaces = (!self.spaces.is_empty()).then(|| (SPACES_TAG, self.spaces.encode()));
+        let mut out = vec![if spaces.is_some() {
+            VERSION_WITH_SPACES
+        } else {
+            VERSION
+        }];
         for (tag, content) in reminders
             .chain(unfinished)
             .chain(requests)
@@ -133,16 +169,21 @@ impl Extras {
                     .iter()
                     .map(|it| (SIGNATURE_TAG, it.encode())),
             )
+            .chain(spaces)
             .chain(self.unknown.iter().cloned())
         {
             out.push(tag);
             put_bytes(&mut out, &content);
         }
+        append_tail(&mut out, &self.tail);
         out
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut input, mut extras) = (Input(bytes.strip_prefix(&[VERSION])?), Self::default());
+        let [VERSION | VERSION_WITH_SPACES, tagged @ ..] = bytes else {
+            return None;
+        };
+        let (mut input, mut extras) = (Input(tagged), Self::default());
         while let Some([tag]) = input.array() {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
@@ -153,6 +194,8 @@ impl Extras {
                     .requests
                     .signatures
                     .push(SavedSignature::decode(content)?),
+                (SPACES_TAG, content) => extras.spaces = Spaces::decode(content)?,
+                (TAIL_TAG, content) => extras.tail = content.to_vec(),
                 (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
@@ -234,7 +277,7 @@ impl Reminder {
 }
 
 impl SavedRequest {
-    fn encode(&self) -> Vec<u8> {
+    pub(super) fn encode(&self) -> Vec<u8> {
         let mut out = [self.expires, self.digest].map(u64::to_le_bytes).concat();
         put_bytes(&mut out, self.key.as_bytes());
         if let Some(reply) = &self.reply {
@@ -243,7 +286,7 @@ impl SavedRequest {
         out
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut input = Input(bytes);
         let mut request = Self {
             expires: u64::from_le_bytes(input.array()?),
@@ -284,28 +327,24 @@ impl StoredState {
     pub const PACKED_SHAPE: u64 = shape::start("packed state");
 
     /// Returns the time from which a reminder is due. A reminder stays due after an attempt that
-    /// never ended, so that each later holder loads it and can report it.
+    /// never ended, so that each later holder loads it and can report it. Unsent messages count as
+    /// a due reminder (D2).
     pub fn next_reminder(&self) -> Option<SystemTime> {
-        let reminders = self.extras()?.reminders;
-        reminders.iter().map(|it| time_of(it.due)).min()
+        let Extras {
+            reminders, spaces, ..
+        } = self.extras()?;
+        reminders
+            .iter()
+            .map(|it| it.due)
+            .chain(spaces.unsent_since())
+            .min()
+            .map(time_of)
     }
 
     /// Returns the time at which the actor must run for its next reminder. After an attempt that
     /// never ended, this is later than [`next_reminder`](Self::next_reminder).
     pub fn next_attempt(&self) -> Option<SystemTime> {
         Some(time_of(self.extras()?.next()?.next_attempt()))
-    }
-
-    /// Returns how long to keep this after its save, for a spec with the lifetime `wanted`. The
-    /// keys of requests must not go early, and alone they must not stay for ever.
-    pub fn lifetime(&self, wanted: Option<Duration>) -> Option<Duration> {
-        match self.extras().filter(|it| !it.requests.handled.is_empty()) {
-            None => wanted,
-            Some(it) if it.reminders.is_empty() && self.state_shape().is_none() => {
-                Some(REQUEST_LIFETIME)
-            }
-            Some(_) => wanted.map(|wanted| wanted.max(REQUEST_LIFETIME)),
-        }
     }
 
     /// Returns the name, the method, the time and the number of failures of each reminder.
@@ -379,43 +418,10 @@ impl StoredState {
     }
 }
 
-/// The shape and the bytes of a state.
-type BorrowedState<'a> = (u64, &'a [u8]);
-
-fn owned((shape, bytes): BorrowedState<'_>) -> StoredState {
-    let bytes = bytes.to_vec();
-    StoredState { shape, bytes }
-}
-
-fn put_state(out: &mut Vec<u8>, state: &StoredState) {
-    out.extend(state.shape.to_le_bytes());
-    put_bytes(out, &state.bytes);
-}
-
-fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    let length = u32::try_from(bytes.len()).expect("the offsets in an archive have 32 bits");
-    out.extend(length.to_le_bytes());
-    out.extend(bytes);
-}
-
-/// The bytes that are not read yet.
-struct Input<'a>(&'a [u8]);
-
-impl<'a> Input<'a> {
-    fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
-        self.0.split_off(..N)?.try_into().ok()
-    }
-
-    fn bytes(&mut self) -> Option<&'a [u8]> {
-        let length = u32::from_le_bytes(self.array()?);
-        self.0.split_off(..usize::try_from(length).ok()?)
-    }
-
-    fn text(&mut self) -> Option<String> {
-        String::from_utf8(self.bytes()?.to_vec()).ok()
-    }
-
-    fn state(&mut self) -> Option<BorrowedState<'a>> {
-        Some((u64::from_le_bytes(self.array()?), self.bytes()?))
+/// Adds an encoded tail to the bytes of extras, or of a packed state.
+pub(super) fn append_tail(out: &mut Vec<u8>, tail: &[u8]) {
+    if !tail.is_empty() {
+        out.push(TAIL_TAG);
+        put_bytes(out, tail);
     }
 }

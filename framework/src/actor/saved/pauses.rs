@@ -39,7 +39,11 @@ pub fn pause_after_death(earlier_deaths: u32) -> Duration {
 }
 
 /// Adds a random time of up to `jitter`. The longest pause keeps its jitter, and ends earlier.
-fn with_jitter(pause: Duration, jitter: Duration) -> Duration {
-    let share = random() as f64 / u64::MAX as f64;
-    pause.min(PAUSE_MAX.saturating_sub(jitter)) + jitter.mul_f64(share)
+pub(super) fn with_jitter(pause: Duration, jitter: Duration) -> Duration {
+    pause.min(PAUSE_MAX.saturating_sub(jitter)) + jitter.mul_f64(random_share())
+}
+
+/// Returns a random number between 0 and 1.
+pub(super) fn random_share() -> f64 {
+    random() as f64 / u64::MAX as f64
 }

@@ -11,8 +11,9 @@ use rkyv::util::AlignedVec;
 use tokio::time::Instant;
 
 use super::change::Change;
+use super::entries::EntryChange;
 use super::packed::{Reminder, SavedMessage};
-use super::{SaveError, Saving, StoredState, StoredTypes, attempts, pauses};
+use super::{Saving, StoredState, StoredTypes, attempts, pauses};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::context::Context;
@@ -23,10 +24,10 @@ use crate::actor::system::System;
 use crate::header::exit::log_failure;
 use crate::header::{Header, panics};
 use crate::lease::fencing::FencingToken;
-use crate::message::FrameBuf;
 use crate::message::form::Form;
+use crate::message::{EncodeError, FrameBuf};
 
-/// The largest archive of the arguments of a reminder.
+/// The largest archive of the arguments of a reminder or of a durable message.
 const ARGUMENT_BYTES_MAX: usize = 64 * 1024;
 
 impl<A: Actor> Context<A> {
@@ -153,16 +154,13 @@ impl<A: Actor> Context<A> {
 }
 
 impl SavedMessage {
-    pub(super) fn of<M: Method>(message: &M) -> Result<Self, SaveError> {
+    pub(super) fn of<M: Method>(message: &M, form: Form) -> Result<Self, EncodeError> {
         let wire = const {
             M::WIRE.expect("a reminder saves its message: remove `local` from `#[actor(local)]`")
         };
         let mut bytes = AlignedVec::new();
         let mut buf = FrameBuf::new(&mut bytes, ARGUMENT_BYTES_MAX);
-        let encoded = Form::Refused.scope(|| (wire.encode)(message, &mut buf));
-        encoded.map_err(|error| {
-            SaveError::Failed(format!("`{}` cannot be a reminder: {error}", M::NAME))
-        })?;
+        form.scope(|| (wire.encode)(message, &mut buf))?;
         let method = method_of::<M::Actor>(M::NAME).expect("an actor lists all its messages");
         Ok(Self {
             method: M::NAME.to_owned(),
@@ -171,7 +169,7 @@ impl SavedMessage {
     }
 
     /// Returns the message as a cast, or the reason why this program cannot read it.
-    fn read<A: Actor>(&self, system: &System) -> Result<A::Envelope, String> {
+    pub(crate) fn read<A: Actor>(&self, system: &System) -> Result<A::Envelope, String> {
         let method = method_of::<A>(&self.method).ok_or("the method is gone")?;
         let data = self.arguments.data().ok_or("the arguments are damaged")?;
         let converted = StoredTypes::of_method(method)
@@ -189,9 +187,17 @@ fn method_of<A: Actor>(name: &str) -> Option<&'static IncomingMethod<A>> {
     A::WIRE?.methods.iter().find(|method| method.name == name)
 }
 
-/// Runs the handler of the next reminder, which is due, and saves the outcome.
+/// Does the work of an alarm. Saves the progress of the courier, or else runs the handler of the
+/// next reminder, which is due, and saves the outcome.
 pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
     cx.reset_alarm();
+    if cx
+        .storage()
+        .and_then(|it| it.sending())
+        .is_some_and(|it| it.outbox.take_write_request())
+    {
+        return drop(Saving::new(cx, vec![Change::Entry(EntryChange::Deliveries)]).await);
+    }
     let Some(reminder) = cx.storage().and_then(|it| it.saved.extras.next().cloned()) else {
         return;
     };
@@ -217,8 +223,11 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
         let pause = pauses::after_failure(reminder.failures, began.elapsed(), is_leased);
         Change::Postpone { pause, is_stuck }
     };
+    let needs_load = cx.storage().is_some_and(|it| it.needs_load);
     let is_saved = save_outcome(cx, reminder.number, outcome).await.is_some();
     if let Some(storage) = cx.storage() {
+        // The outcome was saved after a load, but the actor still has the state that has failed.
+        storage.needs_load |= needs_load;
         storage.serving = None;
         storage.unsaved_attempts = if is_saved {
             0

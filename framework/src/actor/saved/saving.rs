@@ -1,4 +1,4 @@
-//! [`Saving`]: one write of an actor, with its state, its reminders, or both.
+//! [`Saving`]: one write of an actor, with its state, reminders, entries and messages.
 
 use std::fmt;
 use std::pin::Pin;
@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use super::change::{Change, DueTime};
 use super::clock::{millis, millis_of};
+use super::entries::EntryChange;
 use super::packed::{Contents, SavedMessage};
 use super::{SaveError, Storing};
 use crate::actor::Actor;
@@ -16,9 +17,12 @@ use crate::actor::pipeline;
 use crate::actor::request::{CallError, Method, Request};
 use crate::header::exit::log_failure;
 use crate::header::{Header, current};
+use crate::message::form::Form;
 
 /// The longest name of a reminder.
 const NAME_BYTES_MAX: usize = 256;
+/// The most bytes of the entries and messages of one save.
+const ENTRY_BYTES_MAX: usize = 256 << 10;
 
 /// The future of [`Context::save`] and [`Context::remind`]. Its methods add to the same write, so
 /// that all changes are saved or none.
@@ -31,6 +35,8 @@ pub struct Saving<'c, A: Actor> {
     progress: Progress,
     /// Whether the changes wait for the reply of a call with a key.
     waits_for_reply: bool,
+    /// The size of the entries and messages so far; `None` without any.
+    entry_bytes: Option<usize>,
 }
 
 enum Progress {
@@ -46,6 +52,7 @@ impl<'c, A: Actor> Saving<'c, A> {
             cx,
             progress: Progress::Collecting(Ok(changes)),
             waits_for_reply: false,
+            entry_bytes: None,
         }
     }
 
@@ -110,8 +117,20 @@ impl<'c, A: Actor> Saving<'c, A> {
             let why = format!("the name of a reminder has at most {NAME_BYTES_MAX} bytes");
             return self.with(Err(SaveError::Failed(why)));
         }
-        let message = SavedMessage::of(&message(&self.cx.me()).into_parts().1);
+        let message = SavedMessage::of(&message(&self.cx.me()).into_parts().1, Form::Refused);
+        let message = message.map_err(|error| {
+            SaveError::Failed(format!("`{}` cannot be a reminder: {error}", M::NAME))
+        });
         self.with(message.map(|message| Change::Remind(name.to_owned(), message, due)))
+    }
+
+    pub(super) fn with_entry(mut self, change: Result<EntryChange, SaveError>) -> Self {
+        let bytes = self.entry_bytes.get_or_insert(0);
+        *bytes += change.as_ref().map_or(0, EntryChange::size);
+        if *bytes > ENTRY_BYTES_MAX {
+            return self.with(Err(SaveError::TooLarge(ENTRY_BYTES_MAX as u64)));
+        }
+        self.with(change.map(Change::Entry))
     }
 
     pub(super) fn with(mut self, change: Result<Change, SaveError>) -> Self {
@@ -128,6 +147,9 @@ impl<'c, A: Actor> Saving<'c, A> {
 
     fn fail(&mut self, error: SaveError) {
         self.cx.start_anew();
+        if let Some(storage) = self.cx.storage() {
+            storage.note_failed_save(self.entry_bytes.is_some());
+        }
         if let Some(pipeline) = pipeline::running() {
             pipeline.fail_method(CallError::NotSaved(error));
         }
@@ -138,26 +160,29 @@ impl<'c, A: Actor> Saving<'c, A> {
         let storage = self.cx.storage().ok_or_else(no_store)?;
         if let Progress::Collecting(changes) = &mut self.progress {
             let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
-            if let Some(request) = &mut storage.request {
+            self.progress = Progress::Writing(match &mut storage.request {
                 // A pipelined method may flush, which must cover this save.
-                if self.waits_for_reply && !current::is_pipelined() {
-                    request.stage(changes);
+                Some(request) if self.waits_for_reply && !current::is_pipelined() => {
+                    request.saves_reply = true;
+                    storage.stage(changes)
+                }
+                Some(request) => {
+                    changes.push(request.receipt());
+                    storage.write(changes)
+                }
+                None if !is_in_doubt && changes.iter().all(|it| it.is_in(&storage.saved)) => {
                     return Poll::Ready(Ok(()));
                 }
-                changes = request.with_key(changes);
-            }
-            if !is_in_doubt && changes.iter().all(|it| it.is_in(&storage.saved)) {
-                return Poll::Ready(Ok(()));
-            }
-            self.progress = Progress::Writing(storage.write(changes));
+                None => storage.write(changes),
+            });
         }
         let Progress::Writing(writing) = &mut self.progress else {
             panic!("a save was polled after its end");
         };
         let saved = task::ready!(writing.as_mut().poll(task))?;
-        let due_before = storage.next_due();
+        let causes = storage.alarm_causes();
         storage.saved = saved;
-        if storage.next_due() != due_before {
+        if storage.alarm_causes() != causes {
             self.cx.reset_alarm();
         }
         Poll::Ready(Ok(()))
@@ -181,7 +206,7 @@ impl<A: Actor> Future for Saving<'_, A> {
     }
 }
 
-fn no_store() -> SaveError {
+pub(super) fn no_store() -> SaveError {
     let why = "the actor has no store, or its state is in doubt; a spec gets a store by `store` or \
                `reminder_store`";
     SaveError::Failed(why.to_owned())

@@ -1,17 +1,19 @@
 //! [`Storage`]: the store of one incarnation, and the contents that the store has confirmed last.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::change::Change;
 use super::clock::{ClockFuture, millis_of, time_of};
+use super::entries::{Draft, Entries, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::packed::{Contents, Reminder};
 use super::pauses::backoff;
-use super::repetition::ReceivedRequest;
-use super::requests::OpenRequest;
+use super::receipts::OpenRequest;
+use super::requests::{REQUEST_LIFETIME, SavedRequest};
+use super::sends::Courier;
 use super::watch::HookWatch;
-use super::{SaveError, StateStore, StoredState, Storing, attempts};
-use crate::actor::once::AttemptAnswer;
+use super::{RowKey, SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::pipeline::{self, GateWriter};
 use crate::header::exit::ExitReason;
 
@@ -30,11 +32,21 @@ pub(crate) struct Storage {
     /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
     /// run in a busy loop without a back-off in memory.
     pub(super) unsaved_attempts: u32,
-    /// The call with a key whose method runs, or has not come to a confirmed write.
+    /// The attempt whose method runs, or has not come to a confirmed write.
     pub(crate) request: Option<OpenRequest>,
     pub(super) watch: Option<HookWatch>,
     /// Set for an actor with a pipelined method.
     pub(crate) writer: Option<GateWriter>,
+    /// Made at the first need, with the task that files and sends.
+    entries: Option<(Arc<Entries>, ScopedTask)>,
+    /// `None` if the outbox must not be delivered.
+    courier: Option<Courier>,
+    /// Whether the entries in memory may differ from those of `saved`, after a failure (T1).
+    pub(super) needs_load: bool,
+    /// The receipts that the next attempt reads ahead.
+    pub(super) expected: BTreeSet<RowKey>,
+    /// The time for which an idempotency key is kept.
+    pub(super) key_lifetime: Duration,
 }
 
 /// The timer of an actor's next reminder.
@@ -45,7 +57,7 @@ pub(crate) struct Alarm {
 }
 
 impl Storage {
-    pub(crate) fn new(store: Arc<dyn StateStore>) -> Self {
+    pub(crate) fn new(store: Arc<dyn StateStore>, courier: Option<Courier>) -> Self {
         Self {
             store,
             saved: Contents::default(),
@@ -55,53 +67,110 @@ impl Storage {
             request: None,
             watch: None,
             writer: None,
+            entries: None,
+            courier,
+            needs_load: false,
+            expected: BTreeSet::new(),
+            key_lifetime: REQUEST_LIFETIME,
         }
     }
 
     /// Reads the store, and returns the actor's own state.
     pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
+        self.needs_load |= self.entries.take().is_some();
         let stored = self.store.load().await.map_err(ExitReason::error)?;
-        self.saved = Contents::unpack(stored).ok_or_else(|| {
-            ExitReason::error(
-                "its saved reminders are damaged, or of a later release of quorate; the saved \
-                 state was not changed",
-            )
-        })?;
+        let mut saved = Contents::unpack(stored).ok_or_else(|| damaged("reminders"))?;
+        if !saved.extras.spaces.is_empty() {
+            let (tail, spaces) = (std::mem::take(&mut saved.extras.tail), &saved.extras.spaces);
+            let tail = Tail::decode(&tail, spaces).ok_or_else(|| damaged("entries"))?;
+            let entries = Entries::new(self.store.rows(), tail);
+            let unsent = entries
+                .read_outbox(spaces)
+                .await
+                .map_err(ExitReason::error)?;
+            entries
+                .outbox
+                .load(unsent, millis_of(self.store.clock().now_at_once()));
+            self.start(entries);
+        }
+        (self.saved, self.needs_load) = (saved, false);
         attempts::assess(&mut self.saved.extras.reminders, &*self.store);
         self.request = None;
         Ok(self.saved.state.clone())
     }
 
-    /// Notes that the method of a call with a key begins. Returns the answer if it must not run.
-    pub(crate) async fn begin_request(
-        &mut self,
-        request: &ReceivedRequest,
-        age: Duration,
-    ) -> Result<(), AttemptAnswer> {
-        let now = millis_of(self.store.clock().now().await);
-        let requests = &self.saved.extras.requests;
-        self.request = Some(requests.open(now, request, age)?);
-        Ok(())
-    }
-
     /// Writes these changes at once, or collects them in a pipelined method. The future returns the
     /// new contents.
-    pub(super) fn write(&self, changes: Vec<Change>) -> Storing<Contents> {
+    pub(super) fn write(&mut self, changes: Vec<Change>) -> Storing<Contents> {
+        let applying = self.apply(changes);
+        let (store, entries) = (Arc::clone(&self.store), self.entries().cloned());
+        Box::pin(async move {
+            let (next, adds_value) = applying.await?;
+            let record = UnwrittenRecord::new(&next, entries.clone());
+            if let Some(entries) = entries {
+                entries
+                    .wait_for_room(&record, store.bytes_max(), adds_value)
+                    .await?;
+            }
+            if let Some(pipeline) = pipeline::running() {
+                pipeline.save(record, store.bytes_max())?;
+            } else {
+                let (record, save) = record.finish();
+                store.save(record).await?;
+                save.confirm();
+            }
+            Ok(next)
+        })
+    }
+
+    /// As [`write`](Self::write), for changes that reach the store only with the next write.
+    pub(super) fn stage(&mut self, changes: Vec<Change>) -> Storing<Contents> {
+        let applying = self.apply(changes);
+        Box::pin(async move { Ok(applying.await?.0) })
+    }
+
+    /// Returns the contents after these changes, and whether those add a value to the tail.
+    fn apply(
+        &mut self,
+        changes: Vec<Change>,
+    ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
         let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
             state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
             extras: self.saved.extras.clone(),
+            number: self.saved.number + 1,
         };
-        let (store, serving) = (Arc::clone(&self.store), self.serving);
-        Box::pin(async move {
-            let mut now = 0;
-            let needs_time = changes.iter().any(|it| it.needs_time(&next));
-            if needs_time || !next.extras.requests.is_empty() {
-                now = millis_of(store.clock().now().await);
+        let moves_requests = self.moves_requests(&changes);
+        if self.entries.is_none()
+            && (moves_requests || changes.iter().any(|it| matches!(it, Change::Entry(_))))
+        {
+            self.start(Entries::new(self.store.rows(), Tail::default()));
+        }
+        let needs_time = self.entries.is_some()
+            || !next.extras.requests.is_empty()
+            || changes.iter().any(|it| it.needs_time(&next));
+        let clock = needs_time.then(|| self.store.clock());
+        let (entries, serving, needs_load) =
+            (self.entries().cloned(), self.serving, self.needs_load);
+        async move {
+            if needs_load {
+                return Err(SaveError::InDoubt);
+            }
+            let (mut now, mut adds_value) = (0, false);
+            if let Some(clock) = clock {
+                now = millis_of(clock.now().await);
                 next.extras.requests.drop_expired(now);
             }
-            for change in changes {
-                change.apply(&mut next, now, serving);
+            if let Some(entries) = entries {
+                adds_value = Draft::new(&entries, &mut next, now).apply_all(
+                    changes,
+                    serving,
+                    moves_requests,
+                )?;
+            } else {
+                for change in changes {
+                    change.apply(&mut next, now, serving);
+                }
             }
             if next.extras.reminders.len() > REMINDERS_MAX {
                 return Err(SaveError::Failed(format!(
@@ -109,37 +178,118 @@ impl Storage {
                      and one reminder for the earliest entry"
                 )));
             }
-            match pipeline::running() {
-                Some(pipeline) => pipeline.save(next.pack(), store.bytes_max())?,
-                None => store.save(next.pack()).await?,
+            Ok((next, adds_value))
+        }
+    }
+
+    /// Returns whether the idempotency keys are entries after these changes (T9).
+    fn moves_requests(&self, changes: &[Change]) -> bool {
+        let new = changes.iter().filter_map(|change| match change {
+            Change::Request(request, _) => Some(request),
+            _ => None,
+        });
+        let extras = &self.saved.extras;
+        let bytes: usize = extras
+            .requests
+            .handled
+            .iter()
+            .chain(new)
+            .map(SavedRequest::size)
+            .sum();
+        extras.spaces.expiring(0).any(|it| it.has_rows)
+            || (bytes > SMALL_BYTES_MAX && self.may_get_rows())
+    }
+
+    /// Notes that a save has failed. A later save of the same handler could have the state of that
+    /// save without its entries, such as a debit without its message (T1).
+    pub(super) fn note_failed_save(&mut self, had_entries: bool) {
+        let spaces = &self.saved.extras.spaces;
+        let has_mark = self.request.as_ref().is_some_and(|it| !it.is_call());
+        self.needs_load |= had_entries || has_mark || spaces.expiring(0).count() < spaces.0.len();
+        if let Some(entries) = self.entries() {
+            entries.discard_after(self.saved.number);
+        }
+    }
+
+    fn start(&mut self, entries: Entries) {
+        let entries = Arc::new(entries);
+        let (shared, store, courier) = (
+            Arc::clone(&entries),
+            Arc::clone(&self.store),
+            self.courier.clone(),
+        );
+        let task = ScopedTask::spawn(async move {
+            if let Some(courier) = courier {
+                let clock = store.clock();
+                tokio::join!(shared.file(&*clock), courier.run(&shared.outbox, &*store));
             }
-            Ok(next)
-        })
+        });
+        self.entries = Some((entries, task));
     }
 
-    /// Notes that a handler has returned `Err`. Returns whether the handler serves a reminder.
-    pub(crate) fn fail_reminder(&mut self, text: impl FnOnce() -> String) -> bool {
-        self.handler_error = self.serving.map(|_| text());
-        self.serving.is_some()
+    pub(super) fn entries(&self) -> Option<&Arc<Entries>> {
+        self.entries.as_ref().map(|(entries, _)| entries)
     }
 
-    /// Returns the time of the next reminder.
-    pub(super) fn next_due(&self) -> Option<u64> {
-        self.saved.extras.next().map(Reminder::next_attempt)
+    /// Returns the entries, if the record has an outbox.
+    pub(super) fn sending(&self) -> Option<&Arc<Entries>> {
+        self.saved.extras.spaces.outbox().and(self.entries())
     }
 
-    /// Returns the timer for the next reminder, if there is one.
+    pub(super) fn may_get_rows(&self) -> bool {
+        self.store.rows().is_some_and(|it| it.is_ready())
+    }
+
+    /// Notes that a handler has returned `Err`. Returns whether somebody learns of that, if the
+    /// handler serves a reminder or an attempt.
+    pub(crate) fn note_error(&mut self, text: impl FnOnce() -> String) -> Option<bool> {
+        if self.serving.is_some() {
+            self.handler_error = Some(text());
+            return Some(true);
+        }
+        Some(self.request.as_mut()?.note_error(text))
+    }
+
+    /// Returns the time of the next reminder, and whether the courier may ask for a write.
+    pub(super) fn alarm_causes(&self) -> (Option<u64>, bool) {
+        (
+            self.saved.extras.next().map(Reminder::next_attempt),
+            self.sending().is_some(),
+        )
+    }
+
+    /// Returns the timer for the next reminder and for the courier, if there is either.
     pub(crate) fn alarm(&self) -> Option<Alarm> {
-        let (due, store) = (time_of(self.next_due()?), Arc::clone(&self.store));
+        let (due, sending) = (self.alarm_causes().0, self.sending().cloned());
+        let store = (due.is_some() || sending.is_some()).then(|| Arc::clone(&self.store))?;
         let pause = self.unsaved_attempts.checked_sub(1).map(backoff);
-        Some(Alarm {
-            keeps_alive: pause.is_some() || !store.wakes_actor(),
-            sleep: Box::pin(async move {
-                if let Some(pause) = pause {
-                    tokio::time::sleep(pause).await;
+        let keeps_alive = pause.is_some() || !store.wakes_actor();
+        let reminder = async move {
+            if let Some(pause) = pause {
+                tokio::time::sleep(pause).await;
+            }
+            match due {
+                Some(due) => store.clock().sleep_until(time_of(due)).await,
+                None => std::future::pending().await,
+            }
+        };
+        let sleep: ClockFuture<()> = match sending {
+            None => Box::pin(reminder),
+            Some(entries) => Box::pin(async move {
+                tokio::select! {
+                    biased;
+                    () = entries.outbox.needs_write() => {}
+                    () = reminder => {}
                 }
-                store.clock().sleep_until(due).await;
             }),
-        })
+        };
+        Some(Alarm { sleep, keeps_alive })
     }
+}
+
+fn damaged(part: &str) -> ExitReason {
+    ExitReason::error(format_args!(
+        "its saved {part} are damaged, or of a later release of quorate; the saved state was not \
+         changed"
+    ))
 }

@@ -55,11 +55,10 @@ impl StoredState {
     /// # Errors
     /// A field with `#[message(serde)]` or a hand-written rkyv impl has refused its value.
     pub fn try_of<T: Storable>(state: &T) -> Result<Self, EncodeError> {
-        // Keeps rkyv from padding at a dangling address, which some processors do very slowly.
-        let mut archive = AlignedVec::with_capacity(64);
-        Form::Saved.scope(|| state.encode_stored(&mut FrameBuf::new(&mut archive, usize::MAX)))?;
-
-        Ok(Self::with_schema(T::STORED_SCHEMA.own(), &archive))
+        Ok(Self::with_schema(
+            T::STORED_SCHEMA.own(),
+            &archive_of(state)?,
+        ))
     }
 
     /// Reads a state that was saved as a `T`. `None` if the type has another structure.
@@ -142,6 +141,14 @@ impl<'a> StoredData<'a> {
     pub(super) fn body(self) -> Body {
         Body::new(self.bytes.to_vec().into())
     }
+}
+
+/// Returns the archive of a value, with its refs in their saved form.
+pub(super) fn archive_of<T: Storable>(value: &T) -> Result<AlignedVec, EncodeError> {
+    // Keeps rkyv from padding at a dangling address, which some processors do very slowly.
+    let mut archive = AlignedVec::with_capacity(64);
+    Form::Saved.scope(|| value.encode_stored(&mut FrameBuf::new(&mut archive, usize::MAX)))?;
+    Ok(archive)
 }
 
 /// Returns an archive behind the text of its schema.

@@ -42,6 +42,11 @@ impl StoredTypes {
         Self::new(Subject::method(A::NAME, method.name), &readers)
     }
 
+    /// Returns the types of the values in a table of an actor.
+    pub(super) fn of_table(actor: &str, table: &str, readers: &[&'static Schema]) -> Self {
+        Self::new(Subject::table(actor, table), readers)
+    }
+
     fn new(subject: Subject, readers: &[&'static Schema]) -> Self {
         let readers = readers.iter().map(|it| it.own()).collect();
         Self {

@@ -3,6 +3,7 @@
 //! ```text
 //! state ACTOR TYPE
 //! children SUPERVISOR TYPE
+//! table ACTOR.TABLE TYPE
 //! method ACTOR.METHOD ARGUMENTS REPLY
 //! ```
 //! Empty lines, and lines that begin with `#`, have no meaning.
@@ -61,11 +62,12 @@ impl SchemaLine {
     fn parse(number: usize, text: &str) -> Result<Self, String> {
         let words: Vec<_> = text.split_ascii_whitespace().collect();
         let (kind, name, stored, reply) = match words[..] {
-            [kind @ ("state" | "children"), name, stored] => (kind, name, stored, None),
+            [kind @ ("state" | "children" | "table"), name, stored] => (kind, name, stored, None),
             [kind @ "method", name, arguments, reply] => (kind, name, arguments, Some(reply)),
             _ => {
                 return Err(
-                    "is not `state`, `children` or `method` with a name and its types".into(),
+                    "is not `state`, `children`, `table` or `method` with a name and its types"
+                        .into(),
                 );
             }
         };
@@ -86,6 +88,10 @@ impl Subject {
 
     pub(crate) fn children(supervisor: &str) -> Self {
         Self::new("children", supervisor)
+    }
+
+    pub(crate) fn table(actor: &str, table: &str) -> Self {
+        Self::new("table", &format!("{actor}.{table}"))
     }
 
     pub(crate) fn method(actor: &str, method: &str) -> Self {

@@ -223,10 +223,11 @@ impl<T> NodeList<T> {
         Self(reversed)
     }
 
-    pub(super) fn first(&self) -> Option<&T> {
-        // SAFETY: the pointer is null, or that of an initialised node which the list owns. No node
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+        // SAFETY: each pointer is null, or that of an initialised node which the list owns. No node
         // leaves the list while the list is borrowed.
-        unsafe { self.0.as_ref() }.map(|node| &node.message)
+        let node = |at: *mut Node<T>| unsafe { at.as_ref() };
+        std::iter::successors(node(self.0), move |it| node(it.next)).map(|it| &it.message)
     }
 
     /// Takes the first message off.

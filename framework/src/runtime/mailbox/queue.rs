@@ -64,6 +64,10 @@ impl<T> Batch<T> {
     pub(crate) fn is_empty(&self) -> bool {
         self.messages.is_empty()
     }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.messages.iter()
+    }
 }
 
 impl<T> Mailbox<T> {
@@ -223,7 +227,7 @@ impl<T> Mailbox<T> {
         if batch.is_empty() {
             self.intent.set_idle(std::mem::take(&mut batch.begun));
         }
-        batch.messages.first()
+        batch.iter().next()
     }
 
     /// Takes all messages into an empty batch, and gives back the room of those that it has begun,

@@ -10,7 +10,8 @@ use std::path::Path;
 
 use self::verdict::PresentType;
 use crate::actor::Actor;
-use crate::actor::saved::StoredTypes;
+use crate::actor::saved::{StoredTypes, Table, TableKey};
+use crate::message::Storable;
 use crate::message::schema::{SchemaFile, SchemaLine};
 
 const HEADER: &str = "\
@@ -63,6 +64,11 @@ impl SchemaCheck {
             self.0.push(PresentType { stored, reply });
         }
         self
+    }
+
+    /// Adds the values in a table of an actor: `.table::<Room>(LINES)`. Its keys are not checked.
+    pub fn table<A: Actor>(self, table: Table<impl TableKey, impl Storable>) -> Self {
+        self.stored(table.types(A::NAME))
     }
 
     /// Adds data that is stored beside the actors.

@@ -250,7 +250,11 @@ impl MessageLoop {
                     continue;
                 }
             }
-            if A::is_pipelined(envelope) || ext.as_ref().is_some_and(|ext| ext.once.is_some()) {
+            if let Some(attempt) = ext.as_ref().and_then(|ext| ext.once.as_ref()) {
+                once::expect_attempts(&mut state.cx, attempt, inbox.iter());
+                return Some(Next::Item(item));
+            }
+            if A::is_pipelined(envelope) {
                 return Some(Next::Item(item));
             }
             let span = ext.take().and(notes.message_span.as_deref());
