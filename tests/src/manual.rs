@@ -48,6 +48,12 @@ mod program {}
 #[doc = include_str!("../../docs/how-to/reminders.md")]
 mod reminders {}
 
+#[doc = include_str!("../../docs/how-to/tables.md")]
+mod tables {}
+
+#[doc = include_str!("../../docs/how-to/durable-sends.md")]
+mod durable_sends {}
+
 #[doc = include_str!("../../docs/how-to/saved-state.md")]
 mod saved_state {}
 

@@ -254,8 +254,8 @@ impl fmt::Display for CallError {
                  it was handled; look at the actor's state",
             ),
             Self::TooManyKeys => f.write_str(
-                "the actor keeps the keys of 1,000 requests of the last 24 h, and takes no further \
-                 one; spread the requests over more actors",
+                "the actor keeps the keys of 1,000 requests, and its store takes no further one; \
+                 upgrade all nodes, or spread the requests over more actors",
             ),
             Self::NoStore => f.write_str(
                 "the actor has no store for the key of the request; give its spec a `store` or a \
