@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU16, Ordering};
+use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::time::Duration;
 
 use quorate::__private::world::{LinkQuality, SimulatedHost};
@@ -39,6 +39,7 @@ struct Topology {
     /// The round trips from each region to the others.
     round_trips: BTreeMap<String, BTreeMap<String, Duration>>,
     jitter: Duration,
+    distant_bytes: AtomicU64,
 }
 
 /// A node as the proxies know it.
@@ -116,6 +117,11 @@ impl Network {
         self.modify(|it| it.jitter = most);
     }
 
+    /// Returns the bytes that the proxies have carried between regions with a round trip.
+    pub fn distant_bytes(&self) -> u64 {
+        self.topology.borrow().distant_bytes.load(Ordering::Relaxed)
+    }
+
     pub(super) fn is_cut(&self, node: &str) -> bool {
         self.topology.borrow().partition(node).is_some()
     }
@@ -183,14 +189,17 @@ async fn serve(
     caller.set_nodelay(true)?;
     node.set_nodelay(true)?;
     let (caller, node) = (caller.split(), node.split());
-    let admit = || async move { link.open().await.map(drop) };
+    let admit = |chunk: &[u8]| {
+        link.count(chunk);
+        async move { link.open().await.map(drop) }
+    };
     let identify = |chunk: &[u8]| {
         link.identify(chunk);
-        admit()
+        admit(chunk)
     };
     let requests = first_bytes.as_slice().chain(caller.0);
     let there = delay::copy(requests, node.1, identify, || link.delay());
-    let back = delay::copy(node.0, caller.1, |_| admit(), || link.delay());
+    let back = delay::copy(node.0, caller.1, admit, || link.delay());
     tokio::try_join!(there, back).map(drop)
 }
 
@@ -230,6 +239,13 @@ impl Link {
             if host.signature.as_deref().is_some_and(is_in_chunk) {
                 self.from.get_or_init(|| name.clone());
             }
+        }
+    }
+
+    fn count(&self, chunk: &[u8]) {
+        let (topology, bytes) = (self.topology.borrow(), chunk.len() as u64);
+        if topology.round_trip(self.caller(), &self.to).is_some() {
+            topology.distant_bytes.fetch_add(bytes, Ordering::Relaxed);
         }
     }
 
