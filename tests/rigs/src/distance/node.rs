@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use quorate::Table;
 use quorate_regions::HandOffTarget;
 use quorate_regions::prelude::*;
 use tokio::sync::mpsc;
@@ -13,6 +14,7 @@ use super::history::chain;
 use super::load::{Load, sample};
 use super::protocol::{Holder, Holders, Method, Order, OrderId, Reply, Report, Target, request_id};
 use super::{Outcome, POLL_INTERVAL};
+use crate::three_regions::clock::now_ns;
 use crate::three_regions::stdio::{Orders, log_to_stderr, open_stdout};
 
 /// The size of a usual state.
@@ -24,14 +26,20 @@ pub(super) const IDLE: Duration = Duration::from_secs(1);
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The most samples or request ids in one line to the driver.
 const BATCH_MAX: usize = 100;
+/// The entries of one save that fills a table.
+pub(super) const BATCH_ENTRIES: u64 = 500;
+pub(super) const PAGE_ENTRIES: u64 = 50;
+/// The number of first durable messages whose delays the receiver keeps in its log.
+pub(super) const TIMED_SENDS: u64 = 20;
 
 static LEDGER: Name<Account> = Name::new("ledger");
 static ACCOUNTS: Name<Account> = Name::new("accounts");
+static LINES: Table<u64, String> = Table::new("lines");
 
 #[message]
 #[derive(Default)]
 struct State {
-    /// Makes each saved state differ from the one before.
+    /// Makes each saved state differ from the one before. Each entry of a table counts as a save.
     saves: u64,
     padding: String,
     log: Vec<u64>,
@@ -57,6 +65,7 @@ impl State {
 struct Account {
     node: String,
     state: State,
+    started_ns: u64,
 }
 
 #[actor]
@@ -66,6 +75,7 @@ impl Account {
         Self {
             node,
             state: state.unwrap_or_default(),
+            started_ns: now_ns(),
         }
     }
 
@@ -98,6 +108,73 @@ impl Account {
     pub fn log(&self) -> Vec<u64> {
         self.state.log.clone()
     }
+
+    #[pipelined]
+    pub fn count(&self) -> Reply {
+        Reply {
+            count: self.state.saves,
+            ..self.state.reply(&self.node)
+        }
+    }
+
+    pub fn look_if_started(&self, since_ns: u64) -> Option<Reply> {
+        (self.started_ns >= since_ns).then(|| self.state.reply(&self.node))
+    }
+
+    #[pipelined]
+    pub async fn add(&mut self, entries: u64, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+        let keys = self.state.saves..self.state.saves + entries;
+        self.state.saves = keys.end;
+        let saving = keys.fold(cx.save(&self.state), |it, key| {
+            it.put(LINES, &key, &line(key))
+        });
+        saving.await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    #[pipelined]
+    pub async fn check_page(&self, page: u64, cx: &mut Context<Self>) -> Result<Reply, String> {
+        let first = page % self.state.saves.div_ceil(PAGE_ENTRIES).max(1) * PAGE_ENTRIES;
+        let range = cx.range(LINES, first..).limit(PAGE_ENTRIES as usize);
+        let found = range.collect().await.map_err(|it| it.to_string())?;
+        let keys = first..self.state.saves.min(first + PAGE_ENTRIES);
+        if keys.map(|key| (key, line(key))).ne(found) {
+            return Err(format!("the entries from {first} on are wrong"));
+        }
+        Ok(self.state.reply(&self.node))
+    }
+
+    #[pipelined]
+    pub async fn pay(
+        &mut self,
+        to: ActorRef<Account>,
+        cx: &mut Context<Self>,
+    ) -> Result<Reply, SaveError> {
+        self.state.saves += 1;
+        let message = to.credit(self.state.saves, now_ns());
+        cx.save(&self.state).send(message).await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    #[pipelined]
+    pub async fn credit(
+        &mut self,
+        number: u64,
+        sent_ns: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        self.state.saves += 1;
+        self.state.hash = chain(self.state.hash, number);
+        if number <= TIMED_SENDS {
+            self.state.log.push(now_ns() - sent_ns);
+        }
+        cx.save(&self.state).await
+    }
+}
+
+/// Returns the value of an entry, which has 100 bytes.
+fn line(key: u64) -> String {
+    format!("{:020}", chain(0, key)).repeat(5)
 }
 
 struct Node {
@@ -162,6 +239,12 @@ impl Node {
                 let holders = self.holders().await?;
                 self.reports.send(Report::Holders(holders)).await?;
             }
+            Order::Problems => {
+                let status = self.cluster.status().await.ok_or("the node has stopped")?;
+                self.reports
+                    .send(Report::Problems(status.problems()))
+                    .await?;
+            }
             Order::HandOff(region) => {
                 let target = HandOffTarget::Region(REGIONS[region].parse()?);
                 if let Err(error) = self.cluster.hand_off("ledger", target).await {
@@ -190,8 +273,9 @@ impl Node {
     async fn run_load(&self, id: OrderId, target: &Target, method: Method, load: Load) -> Outcome {
         let calls = load.run(|index| {
             let (actor, reports) = (self.actor(target, index), self.reports.clone());
+            let receiver = (method == Method::Send).then(|| self.cluster.singleton(LEDGER));
             (self.stopped_at.load(Ordering::Relaxed) < id).then_some(async move {
-                let sample = sample(index, call(actor, method, request_id(id, index))).await;
+                let sample = sample(index, call(actor, receiver, method, id, index)).await;
                 if load.pace.is_none() {
                     return Some(sample);
                 }
@@ -232,9 +316,16 @@ impl Node {
     }
 }
 
-async fn call(actor: ActorRef<Account>, method: Method, id: u64) -> Outcome<Reply> {
-    // The idempotency key is as long as a UUID.
-    let key = || format!("{id:036}");
+async fn call(
+    actor: ActorRef<Account>,
+    receiver: Option<ActorRef<Account>>,
+    method: Method,
+    order: OrderId,
+    index: u64,
+) -> Outcome<Reply> {
+    let id = request_id(order, index);
+    // The idempotency key is as long and as random as a UUID.
+    let key = || format!("{:016x}{:020}", chain(0, id), chain(1, id));
     let saved = match method {
         Method::Read => return Ok(actor.look().timeout(CALL_TIMEOUT).await?),
         Method::Save => actor.put(SMALL_BYTES).timeout(CALL_TIMEOUT).await?,
@@ -249,6 +340,23 @@ async fn call(actor: ActorRef<Account>, method: Method, id: u64) -> Outcome<Repl
         Method::SaveUnmarked => actor.put_unmarked().timeout(CALL_TIMEOUT).await?,
         Method::Append => actor.append(id).timeout(CALL_TIMEOUT).await?,
         Method::AppendOnce => actor.append(id).once(key()).timeout(CALL_TIMEOUT).await?,
+        Method::SaveRepeated => actor.put(SMALL_BYTES).once("repeated").await?,
+        Method::Count => return Ok(actor.count().timeout(CALL_TIMEOUT).await?),
+        Method::Start => {
+            let reply = actor
+                .look_if_started(now_ns())
+                .timeout(CALL_TIMEOUT)
+                .await?;
+            return Ok(reply.ok_or("the actor was still running")?);
+        }
+        Method::AddEntry => actor.add(1).timeout(CALL_TIMEOUT).await?,
+        Method::AddBatch => actor.add(BATCH_ENTRIES).timeout(CALL_TIMEOUT).await?,
+        Method::RandomPage => return Ok(actor.check_page(chain(0, id)).await??),
+        Method::NextPage => return Ok(actor.check_page(index).timeout(CALL_TIMEOUT).await??),
+        Method::Send => {
+            let receiver = receiver.ok_or("a send needs a receiver")?;
+            actor.pay(receiver).timeout(CALL_TIMEOUT).await?
+        }
     };
     Ok(saved?)
 }

@@ -20,6 +20,8 @@ pub(super) enum Order {
     /// Lets all loads end after their present calls.
     Stop,
     Holders,
+    /// Reads the problems in the status.
+    Problems,
     /// Tries once to hand the singleton to this region.
     HandOff(usize),
     /// Reads the log of the actor that the call with this index goes to.
@@ -58,6 +60,20 @@ pub(super) enum Method {
     /// A save that adds the [`request_id`] of the call to the actor's log.
     Append,
     AppendOnce,
+    /// A save whose idempotency key is always the same.
+    SaveRepeated,
+    /// A read whose reply counts the actor's saves, entries or messages instead of its log.
+    Count,
+    /// A read that fails unless it has started the actor.
+    Start,
+    AddEntry,
+    AddBatch,
+    /// A read that checks a random page of entries.
+    RandomPage,
+    /// The same for the page whose number is the index of the call.
+    NextPage,
+    /// A durable send to the singleton.
+    Send,
 }
 
 /// Returns a number that no other call of the run has.
@@ -71,6 +87,7 @@ pub(super) enum Report {
     Joined,
     Samples(OrderId, Vec<Sample>),
     Holders(Holders),
+    Problems(Vec<String>),
     /// The next request ids of a log.
     Log(Vec<u64>),
     Done(OrderId),

@@ -155,7 +155,16 @@ impl Process {
 
     /// Returns a size in bytes from a file of the process in `/proc`, such as `VmHWM:` in `status`.
     pub(crate) fn memory(&self, file: &str, field: &str) -> Option<u64> {
-        let sizes = fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
+        Self::memory_of(self.pid, file, field)
+    }
+
+    /// Returns a size in bytes from the file `status` of the [node](Self::node).
+    pub(crate) fn node_memory(&self, field: &str) -> Option<u64> {
+        Self::memory_of(self.node(), "status", field)
+    }
+
+    fn memory_of(pid: Pid, file: &str, field: &str) -> Option<u64> {
+        let sizes = fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
         let line = sizes.lines().find_map(|it| it.strip_prefix(field))?;
         Some(1024 * line.split_whitespace().next()?.parse::<u64>().ok()?)
     }

@@ -36,6 +36,7 @@ pub(super) struct Testbed<'a> {
     samples: BTreeMap<OrderId, Vec<Sample>>,
     holders: Holders,
     log: Vec<u64>,
+    problems: Vec<String>,
 }
 
 struct Node {
@@ -65,6 +66,7 @@ impl<'a> Testbed<'a> {
             samples: BTreeMap::new(),
             holders: Holders::new(),
             log: Vec::new(),
+            problems: Vec::new(),
         };
         testbed.start_nodes().await?;
         testbed.until_spread().await?;
@@ -142,6 +144,25 @@ impl<'a> Testbed<'a> {
         Ok(std::mem::take(&mut self.log))
     }
 
+    /// Returns the problems in the status of a node.
+    pub(super) async fn problems(&mut self, node: usize) -> Outcome<Vec<String>> {
+        self.ask(node, Order::Problems).await?;
+        Ok(std::mem::take(&mut self.problems))
+    }
+
+    /// Returns the bytes between all regions so far, in both directions.
+    pub(super) fn bytes(&self) -> u64 {
+        self.network.distant_bytes()
+    }
+
+    /// Returns the resident memory of each node that runs, without its guard.
+    pub(super) fn resident_megabytes(&self) -> Vec<u64> {
+        let nodes = self.nodes.iter().filter_map(|it| it.process.as_ref());
+        nodes
+            .filter_map(|it| Some(it.node_memory("VmRSS:")? / 1_000_000))
+            .collect()
+    }
+
     /// Reads reports for this time.
     pub(super) async fn pass(&mut self, time: Duration) -> Outcome {
         let deadline = Instant::now() + time;
@@ -210,6 +231,7 @@ impl<'a> Testbed<'a> {
             Some(Report::Joined) => self.nodes[node].is_up = true,
             Some(Report::Samples(id, batch)) => self.samples.entry(id).or_default().extend(batch),
             Some(Report::Holders(holders)) => self.holders = holders,
+            Some(Report::Problems(problems)) => self.problems = problems,
             Some(Report::Log(batch)) => self.log.extend(batch),
             Some(Report::Done(id)) => drop(self.open.remove(&id)),
             Some(Report::Unreadable(_)) if is_ending => {}
