@@ -9,6 +9,7 @@
 //! node, load, protocol          a node with its actor, its callers, and its lines to the driver
 //! testbed                       the processes of the cluster, and the faults that hit them
 //! calls, rates, moves, faults   the modes; `steady` is in `moves`
+//! tables                        the mode for tables, many idempotency keys and durable sends
 //! etcd                          three members of etcd behind the same proxies
 //! figures, history              the rows of the output, and the check of all replies
 //! ```
@@ -25,6 +26,7 @@ mod node;
 mod options;
 mod protocol;
 mod rates;
+mod tables;
 mod testbed;
 
 use std::os::unix::process::CommandExt as _;
@@ -91,6 +93,7 @@ async fn run_mode(options: &Options, dir: &Path) -> Outcome {
         Mode::Rates => rates::run(options, dir).await,
         Mode::Moves => moves::run(options, dir).await,
         Mode::Steady => moves::steady(options, dir).await,
+        Mode::Tables => tables::run(options, dir).await,
         Mode::Faults => faults::run(options, dir).await,
     }
 }

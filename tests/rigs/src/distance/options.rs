@@ -16,19 +16,22 @@ rates    the saves a second of one actor        singleton, key, singleton-1000, 
 moves    calls while actors leave us-east       hand-off, stop, kill, lose
 steady   whether all leases last
 faults   whether all replies survive faults     hand-off, stop, kill, cut
+tables   the costs of state that grows          save, start, once, once-bytes, repair, sends
 
 --only A,B     runs only these parts
---count N      calls: samples of a row (20); moves, faults: runs of each part (1)
---seconds N    the duration of a load in rates (4) and steady (30)
+--count N      samples of a row in calls (20) and tables (200); moves, faults: runs of each part (1)
+--seconds N    the duration of a load in rates (4), steady (30) and the part once (600)
+--entries N    tables: the entries in save and start (1000000) and repair (500000), the keys
+               in once-bytes (10000), the messages in sends (50000)
 --rtt A,B,C    the round trips in ms: east-west, east-eu, west-eu (60,90,150)
 --jitter MS    each chunk takes up to so much longer, in each direction (0)
 --nodes N      the nodes of each region, 1 or 3 (1); not for faults
---placed BOOL  whether keys have a place: us-east, then us-west (true for calls and rates)
+--placed BOOL  whether keys have a place: us-east, then us-west (true for calls, rates, tables)
 --etcd PATH    rates: measures this program of etcd, too
 --set LINE     one more line for each node's file, such as 'timings.lease = \"5s\"'; repeatable
 --logs DIR     keeps the logs of the nodes, which RUST_LOG filters
 
-The exit code is 1 if a check of steady or faults fails, or the run cannot be completed.";
+The exit code is 1 if a check of steady, faults or tables fails, or the run cannot be completed.";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -37,6 +40,7 @@ pub(super) enum Mode {
     Moves,
     Steady,
     Faults,
+    Tables,
 }
 
 /// The options, as [`USAGE`] describes them.
@@ -45,6 +49,7 @@ pub(super) struct Options {
     only: Vec<String>,
     pub(super) count: u64,
     pub(super) duration: Duration,
+    pub(super) entries: Option<u64>,
     pub(super) geography: Geography,
     pub(super) nodes: usize,
     pub(super) is_placed: bool,
@@ -65,16 +70,24 @@ impl Options {
             "moves" => (Mode::Moves, "hand-off stop kill lose"),
             "steady" => (Mode::Steady, ""),
             "faults" => (Mode::Faults, "hand-off stop kill cut"),
+            "tables" => (Mode::Tables, "save start once once-bytes repair sends"),
             other => return Err(format!("there is no mode {other}").into()),
+        };
+        let (count, seconds) = match mode {
+            Mode::Calls => (20, 4),
+            Mode::Steady => (1, 30),
+            Mode::Tables => (200, 600),
+            _ => (1, 4),
         };
         let mut options = Self {
             mode,
             only: Vec::new(),
-            count: if mode == Mode::Calls { 20 } else { 1 },
-            duration: Duration::from_secs(if mode == Mode::Steady { 30 } else { 4 }),
+            count,
+            duration: Duration::from_secs(seconds),
+            entries: None,
             geography: Geography::default(),
             nodes: 1,
-            is_placed: matches!(mode, Mode::Calls | Mode::Rates),
+            is_placed: matches!(mode, Mode::Calls | Mode::Rates | Mode::Tables),
             etcd: None,
             lines: Vec::new(),
             logs: None,
@@ -102,6 +115,7 @@ impl Options {
             "--only" => self.only.extend(value.split(',').map(str::to_owned)),
             "--count" => self.count = positive()?,
             "--seconds" => self.duration = Duration::from_secs(positive()?),
+            "--entries" => self.entries = Some(positive()?),
             "--rtt" => {
                 let times: Result<Vec<u32>, _> = value.split(',').map(str::parse).collect();
                 self.geography.round_trips_ms = times?.try_into().or(Err("needs three numbers"))?;
@@ -110,7 +124,7 @@ impl Options {
             "--nodes" if value == "1" || value == "3" && self.mode != Mode::Faults => {
                 self.nodes = value.parse()?;
             }
-            "--placed" => self.is_placed = value.parse()?,
+            "--placed" if self.mode != Mode::Tables => self.is_placed = value.parse()?,
             "--etcd" => self.etcd = Some(value.to_owned()),
             "--set" => self.lines.push(value.to_owned()),
             "--logs" => self.logs = Some(value.into()),
