@@ -126,7 +126,16 @@ impl Storage {
     /// As [`write`](Self::write), for changes that reach the store only with the next write.
     pub(super) fn stage(&mut self, changes: Vec<Change>) -> Storing<Contents> {
         let applying = self.apply(changes);
-        Box::pin(async move { Ok(applying.await?.0) })
+        let (entries, bytes_max) = (self.entries().cloned(), self.store.bytes_max());
+        Box::pin(async move {
+            let (next, adds_value) = applying.await?;
+            // The next write does not know of these values, so they wait for their room here (T10).
+            if let Some(entries) = entries.filter(|_| adds_value) {
+                let record = UnwrittenRecord::new(&next, Some(Arc::clone(&entries)));
+                entries.wait_for_room(&record, bytes_max, true).await?;
+            }
+            Ok(next)
+        })
     }
 
     /// Returns the contents after these changes, and whether those add a value to the tail.
