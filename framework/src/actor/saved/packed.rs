@@ -180,7 +180,7 @@ impl Extras {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let [VERSION | VERSION_WITH_SPACES, tagged @ ..] = bytes else {
+        let [version @ (VERSION | VERSION_WITH_SPACES), tagged @ ..] = bytes else {
             return None;
         };
         let (mut input, mut extras) = (Input(tagged), Self::default());
@@ -200,7 +200,8 @@ impl Extras {
                 (tag, content) => extras.unknown.push((tag, content.to_vec())),
             }
         }
-        Some(extras)
+        // A record that has lost its spaces must not pass for one whose rows may be deleted.
+        (*version == VERSION || !extras.spaces.is_empty()).then_some(extras)
     }
 
     /// Adds an entry to its reminder. Every release writes the reminders before such entries.
