@@ -7,8 +7,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing};
-use crate::actor::saved::StoredState;
 use crate::actor::saved::clock::{RuntimeClock, WallClock};
+use crate::actor::saved::{SaveError, StoredState};
 use crate::runtime::sync::{Mutex, lock};
 
 /// Keeps a state and its tables in memory, for tests. Clones share them. Its reminders follow
@@ -47,38 +47,48 @@ impl StateStore for MemoryStore {
     }
 }
 
+impl Kept {
+    /// Returns the rows of a space. A space that is missing must not pass for an empty one.
+    fn rows_of(&mut self, space: SpaceId) -> Result<&mut BTreeMap<Bytes, Bytes>, SaveError> {
+        let why = "this store has a state without its entries; use the store that has saved it";
+        self.spaces
+            .get_mut(&space)
+            .ok_or_else(|| SaveError::Failed(why.to_owned()))
+    }
+}
+
 impl RowStore for Mutex<Kept> {
-    fn create(&self, _: RowSpace) -> Storing<()> {
+    fn create(&self, space: RowSpace) -> Storing<()> {
+        lock(self).spaces.entry(space.id).or_default();
         Box::pin(ready(Ok(())))
     }
 
     fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
         let mut kept = lock(self);
-        for ((space, key), value) in rows {
-            let space = kept.spaces.entry(space).or_default();
+        let written = rows.into_iter().try_for_each(|((space, key), value)| {
+            let rows = kept.rows_of(space)?;
             match value {
-                Some(value) => space.insert(key, value),
-                None => space.remove(&key),
+                Some(value) => rows.insert(key, value),
+                None => rows.remove(&key),
             };
-        }
-        Box::pin(ready(Ok(())))
+            Ok(())
+        });
+        Box::pin(ready(written))
     }
 
     fn get(&self, keys: Vec<RowKey>) -> Storing<Vec<Option<Bytes>>> {
-        let kept = lock(self);
-        let value = |(space, key): &RowKey| kept.spaces.get(space)?.get(key).cloned();
-        Box::pin(ready(Ok(keys.iter().map(value).collect())))
+        let mut kept = lock(self);
+        let value = |(space, key): &RowKey| Ok(kept.rows_of(*space)?.get(key).cloned());
+        Box::pin(ready(keys.iter().map(value).collect()))
     }
 
     fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
-        let kept = lock(self);
-        let rows = kept
-            .spaces
-            .get(&space)
-            .map(|it| it.range(range.from..range.to));
-        let rows = rows
-            .unwrap_or_default()
-            .map(|(key, it)| (key.clone(), it.clone()));
+        let mut kept = lock(self);
+        let rows = match kept.rows_of(space) {
+            Ok(rows) => rows.range(range.from..range.to),
+            Err(error) => return Box::pin(ready(Err(error))),
+        };
+        let rows = rows.map(|(key, it)| (key.clone(), it.clone()));
         let limit = usize::from(range.limit);
         let rows: Vec<_> = if range.is_reversed {
             rows.rev().take(limit).collect()
