@@ -108,12 +108,12 @@ impl PresentType {
             let note = "older data is read by a conversion of yours; there is no way back after the next save";
             verdict.notes.push(note.to_owned());
         }
-        let is_state = line.subject.to_string().starts_with("state ");
-        verdict.compare(
-            old,
-            &self.stored.readers[reader].layout,
-            if is_state { &STATE } else { &CHILDREN },
-        );
+        let wording = match line.subject.to_string().split(' ').next() {
+            Some("state") => &STATE,
+            Some("table") => &TABLE,
+            _ => &CHILDREN,
+        };
+        verdict.compare(old, &self.stored.readers[reader].layout, wording);
         verdict
     }
 }
@@ -132,6 +132,11 @@ const STATE: Wording = Wording {
     root: "",
     values: "saved states",
     last_resort: "keep the old type and add `#[saved(from = OldState)]`",
+};
+const TABLE: Wording = Wording {
+    root: "",
+    values: "entries",
+    last_resort: "keep the old type and add it to the table by `Table::from`",
 };
 const CHILDREN: Wording = Wording {
     root: "",
