@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::actor::request::{CallError, CastError};
+use crate::actor::saved::ReadError;
 use crate::actor::start_error::StartError;
 use crate::supervision::UncleanExit;
 use crate::supervision::pool::PoolError;
@@ -28,6 +29,8 @@ pub enum Error {
     /// A handler would wait for the shutdown of its own system, and so for itself. The shutdown has
     /// begun, and ends after the handler has returned.
     SelfWait,
+    /// An entry of a table was not read.
+    Read(ReadError),
 }
 
 impl fmt::Display for Error {
@@ -36,6 +39,7 @@ impl fmt::Display for Error {
             Self::Start(error) => error.fmt(f),
             Self::Call(error) => error.fmt(f),
             Self::Pool(error) => error.fmt(f),
+            Self::Read(error) => error.fmt(f),
             Self::Cast(text) | Self::Remote(text) => f.write_str(text),
             Self::SelfWait => f.write_str(
                 "the shutdown has begun, but a handler cannot wait for the end of its own system: \
@@ -57,6 +61,7 @@ impl std::error::Error for Error {
             Self::Start(error) => Some(error),
             Self::Call(error) => Some(error),
             Self::Pool(error) => Some(error),
+            Self::Read(error) => Some(error),
             Self::Cast(_) | Self::Remote(_) | Self::Stuck(_) | Self::SelfWait => None,
         }
     }
@@ -77,6 +82,12 @@ impl From<CallError> for Error {
 impl From<PoolError> for Error {
     fn from(error: PoolError) -> Self {
         Self::Pool(error)
+    }
+}
+
+impl From<ReadError> for Error {
+    fn from(error: ReadError) -> Self {
+        Self::Read(error)
     }
 }
 

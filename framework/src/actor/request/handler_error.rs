@@ -5,7 +5,7 @@ use std::error::Error;
 use std::fmt;
 
 use super::CallError;
-use crate::actor::saved::SaveError;
+use crate::actor::saved::{ReadError, SaveError};
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
@@ -20,6 +20,7 @@ use crate::actor::saved::SaveError;
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
+/// | [`ReadError::Unreadable`] | 500 |
 /// | any other | 503 |
 ///
 /// ```
@@ -63,6 +64,7 @@ impl<E: Error + 'static> From<E> for HandlerError {
             | (_, Some(SaveError::TooLarge(_))) => 413,
             (Some(CallError::KeyReused), _) => 422,
             (Some(CallError::TooManyKeys), _) => 429,
+            _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,
             _ => 503,
         };
         Self::new(status, error.to_string())
@@ -102,7 +104,12 @@ pub(super) fn text_of(error: &dyn Any) -> String {
     fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {
         error.downcast_ref::<E>().map(E::to_string)
     }
-    let texts = [text::<HandlerError>, text::<SaveError>, text::<String>];
+    let texts = [
+        text::<HandlerError>,
+        text::<SaveError>,
+        text::<ReadError>,
+        text::<String>,
+    ];
     let text = texts.iter().find_map(|text| text(error));
     text.unwrap_or_else(|| "not shown; return a `HandlerError` to see it here".to_owned())
 }
