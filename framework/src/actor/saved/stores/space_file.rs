@@ -1,0 +1,88 @@
+//! [`SpaceFile`]: the rows of one space, in one file of redb. All calls block.
+//!
+//! The file has one table, `rows`, from bytes to bytes. This form is stored for ever.
+
+use std::path::Path;
+
+use bytes::Bytes;
+use redb::{Database, Error, ReadableDatabase as _, TableDefinition};
+
+use super::{RowPage, RowRange};
+
+const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("rows");
+/// The cache of one open file. The operating system has a larger one.
+const CACHE_BYTES: usize = 512 << 10;
+/// The size from which a page takes no further row.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// An open file. No other can be open for the same path.
+#[derive(Debug)]
+pub(super) struct SpaceFile(Database);
+
+impl SpaceFile {
+    /// Writes a file without rows, in place of any other at `path`.
+    pub(super) fn create(path: &Path) -> Result<(), Error> {
+        std::fs::File::create(path)?;
+        Self(builder().create(path)?).write(&[])
+    }
+
+    /// Opens a file, and reads all of it unless it was checked before. Without that check, redb
+    /// trusts a damaged file: it may hide rows, or abort the process by a panic within a panic.
+    pub(super) fn open(path: &Path, is_checked: bool) -> Result<Self, Error> {
+        Ok(Self(
+            builder()
+                .set_check_integrity_on_open(!is_checked)
+                .open(path)?,
+        ))
+    }
+
+    /// Saves or deletes rows. They are on disk afterwards.
+    pub(super) fn write(&self, rows: &[(Bytes, Option<Bytes>)]) -> Result<(), Error> {
+        let mut transaction = self.0.begin_write()?;
+        // Otherwise redb takes a damaged commit for an unfinished one, and undoes it in silence.
+        transaction.set_two_phase_commit(true);
+        let mut table = transaction.open_table(ROWS)?;
+        for (key, value) in rows {
+            match value {
+                Some(value) => table.insert(&**key, &**value)?,
+                None => table.remove(&**key)?,
+            };
+        }
+        drop(table);
+        Ok(transaction.commit()?)
+    }
+
+    pub(super) fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        let table = self.0.begin_read()?.open_table(ROWS)?;
+        Ok(table.get(key)?.map(|it| Bytes::copy_from_slice(it.value())))
+    }
+
+    pub(super) fn range(&self, range: &RowRange) -> Result<RowPage, Error> {
+        let table = self.0.begin_read()?.open_table(ROWS)?;
+        let mut rows = table.range(&*range.from..&*range.to)?;
+        let mut next = || {
+            if range.is_reversed {
+                rows.next_back()
+            } else {
+                rows.next()
+            }
+        };
+        let (mut page, mut bytes) = (RowPage::default(), 0);
+        while page.last.is_none()
+            && let Some((key, value)) = next().transpose()?
+        {
+            let [key, value] = [key.value(), value.value()].map(Bytes::copy_from_slice);
+            bytes += key.len() + value.len();
+            page.rows.push((key.clone(), value));
+            page.last =
+                (bytes >= PAGE_BYTES || page.rows.len() >= range.limit.into()).then_some(key);
+        }
+        Ok(page)
+    }
+}
+
+fn builder() -> redb::Builder {
+    let mut builder = Database::builder();
+    builder.set_cache_size(CACHE_BYTES);
+    builder
+}
