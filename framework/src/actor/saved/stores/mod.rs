@@ -1,14 +1,18 @@
 //! [`StateStore`], and the stores that need no cluster.
 //!
 //! ```text
-//! rows     the part of a store that keeps entries outside of the record
-//! memory   the store for tests
-//! file     the store on the disk of this machine
+//! rows        the part of a store that keeps entries outside of the record
+//! memory      the store for tests
+//! file        the store on the disk of this machine
+//! row_folder  its folder with one file for each space
+//! space_file  the rows in such a file
 //! ```
 
 mod file;
 mod memory;
+mod row_folder;
 mod rows;
+mod space_file;
 
 use std::pin::Pin;
 use std::sync::Arc;
