@@ -2,6 +2,7 @@
 //!
 //! - `state`, `refs`, `pipelined`: saves and loads.
 //! - `once`: calls with an idempotency key.
+//! - `tables`: tables, and the idempotency keys that lie beside them.
 //! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
 
 pub mod once;
@@ -12,3 +13,4 @@ mod reminder_periods;
 mod reminder_retries;
 pub mod reminders;
 pub mod state;
+mod tables;

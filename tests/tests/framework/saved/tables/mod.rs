@@ -1,0 +1,168 @@
+//! Tables, and the idempotency keys that lie beside them. `tests/simulation` has their model test.
+//!
+//! - `reads`, `bounds`, `versions`: tables in any store. `files`: in a `FileStore`.
+//! - `once`: many idempotency keys. `forms`: the stored bytes.
+
+mod bounds;
+mod reads;
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+use quorate::prelude::*;
+use quorate::{MemoryStore, ReadError, StateStore, StoredState, Storing, Table, WallClock};
+
+const BOOKS: Table<u64, Vec<u8>> = Table::new("books");
+
+/// Counts its changes in its state.
+#[actor]
+struct Shelf(u64);
+
+#[actor]
+impl Shelf {
+    #[init]
+    fn open(#[saved] count: Option<u64>) -> Self {
+        Self(count.unwrap_or(0))
+    }
+
+    /// Adds a book of this size, and returns its key.
+    pub async fn add(&mut self, size: u32, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.0 += 1;
+        cx.save_with_reply(&self.0)
+            .put(BOOKS, &self.0, &book(self.0, size))
+            .await?;
+        Ok(self.0)
+    }
+
+    pub async fn remove(&mut self, key: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remove(BOOKS, &key).await
+    }
+
+    pub async fn count_up(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.0 += 1;
+        cx.save_with_reply(&self.0).await.map(|()| self.0)
+    }
+
+    pub async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.0 = 0;
+        cx.forget().await
+    }
+
+    pub async fn get(
+        &self,
+        key: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
+        cx.get(BOOKS, &key).await
+    }
+
+    pub async fn all(&self, cx: &mut Context<Self>) -> Result<Vec<(u64, Vec<u8>)>, ReadError> {
+        cx.range(BOOKS, ..).collect().await
+    }
+
+    pub fn count(&self) -> u64 {
+        self.0
+    }
+}
+
+fn book(key: u64, size: u32) -> Vec<u8> {
+    vec![key as u8; size as usize]
+}
+
+fn books(count: u64, size: u32) -> Vec<(u64, Vec<u8>)> {
+    (1..=count).map(|key| (key, book(key, size))).collect()
+}
+
+async fn open(store: &(impl StateStore + Clone)) -> ActorRef<Shelf> {
+    let spec = Shelf::spec()
+        .store(store.clone())
+        .restart(Restart::Temporary);
+    System::new("library").spawn(spec).await.unwrap()
+}
+
+async fn close<A: Actor>(actor: ActorRef<A>) {
+    ActorRef::stop(&actor);
+    ActorRef::exited(&actor).await;
+}
+
+/// Saves 20 books of 1,000 bytes, which lie only in rows afterwards.
+async fn fill(store: &(impl StateStore + Clone)) {
+    let shelf = open(store).await;
+    for _ in 0..20 {
+        shelf
+            .add(1_000)
+            .timeout(tests::PATIENCE)
+            .await
+            .unwrap()
+            .unwrap();
+    }
+    while record(store).await.bytes.len() > 1_000 {
+        tokio::task::yield_now().await;
+        shelf
+            .remove(0)
+            .timeout(tests::PATIENCE)
+            .await
+            .unwrap()
+            .unwrap();
+    }
+    close(shelf).await;
+}
+
+async fn record(store: &impl StateStore) -> StoredState {
+    store.load().await.unwrap().expect("a record")
+}
+
+/// A store of a user, which has no rows.
+#[derive(Clone, Default)]
+struct OwnStore(MemoryStore);
+
+impl StateStore for OwnStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.0.load()
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        self.0.save(state)
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        self.0.clock()
+    }
+}
+
+type Running<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
+type Script = Box<dyn FnOnce(&mut Context<Scripted>) -> Running<'_> + Send>;
+
+/// Runs the code of a test as its method.
+#[actor]
+#[derive(Default)]
+struct Scripted;
+
+#[actor(local)]
+impl Scripted {
+    pub async fn run(&mut self, script: Script, cx: &mut Context<Self>) {
+        script(cx).await;
+    }
+}
+
+/// Runs a script in a new actor on this store.
+async fn in_actor(
+    store: &(impl StateStore + Clone),
+    script: impl FnOnce(&mut Context<Scripted>) -> Running<'_> + Send + 'static,
+) {
+    let spec = Scripted::spec()
+        .reminder_store(store.clone())
+        .restart(Restart::Temporary);
+    let actor = System::new("library").spawn(spec).await.unwrap();
+    actor
+        .run(Box::new(script))
+        .timeout(tests::PATIENCE)
+        .await
+        .unwrap();
+    close(actor).await;
+}
+
+fn block_on(test: impl Future<Output = ()>) {
+    let mut runtime = tokio::runtime::Builder::new_current_thread();
+    runtime.enable_all().build().unwrap().block_on(test);
+}

@@ -1,0 +1,140 @@
+//! A read sees all earlier saves, in the order of the keys, in every kind of store.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::ops::{Bound, RangeBounds as _};
+
+use proptest::collection::{btree_set, vec};
+use proptest::prelude::{ProptestConfig, Strategy, any, proptest};
+use proptest::sample::select;
+use quorate::{FileStore, HandlerError, MemoryStore, ReadError, StateStore, Table, TableKey};
+
+use super::{BOOKS, OwnStore, block_on, book, books, fill, in_actor, open, record};
+
+async fn entries_outlive_their_actor(store: impl StateStore + Clone) {
+    const OTHER: Table<String, u8> = Table::new("book");
+    in_actor(&store, |cx| {
+        Box::pin(async {
+            assert_eq!(cx.get(BOOKS, &1).await, Ok(None));
+            for part in books(1_500, 100).chunks(100) {
+                let saving = cx.put(OTHER, "a", &1);
+                part.iter()
+                    .fold(saving, |saving, (key, it)| saving.put(BOOKS, key, it))
+                    .await
+                    .unwrap();
+            }
+        })
+    })
+    .await;
+    in_actor(&store, |cx| {
+        Box::pin(async {
+            assert_eq!(cx.range(BOOKS, ..).collect().await, Ok(books(1_500, 100)));
+            assert_eq!(
+                cx.range(OTHER, ..).collect().await,
+                Ok(vec![("a".to_owned(), 1)])
+            );
+            cx.remove(BOOKS, &9).put(BOOKS, &8, &vec![]).await.unwrap();
+            let last = cx.range(BOOKS, ..10).rev().limit(2).collect().await;
+            assert_eq!(last, Ok(vec![(8, vec![]), (7, book(7, 100))]));
+            assert_eq!(cx.range(BOOKS, ..).limit(0).next().await, Ok(None));
+            assert_eq!(cx.get(BOOKS, &9).await, Ok(None));
+            cx.forget().put(OTHER, "b", &2).await.unwrap();
+            assert_eq!(cx.range(BOOKS, ..).next().await, Ok(None));
+            assert_eq!(cx.get(OTHER, "b").await, Ok(Some(2)));
+            cx.forget().await.unwrap();
+        })
+    })
+    .await;
+    assert_eq!(store.load().await, Ok(None));
+}
+
+#[tokio::test]
+async fn entries_outlive_their_actor_until_it_forgets_them() {
+    let home = tempfile::tempdir().unwrap();
+    entries_outlive_their_actor(MemoryStore::default()).await;
+    entries_outlive_their_actor(OwnStore::default()).await;
+    entries_outlive_their_actor(FileStore::new(home.path().join("shelf"))).await;
+    assert_eq!(home.path().read_dir().unwrap().count(), 0);
+}
+
+#[tokio::test]
+async fn a_record_without_its_rows_starts_and_its_table_never_seems_empty() {
+    let (store, copy) = (MemoryStore::default(), MemoryStore::default());
+    fill(&store).await;
+    copy.save(Some(record(&store).await)).await.unwrap();
+    for shelf in [open(&OwnStore(store)).await, open(&copy).await] {
+        assert_eq!(shelf.count().await, Ok(20));
+        assert!(matches!(
+            shelf.get(1).await,
+            Ok(Err(ReadError::Unavailable(_)))
+        ));
+        assert!(matches!(
+            shelf.all().await,
+            Ok(Err(ReadError::Unavailable(_)))
+        ));
+    }
+}
+
+#[test]
+fn a_read_error_is_passed_on_with_its_text() {
+    for (error, status) in [
+        (ReadError::Unavailable("why".to_owned()), 503),
+        (ReadError::Unreadable("why".to_owned()), 500),
+    ] {
+        let text = error.to_string();
+        assert_eq!(quorate::Error::from(error.clone()).to_string(), text);
+        assert_eq!(HandlerError::from(error), HandlerError::new(status, text));
+    }
+}
+
+/// Compares the ranges between some of these keys with those of the set.
+fn assert_ordered<K: TableKey + Clone + Debug + Ord + Sync>(keys: BTreeSet<K>) {
+    let table = Table::<K, u8>::new("keys");
+    block_on(in_actor(&MemoryStore::default(), move |cx| {
+        Box::pin(async move {
+            for key in &keys {
+                cx.put(table, key, &0).await.unwrap();
+            }
+            let mut bounds = vec![Bound::Unbounded];
+            for key in keys.iter().skip(1).step_by(7) {
+                bounds.extend([Bound::Included(key), Bound::Excluded(key)]);
+            }
+            for start in &bounds {
+                for end in &bounds {
+                    let range = (start.cloned(), end.cloned());
+                    let found = cx.range(table, range.clone()).collect().await.unwrap();
+                    let expected = keys.iter().filter(|it| range.contains(*it));
+                    assert!(
+                        found.iter().map(|it| &it.0).eq(expected),
+                        "{range:?}: {found:?}"
+                    );
+                }
+            }
+        })
+    }));
+}
+
+fn integers() -> impl Strategy<Value = i128> {
+    (any::<i128>(), 0..128).prop_map(|(number, shift)| number >> shift)
+}
+
+fn bytes() -> impl Strategy<Value = Vec<u8>> {
+    vec(select(&[0, 1, 0xff][..]), 0..3)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+
+    #[test]
+    fn keys_have_the_order_of_their_type(
+        mut numbers in btree_set(integers(), 0..16),
+        texts in btree_set("[\0aé]{0,3}", 0..16),
+        tuples in btree_set((bytes(), -1..2_i8, "[\0a]{0,2}", any::<[u8; 2]>()), 0..16),
+    ) {
+        numbers.extend([i128::MIN, -256, -255, -1, 0, i128::MAX]);
+        assert_ordered(numbers.iter().map(|it| it.cast_unsigned()).collect());
+        assert_ordered(numbers);
+        assert_ordered(texts);
+        assert_ordered(tuples);
+    }
+}
