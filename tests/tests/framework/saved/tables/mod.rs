@@ -4,7 +4,10 @@
 //! - `once`: many idempotency keys. `forms`: the stored bytes.
 
 mod bounds;
+mod forms;
+mod once;
 mod reads;
+mod versions;
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -1,0 +1,92 @@
+//! The types of a table may change as that of a state may.
+
+use quorate::prelude::*;
+use quorate::testing::SchemaCheck;
+use quorate::{MemoryStore, ReadError, Table};
+
+use super::{Scripted, fill, in_actor};
+
+#[message]
+#[derive(Debug, PartialEq)]
+struct Old {
+    pages: u32,
+}
+
+#[message]
+#[derive(Debug, PartialEq)]
+struct New {
+    title: Option<String>,
+    pages: u32,
+}
+
+impl From<Old> for String {
+    fn from(old: Old) -> Self {
+        old.pages.to_string()
+    }
+}
+
+const OLD: Table<u8, Old> = Table::new("my books");
+const NEW: Table<i64, New> = Table::new("my books");
+const TEXTS: Table<u8, String> = Table::new("my books");
+
+#[tokio::test]
+async fn an_entry_of_another_version_is_converted_or_named_in_an_error() {
+    let store = MemoryStore::default();
+    in_actor(&store, |cx| {
+        Box::pin(async {
+            cx.put(OLD, &1, &Old { pages: 7 })
+                .put(TEXTS, &2, &"two".to_owned())
+                .await
+                .unwrap();
+        })
+    })
+    .await;
+    // The entries and their schemas become rows.
+    fill(&store).await;
+    in_actor(&store, |cx| {
+        Box::pin(async {
+            assert_eq!(
+                cx.get(NEW, &1).await,
+                Ok(Some(New {
+                    title: None,
+                    pages: 7
+                }))
+            );
+            let texts = cx.range(TEXTS.from::<Old>(), ..).collect().await;
+            assert_eq!(texts, Ok(vec![(1, "7".to_owned()), (2, "two".to_owned())]));
+
+            let mut cursor = cx.range(TEXTS, ..);
+            let error = cursor.next().await.unwrap_err().to_string();
+            assert!(
+                error.starts_with("the entry 1 of the table \"my books\""),
+                "{error}"
+            );
+            assert_eq!(cursor.next().await, Ok(Some((2, "two".to_owned()))));
+            let mut other_keys = cx.range(Table::<String, Old>::new("my books"), ..);
+            assert!(matches!(
+                other_keys.next().await,
+                Err(ReadError::Unreadable(_))
+            ));
+        })
+    })
+    .await;
+}
+
+#[test]
+fn the_schema_check_names_a_table_whose_values_cannot_be_read() {
+    let file = SchemaCheck::new()
+        .table::<Scripted>(OLD)
+        .compare("")
+        .updated;
+    let errors = |check: SchemaCheck| check.compare(&file).errors.concat();
+    assert_eq!(errors(SchemaCheck::new().table::<Scripted>(NEW)), "");
+    assert_eq!(
+        errors(SchemaCheck::new().table::<Scripted>(TEXTS.from::<Old>())),
+        ""
+    );
+    let error = errors(SchemaCheck::new().table::<Scripted>(TEXTS));
+    assert!(
+        error.contains("Scripted.my%20books") && error.contains("Table::from"),
+        "{error}"
+    );
+}
