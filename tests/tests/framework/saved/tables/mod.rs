@@ -4,6 +4,7 @@
 //! - `once`: many idempotency keys. `forms`: the stored bytes.
 
 mod bounds;
+mod files;
 mod forms;
 mod once;
 mod reads;
