@@ -5,6 +5,7 @@
 //! - `history`, `observer`: check the replies, and the instances that have acted.
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `moves`, `settling`: directed scenarios for planned moves and for new regions.
+//! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
 
 #![cfg(target_os = "linux")]
@@ -17,6 +18,7 @@ mod observer;
 mod planted;
 mod settling;
 mod sweeps;
+mod table_model;
 mod workload;
 mod world;
 
