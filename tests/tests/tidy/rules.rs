@@ -4,7 +4,17 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 6] = [
+const PAGES: [(char, &[&str], &str); 8] = [
+    (
+        'D',
+        &["framework/src/actor", "regions/src", "tests/tests"],
+        "docs/internals/durable-sends.md",
+    ),
+    (
+        'T',
+        &["framework/src/actor", "regions/src", "tests/tests"],
+        "docs/internals/tables.md",
+    ),
     (
         'E',
         &[
