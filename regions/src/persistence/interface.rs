@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use quorate::Storing;
+use quorate::{SaveError, Storing};
 
 use crate::id::{Epoch, ResourceId};
-use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
+use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
 /// A store for the records of any number of shards.
 pub(crate) trait RecordStore: Send + Sync + 'static {
@@ -28,6 +28,29 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
     /// Saves a record; `None` deletes it. Saves of one key take effect in the order of the calls,
     /// also if their futures are dropped. After `InDoubt`, the caller loads the key again.
     fn save(&self, key: &str, record: Option<Record>) -> Storing<()>;
+
+    /// Saves a record that grows only by removals of entries. Unlike [`save`](Self::save), this
+    /// works in a store that is nearly full, so that the store can be emptied (T10).
+    fn save_removals(&self, key: &str, record: Record) -> Storing<()> {
+        self.save(key, Some(record))
+    }
+
+    /// Saves or deletes the records of any number of distinct keys, each in the order of the calls
+    /// as with [`save`](Self::save). After an error, each record may be changed or not.
+    fn save_many(&self, _records: Vec<(String, Option<Record>)>) -> Storing<()> {
+        no_pages()
+    }
+
+    /// Returns the records of any number of keys, in the same order. It waits for no save, so a key
+    /// may have its last confirmed record or that of any later save, which can still be lost (T3).
+    fn load_many(&self, _keys: Vec<String>) -> Storing<Vec<Option<Record>>> {
+        no_pages()
+    }
+
+    /// Returns the first records of a range, each as from [`load_many`](Self::load_many).
+    fn range(&self, _range: KeyRange) -> Storing<RecordPage> {
+        no_pages()
+    }
 
     /// Returns whether a save of a key may begin while earlier ones are under way. A load must then
     /// return the last of them.
@@ -52,6 +75,10 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
 
     /// Ends all requests with `InDoubt`, and all work in the background. So does the drop.
     fn close(&self);
+}
+
+fn no_pages<T>() -> Storing<T> {
+    Box::pin(async { Err(SaveError::Failed("this store cannot keep rows".into())) })
 }
 
 /// The record of a key, as it was loaded.

@@ -11,6 +11,7 @@ mod holder;
 mod import;
 mod merge;
 mod message;
+mod range;
 mod record;
 mod region;
 mod rows;
@@ -26,6 +27,7 @@ pub use message::{
     DuePage, HeadPage, LogPosition, OpAnswer, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp,
     RecordReply, RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
 };
+pub use range::{KeyRange, RecordPage};
 pub use record::{
     Agenda, BUCKETS, BucketSet, BucketSummary, Head, MARKER_SHAPE, Record, SavedShapes,
     ShardTotals, Versioned, WallTime, bucket_of,

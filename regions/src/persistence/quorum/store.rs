@@ -89,6 +89,19 @@ impl QuorumStore {
             .await;
     }
 
+    /// Returns whether all regions of this shard are known to write format 4, which the operations
+    /// on many keys need. It never waits, and never goes back to false.
+    pub(crate) fn has_pages(&self, _shard: &ResourceId) -> bool {
+        false
+    }
+
+    /// Completes when [`has_pages`](Self::has_pages) is true.
+    pub(crate) async fn pages_ready(&self, shard: &ResourceId) {
+        while !self.has_pages(shard) {
+            tokio::time::sleep(READY_PAUSE).await;
+        }
+    }
+
     /// Asks the regions. One with a global shard proves that all have once been ready, so a region
     /// that is down keeps no new name from its records.
     async fn have_records(&self, shard: &ResourceId) -> bool {
