@@ -25,8 +25,10 @@ impl FormatVersion {
     pub(crate) const RECORDS: Self = Self(2);
     /// The version that has brought changes of the set of regions.
     pub(crate) const CHANGES: Self = Self(3);
+    /// The version that has brought operations on many records, and with them the rows of tables.
+    pub(crate) const PAGES: Self = Self(4);
     /// The newest version of a published build.
-    const NEWEST: Self = Self::CHANGES;
+    const NEWEST: Self = Self::PAGES;
 
     /// Returns the newest version that this build reads and writes.
     pub fn newest() -> Self {

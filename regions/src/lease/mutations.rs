@@ -161,6 +161,24 @@ pub enum Mutation {
     RepliesBeforeSave,
     /// A replica confirms a write to its log without a sync (breaks L25).
     SkipsSync,
+    /// A read of many keys ignores the saves that were under way when it began (breaks K16).
+    ReadsPastSaves,
+    /// The own region answers a read of many keys although it is no source (breaks K16).
+    ReadsAnyRegion,
+    /// A range goes on beyond the end of its shortest page (breaks K16).
+    RangePassesEnd,
+    /// A range counts as being in all regions although only some are sources (breaks K16).
+    RangeIsEverywhere,
+    /// A load asks the regions although a page with its key is being saved (breaks K15).
+    LoadsPastPages,
+    /// A floor rises above a page that is being saved (breaks K17).
+    SweepsPastPages,
+    /// A floor rises in a new source before the pages of that time have ended (breaks K17).
+    SweepsNewSources,
+    /// A repair replaces a record that was saved after its labels were read (breaks K7).
+    RepairsSavedKeys,
+    /// Any region that settles takes the row of one region for proven (breaks K4).
+    TrustsOneRegion,
 }
 
 #[cfg(any(test, feature = "mutations"))]

@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::message::{DuePage, HeadPage, Order};
-use super::record::{Head, bucket_of};
+use super::message::{DuePage, HeadPage, Order, RangePage};
+use super::record::{Head, Versioned, bucket_of};
 
 /// The keys that have a row in any of some pages.
 pub(super) struct MergedHeads {
@@ -40,6 +40,30 @@ pub(super) fn heads<'a>(order: Order, pages: &[&'a HeadPage]) -> MergedHeads {
         rows: rows.map(|((_, key), it)| (key.to_owned(), it)).collect(),
         next: end.map(|(_, key)| key.to_owned()),
     }
+}
+
+/// Returns the latest row of each key in the pages of a range, unless a floor has deleted the key.
+/// The caller must ignore the keys beyond the shortest unfinished page.
+pub(super) fn ranges(pages: Vec<RangePage>) -> BTreeMap<String, Versioned> {
+    let (count, mut floors) = (pages.len(), Vec::new());
+    let mut found = BTreeMap::new();
+    for (index, page) in pages.into_iter().enumerate() {
+        floors.push(page.floors);
+        for (key, row) in page.rows {
+            found.entry(key).or_insert_with(|| vec![None; count])[index] = Some(row);
+        }
+    }
+    let latest = |(key, rows): (String, Vec<Option<Versioned>>)| {
+        let rows = rows.into_iter().zip(&floors).map(|(row, floors)| {
+            row.unwrap_or_else(|| Versioned {
+                head: Head::missing(floors.get(&bucket_of(&key)).copied()),
+                record: None,
+            })
+        });
+        let row = rows.max_by_key(|it| it.head.rank())?;
+        Some((key, row))
+    };
+    found.into_iter().filter_map(latest).collect()
 }
 
 /// Joins pages of an agenda.

@@ -4,19 +4,27 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::format::FormatVersion;
 use crate::id::{Ballot, Epoch, ResourceId};
 use crate::lease::{Binding, Refusal, SaveLabel};
 
+use super::range::KeyRange;
 use super::record::{
     Agenda, BucketSet, BucketSummary, Head, Record, ShardTotals, Versioned, WallTime,
 };
 
 /// The most keys or shards in one page of a list.
 pub const PAGE_KEYS_MAX: usize = 1_024;
+/// The size of keys and records from which a page takes no further key.
+pub(crate) const PAGE_BYTES_MAX: usize = 256 << 10;
 /// The most tombstones that one sweep drops, so that its log entry is applied quickly.
 pub(super) const SWEPT_MAX: usize = 256;
 /// An upper bound for the encoding of an operation, without its key and its record.
 const OP_BYTES: usize = 512;
+/// The same for one key of a page.
+const ROW_BYTES: usize = 128;
+/// The number of changed rows that count as one operation in a log entry.
+const ROWS_PER_OP: usize = 8;
 
 /// Up to [`OPS_MAX`](crate::lease::OPS_MAX) operations for one region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +39,12 @@ impl RecordRequest {
     /// Returns whether the request needs a log entry. Otherwise any replica may answer it.
     pub fn is_write(&self) -> bool {
         self.ops.iter().any(RecordOp::is_write)
+    }
+
+    /// Returns the first format that has all operations of the request.
+    pub(crate) fn format(&self) -> FormatVersion {
+        let formats = self.ops.iter().map(RecordOp::format);
+        formats.fold(FormatVersion::RECORDS, Ord::max)
     }
 }
 
@@ -53,6 +67,27 @@ impl RecordOp {
         matches!(self, Self::Write(..) | Self::Barrier)
     }
 
+    /// Returns the first format that has the operation.
+    pub(crate) fn format(&self) -> FormatVersion {
+        match self {
+            Self::Write(_, _, ShardOp::SaveMany(_))
+            | Self::Read(_, _, ShardRead::LoadMany(_) | ShardRead::Range(_) | ShardRead::IsNew) => {
+                FormatVersion::PAGES
+            }
+            _ => FormatVersion::RECORDS,
+        }
+    }
+
+    /// Returns the number of operations that this one counts for in a log entry. The renewals of
+    /// leases wait while an entry is applied.
+    pub(crate) fn weight(&self) -> usize {
+        1 + match self {
+            Self::Write(_, _, ShardOp::SaveMany(saves)) => saves.len() / ROWS_PER_OP,
+            Self::Write(_, _, ShardOp::Sweep { .. }) => SWEPT_MAX / ROWS_PER_OP / 2,
+            _ => 0,
+        }
+    }
+
     /// Returns an upper bound for the size of the operation's encoding.
     pub fn size(&self) -> usize {
         let row = |key: &str, record: Option<&Record>| key.len() + record.map_or(0, Record::size);
@@ -60,6 +95,14 @@ impl RecordOp {
             + match self {
                 Self::Write(_, _, ShardOp::Save { key, record, .. }) => row(key, record.as_ref()),
                 Self::Write(_, _, ShardOp::Import(key, it)) => row(key, it.record.as_ref()),
+                Self::Write(_, _, ShardOp::SaveMany(saves)) => saves
+                    .iter()
+                    .map(|it| ROW_BYTES + row(&it.key, it.record.as_ref()))
+                    .sum(),
+                Self::Read(_, _, ShardRead::LoadMany(keys)) => {
+                    keys.iter().map(|key| ROW_BYTES + key.len()).sum()
+                }
+                Self::Read(_, _, ShardRead::Range(range)) => range.from.len() + range.to.len(),
                 _ => 4 * OP_BYTES,
             }
     }
@@ -92,6 +135,19 @@ pub enum ShardOp {
     Import(String, Versioned),
     /// Raises the floors of buckets during a recovery, after all their rows (K5).
     ImportFloors(BTreeMap<u8, SaveLabel>),
+    /// Saves up to [`PAGE_KEYS_MAX`] records, each as by `Save`. Needs format 4.
+    SaveMany(Vec<KeySave>),
+}
+
+/// The save of one key in a page.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KeySave {
+    /// The key.
+    pub key: String,
+    /// The version of the label, which is unique in the shard and the epoch.
+    pub version: u64,
+    /// `None` saves a tombstone.
+    pub record: Option<Record>,
 }
 
 /// A question about a shard.
@@ -112,6 +168,12 @@ pub enum ShardRead {
         /// An earlier time, by which reminders count as late.
         late_by: WallTime,
     },
+    /// Asks for the records of these keys. Needs format 4.
+    LoadMany(Vec<String>),
+    /// Asks for the first rows of a range. Needs format 4.
+    Range(KeyRange),
+    /// Asks whether the region was added and still imports its records. Needs format 4.
+    IsNew,
 }
 
 /// The order of a list of heads.
@@ -195,6 +257,23 @@ pub enum RecordReply {
     Due(DuePage),
     /// The reply to [`ShardRead::Usage`].
     Usage(ShardUsage),
+    /// The reply to [`ShardRead::LoadMany`]: the rows of as many of the first keys as fill a page.
+    LoadedMany(Vec<Versioned>),
+    /// The reply to [`ShardRead::Range`].
+    Range(RangePage),
+    /// The reply to [`ShardRead::IsNew`].
+    IsNew(bool),
+}
+
+/// The first rows of a range in one region.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RangePage {
+    /// The records and the tombstones, in the order of the range.
+    pub rows: Vec<(String, Versioned)>,
+    /// The floors of the buckets that have one.
+    pub floors: BTreeMap<u8, SaveLabel>,
+    /// Whether more rows follow. Then `rows` is not empty.
+    pub has_more: bool,
 }
 
 /// The summary of one shard in one region.

@@ -3,30 +3,37 @@
 //!
 //! - `record`, `message`: the stored values, and the requests to a region; `merge` joins answers.
 //! - `table`, `rows`: the ordered table in which a replica keeps them, and its layout.
-//! - `region`: the answers of one region.
+//! - `region`: the answers of one region; `reads` has those that change nothing.
+//! - `range`: pages of keys; `fallback` takes them apart for a region with an older format.
 //! - `holder`: loads, saves, lists and repairs, for the node that has the lease of a shard.
 //! - `import`, `shard_import`: copies all records into a region that recovers.
 
+mod fallback;
 mod holder;
 mod import;
 mod merge;
 mod message;
 mod range;
+mod reads;
 mod record;
 mod region;
 mod rows;
 mod shard_import;
 mod table;
 
+pub(crate) use fallback::format_proof;
 pub use holder::{
-    ListedKey, OpTag, RecordFailure, RecordOutcome, RecordTicket, ShardCommand, ShardHolder,
+    ListedKey, OpTag, RecordFailure, RecordOutcome, RecordTicket, RepairBudget, ShardCommand,
+    ShardHolder,
 };
 pub use import::{ImportAnswer, ImportRequest, ImportTag, RecordImport};
 pub(crate) use merge::agendas as merge_agendas;
 pub use message::{
-    DuePage, HeadPage, LogPosition, OpAnswer, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp,
-    RecordReply, RecordRequest, ShardOp, ShardRead, ShardSummary, ShardUsage,
+    DuePage, HeadPage, KeySave, LogPosition, OpAnswer, Order, PAGE_KEYS_MAX, RangePage,
+    RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead, ShardSummary,
+    ShardUsage,
 };
+pub(crate) use range::PageRoom;
 pub use range::{KeyRange, RecordPage};
 pub use record::{
     Agenda, BUCKETS, BucketSet, BucketSummary, Head, MARKER_SHAPE, Record, SavedShapes,
@@ -35,4 +42,5 @@ pub use record::{
 pub use region::RecordRegion;
 #[cfg(test)]
 pub(crate) use rows::ShardRows;
+pub(crate) use table::directed;
 pub use table::{MemoryTable, RowIter, RowTable, RowTableMut};

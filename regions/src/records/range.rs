@@ -1,7 +1,10 @@
 //! A range of the keys of a shard, and a page of its records.
 
+use std::cmp::Ordering;
+
 use serde::{Deserialize, Serialize};
 
+use super::message::{PAGE_BYTES_MAX, PAGE_KEYS_MAX};
 use super::record::Record;
 
 /// A request for the first records between two keys, in byte order.
@@ -13,8 +16,15 @@ pub struct KeyRange {
     pub to: String,
     /// Whether the highest key comes first.
     pub is_reversed: bool,
-    /// The most records of the page, from 1 to 1,024. A page also ends at about 1 MiB.
+    /// The most records of the page, from 1 to 1,024. A page also ends at 1 MiB or earlier.
     pub limit: u16,
+}
+
+impl KeyRange {
+    /// Compares two keys in the order of the range.
+    pub(super) fn order(&self, a: &str, b: &str) -> Ordering {
+        if self.is_reversed { b.cmp(a) } else { a.cmp(b) }
+    }
 }
 
 /// The first records of a [`KeyRange`].
@@ -27,4 +37,39 @@ pub struct RecordPage {
     /// Whether no copy of the store has further records in the covered keys, or can get any from an
     /// earlier save (T8).
     pub is_everywhere: bool,
+}
+
+/// The room that is left in a page. The first key always fits.
+pub(crate) struct PageRoom {
+    keys: usize,
+    records: usize,
+    bytes: usize,
+}
+
+impl PageRoom {
+    /// The room of a page that has no limit of its own.
+    pub(crate) const WHOLE: Self = Self {
+        keys: PAGE_KEYS_MAX,
+        records: PAGE_KEYS_MAX,
+        bytes: PAGE_BYTES_MAX,
+    };
+
+    /// Returns the room of a page with up to so many records. Tombstones are no records.
+    pub(super) fn limited(records: u16) -> Self {
+        Self {
+            records: records.max(1).into(),
+            ..Self::WHOLE
+        }
+    }
+
+    /// Counts a key with the size of its record. Returns false if the page was full before.
+    pub(crate) fn take(&mut self, key: &str, size: Option<usize>) -> bool {
+        let has_room = self.keys > 0 && self.records > 0 && self.bytes > 0;
+        if has_room {
+            self.keys -= 1;
+            self.records -= usize::from(size.is_some());
+            self.bytes = self.bytes.saturating_sub(key.len() + size.unwrap_or(0));
+        }
+        has_room
+    }
 }

@@ -111,6 +111,15 @@ pub struct Head {
 }
 
 impl Head {
+    /// Returns a value that is greatest for the latest head. A floor covers its own label.
+    pub(super) fn rank(self) -> (Option<SaveLabel>, bool) {
+        (self.label, !self.has_row)
+    }
+
+    pub(super) fn bytes(self) -> Option<usize> {
+        self.size.map(|it| it as usize)
+    }
+
     /// Returns the head of a key without a row.
     pub(super) fn missing(floor: Option<SaveLabel>) -> Self {
         Self {
@@ -145,6 +154,26 @@ impl BucketSet {
 
     pub(super) fn has(self, bucket: u8) -> bool {
         self.0 >> bucket & 1 == 1
+    }
+
+    pub(super) fn of_key(key: &str) -> Self {
+        Self(1 << bucket_of(key))
+    }
+
+    pub(super) fn of_keys<'a>(keys: impl Iterator<Item = &'a String>) -> Self {
+        Self(keys.fold(0, |set, key| set | 1 << bucket_of(key)))
+    }
+
+    pub(super) fn is_empty(self) -> bool {
+        self.0 == 0
+    }
+
+    pub(super) fn without(self, other: Self) -> Self {
+        Self(self.0 & !other.0)
+    }
+
+    pub(super) fn insert(&mut self, bucket: u8) {
+        self.0 |= 1 << bucket;
     }
 
     pub(super) fn remove(&mut self, bucket: u8) {

@@ -23,6 +23,11 @@ pub(super) trait Exchange: Serialize + Sync {
     /// Stands for the answer of a voter whose release does not have this message.
     const UNKNOWN: Option<Self::Answer>;
 
+    /// Returns the first format version that has all contents of this message.
+    fn since(&self) -> FormatVersion {
+        Self::SINCE
+    }
+
     /// Returns whether leases depend on the answer. Such messages are few, so they wait for
     /// nothing: neither for other requests nor for a leader that may be only slow.
     fn is_urgent(&self) -> bool;
@@ -92,6 +97,10 @@ impl Exchange for RecordRequest {
 
     const SINCE: FormatVersion = FormatVersion::RECORDS;
     const UNKNOWN: Option<Self::Answer> = Some(None);
+
+    fn since(&self) -> FormatVersion {
+        self.format()
+    }
 
     fn is_urgent(&self) -> bool {
         false

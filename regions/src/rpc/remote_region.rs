@@ -249,7 +249,7 @@ impl RemoteRegion {
                 .search
                 .take(|| is_urgent || lock(&self.leader).is_some())
                 .await;
-            let version = self.version().max(E::SINCE);
+            let version = self.version().max(requests.since());
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
             let mut next = lock(&self.leader).clone();
             // The other contacts; `None` until the known leader has not answered.
@@ -366,7 +366,7 @@ impl RemoteRegion {
     }
 
     /// Returns the newest format version that both this node and the region read.
-    fn version(&self) -> FormatVersion {
+    pub(crate) fn version(&self) -> FormatVersion {
         FormatVersion::common(self.version.load(Ordering::Relaxed))
     }
 

@@ -97,6 +97,12 @@ impl Acceptor {
         self.config().into_iter().chain(previous)
     }
 
+    /// Returns whether the current set has added this region, and the region has not settled yet.
+    pub(crate) fn is_new(&self) -> bool {
+        let sets = self.changes.previous.as_ref().zip(self.region());
+        self.settling().is_some() && sets.is_some_and(|(set, own)| !set.regions.contains_key(own))
+    }
+
     /// Returns whether the region uses a set that lacks it (L40).
     pub fn is_removed(&self) -> bool {
         self.region().is_some_and(|own| !self.lists(own))

@@ -1,0 +1,64 @@
+//! The operations of format 4 for a region that writes an older format (K18).
+
+use crate::id::{ResourceId, ResourceName};
+
+use super::message::{KeySave, OpAnswer, RecordOp, RecordReply, ShardOp, ShardRead};
+
+/// Returns the empty shard that a region stores once all regions have written format 4. Its name
+/// never changes.
+pub(crate) fn format_proof() -> ResourceId {
+    ResourceId::global(ResourceName::new("quorate.format-4").expect("the name is valid"))
+}
+
+impl RecordOp {
+    /// Returns operations of format 2 that do the same together. A range has none.
+    pub fn in_format_2(self) -> Vec<Self> {
+        match self {
+            Self::Write(shard, epoch, ShardOp::SaveMany(saves)) => {
+                let save = |KeySave {
+                                key,
+                                version,
+                                record,
+                            }| ShardOp::Save {
+                    key,
+                    version,
+                    record,
+                };
+                let ops = saves.into_iter().map(save);
+                ops.map(|op| Self::Write(shard.clone(), epoch, op))
+                    .collect()
+            }
+            Self::Read(shard, epoch, ShardRead::LoadMany(keys)) => {
+                let load = |key| Self::Read(shard.clone(), epoch, ShardRead::Load(key));
+                keys.into_iter().map(load).collect()
+            }
+            // Any other reply means that the region is not new.
+            Self::Read(shard, epoch, ShardRead::IsNew) => {
+                vec![Self::Read(shard, epoch, ShardRead::Summary)]
+            }
+            Self::Read(_, _, ShardRead::Range(_)) => Vec::new(),
+            op => vec![op],
+        }
+    }
+}
+
+impl OpAnswer {
+    /// Joins the answers to [the parts](RecordOp::in_format_2) of an operation of format 4.
+    pub fn joined(parts: Vec<Self>) -> Option<Self> {
+        let first = parts.iter().map(|it| it.position).min()?;
+        let mut joined = parts.iter().max_by_key(|it| it.position)?.clone();
+        let is_refused =
+            |it: &Self| matches!(it.reply, RecordReply::Refused | RecordReply::Postponed);
+        if first.generation != joined.position.generation || parts.iter().any(is_refused) {
+            joined.reply = RecordReply::Refused;
+        } else if matches!(joined.reply, RecordReply::Loaded(_)) {
+            let rows = parts.into_iter().map_while(|it| match it.reply {
+                RecordReply::Loaded(row) => Some(row),
+                _ => None,
+            });
+            // A read is as stale as its oldest part (K10).
+            (joined.position, joined.reply) = (first, RecordReply::LoadedMany(rows.collect()));
+        }
+        Some(joined)
+    }
+}
