@@ -3,24 +3,22 @@
 //! A change depends only on the table, the acceptor and the request. So equal logs give equal
 //! tables.
 
-use std::collections::BTreeMap;
 use std::io;
 
 use crate::id::{Epoch, ResourceId};
 use crate::lease::{Acceptor, Mutation, Mutations, OPS_MAX, Refusal, STATE_BYTES_MAX, SaveLabel};
 
 use super::message::{
-    DuePage, HeadPage, LogPosition, Order, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply,
-    RecordRequest, SWEPT_MAX, ShardOp, ShardRead, ShardSummary, ShardUsage,
+    KeySave, LogPosition, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply, RecordRequest,
+    SWEPT_MAX, ShardOp,
 };
-use super::record::{Agenda, BucketSet, Head, Record, Versioned, bucket_of};
+use super::reads::{read, size, summary};
+use super::record::{BucketSet, Head, Record, Versioned};
 use super::rows::ShardRows;
 use super::table::{RowTable, RowTableMut};
 
 /// The size of an answer from which further reads are postponed.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
-/// The size that a listed key has in an answer beside its text, roughly.
-const ENTRY_BYTES: usize = 64;
 
 /// One request, with all that its answer needs to know of the region's leases.
 ///
@@ -30,6 +28,7 @@ pub struct RecordRegion<'a> {
     position: LogPosition,
     is_recovering: bool,
     is_settling: bool,
+    is_new: bool,
     mutations: Mutations,
 }
 
@@ -48,6 +47,7 @@ impl<'a> RecordRegion<'a> {
             position: LogPosition { generation, index },
             is_recovering: acceptor.recovery().is_some(),
             is_settling: acceptor.settling().is_some(),
+            is_new: acceptor.is_new(),
             mutations,
         }
     }
@@ -84,7 +84,7 @@ impl<'a> RecordRegion<'a> {
                     if epoch.is_some() && (*epoch != rows.fence || !self.serves_holders()) {
                         return Ok(RecordReply::Refused);
                     }
-                    read(table, rows, question)?
+                    read(table, rows, question, self.is_new)?
                 }
                 RecordOp::Write(..) | RecordOp::Barrier => RecordReply::Refused,
             };
@@ -126,9 +126,12 @@ impl<'a> RecordRegion<'a> {
             epoch,
             version: *version,
         };
-        let is_late = |version| {
+        let is_late = |version: &u64| {
             let is_below = |it: SaveLabel| it.epoch == epoch && label(version) < it;
             rows.oldest.is_some_and(is_below) && !self.mutations.has(Mutation::TakesLateSaves)
+        };
+        let takes = |version: &u64, record: &Option<Record>| {
+            !is_late(version) && record.iter().all(|it| it.size() <= STATE_BYTES_MAX)
         };
         let is_allowed = match op {
             ShardOp::Import(..) | ShardOp::ImportFloors(_) => {
@@ -138,7 +141,11 @@ impl<'a> RecordRegion<'a> {
             ShardOp::Open(_) => true,
             ShardOp::Save {
                 version, record, ..
-            } => !is_late(version) && record.iter().all(|it| it.size() <= STATE_BYTES_MAX),
+            } => takes(version, record),
+            ShardOp::SaveMany(saves) => {
+                saves.len() <= PAGE_KEYS_MAX
+                    && saves.iter().all(|it| takes(&it.version, &it.record))
+            }
             ShardOp::Sweep { generation, .. } => {
                 *generation == self.position.generation
                     || self.mutations.has(Mutation::SweepsAfterRecovery)
@@ -161,6 +168,17 @@ impl<'a> RecordRegion<'a> {
                 } => {
                     let head = Head::missing(Some(label(version)));
                     self.save(table, rows, key, head, record.clone())?;
+                }
+                ShardOp::SaveMany(saves) => {
+                    for KeySave {
+                        key,
+                        version,
+                        record,
+                    } in saves
+                    {
+                        let head = Head::missing(Some(label(version)));
+                        self.save(table, rows, key, head, record.clone())?;
+                    }
                 }
                 ShardOp::Import(key, row) => {
                     self.save(table, rows, key, row.head, row.record.clone())?;
@@ -218,109 +236,5 @@ impl<'a> RecordRegion<'a> {
             }
         }
         Ok(())
-    }
-}
-
-fn read(table: &dyn RowTable, rows: ShardRows, question: &ShardRead) -> io::Result<RecordReply> {
-    let bounded = |limit: &u16| usize::from(*limit).clamp(1, PAGE_KEYS_MAX);
-    Ok(match question {
-        ShardRead::Summary => summary(table, &rows)?,
-        ShardRead::Load(key) => RecordReply::Loaded(rows.load(table, key)?),
-        ShardRead::Heads(order, from, limit) => RecordReply::Heads(heads(
-            table,
-            &rows,
-            *order,
-            from.as_deref(),
-            bounded(limit),
-        )?),
-        ShardRead::Due(agenda, after, limit) => {
-            let mut all = rows.due(table, *agenda, after.as_ref())?;
-            let entries = all
-                .by_ref()
-                .take(bounded(limit))
-                .collect::<io::Result<_>>()?;
-            let has_more = all.next().is_some();
-            RecordReply::Due(DuePage { entries, has_more })
-        }
-        ShardRead::Usage { due_by, late_by } => {
-            let (mut due, mut late) = (0, 0);
-            for entry in rows
-                .due(table, Agenda::Reminders, None)?
-                .take(PAGE_KEYS_MAX)
-            {
-                let (time, _) = entry?;
-                if time > *due_by {
-                    break;
-                }
-                due += 1;
-                late += u64::from(time <= *late_by);
-            }
-            let totals = rows.totals;
-            RecordReply::Usage(ShardUsage { totals, due, late })
-        }
-    })
-}
-
-fn summary(table: &dyn RowTable, rows: &ShardRows) -> io::Result<RecordReply> {
-    Ok(RecordReply::Summary(ShardSummary {
-        fence: rows.fence,
-        totals: rows.totals.clone(),
-        buckets: rows.buckets(table)?,
-    }))
-}
-
-fn heads(
-    table: &dyn RowTable,
-    rows: &ShardRows,
-    order: Order,
-    from: Option<&str>,
-    limit: usize,
-) -> io::Result<HeadPage> {
-    let buckets = rows.buckets(table)?;
-    let mut heads = Vec::new();
-    if let Order::Buckets(wanted) = order {
-        let first = from.map_or(0, bucket_of);
-        for bucket in wanted.iter().filter(|bucket| *bucket >= first) {
-            let from = from.filter(|_| bucket == first).unwrap_or_default();
-            for head in rows
-                .heads(table, bucket, from)?
-                .take(limit + 1 - heads.len())
-            {
-                heads.push(head?);
-            }
-        }
-    } else {
-        // A k-way merge: the next key of each bucket, with the rest of that bucket.
-        let mut fronts = BTreeMap::new();
-        for bucket in buckets.keys() {
-            let mut rest = rows.heads(table, *bucket, from.unwrap_or_default())?;
-            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
-        }
-        while heads.len() <= limit
-            && let Some((key, (head, mut rest))) = fronts.pop_first()
-        {
-            heads.push((key, head));
-            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
-        }
-    }
-    let next = heads.get(limit).map(|(key, _)| key.clone());
-    heads.truncate(limit);
-    let floors = buckets.iter().filter_map(|(at, it)| Some((*at, it.floor?)));
-    let floors = floors.collect();
-    Ok(HeadPage {
-        heads,
-        floors,
-        next,
-    })
-}
-
-fn size(reply: &RecordReply) -> usize {
-    let listed = |key: &String| key.len() + ENTRY_BYTES;
-    match reply {
-        RecordReply::Loaded(row) => row.record.as_ref().map_or(0, Record::size),
-        RecordReply::Heads(page) => page.heads.iter().map(|(key, _)| listed(key)).sum(),
-        RecordReply::Due(page) => page.entries.iter().map(|(_, key)| listed(key)).sum(),
-        RecordReply::Shards(shards) => shards.len() * ENTRY_BYTES,
-        _ => ENTRY_BYTES,
     }
 }

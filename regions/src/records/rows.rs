@@ -23,6 +23,7 @@ use crate::format::{self, FormatVersion};
 use crate::id::{Epoch, ResourceId, mix};
 use crate::lease::SaveLabel;
 
+use super::range::KeyRange;
 use super::record::{Agenda, BucketSummary, Head, ShardTotals, Versioned, WallTime, bucket_of};
 use super::table::{RowTable, RowTableMut};
 
@@ -112,10 +113,20 @@ impl ShardRows {
 
     pub(super) fn load(&self, table: &dyn RowTable, key: &str) -> io::Result<Versioned> {
         let (bucket, key) = (bucket_of(key), key.as_bytes());
-        let Some(mut row) = get::<Versioned>(table, &self.key(HEAD, &[&[bucket], key]))? else {
+        let Some(row) = get::<Versioned>(table, &self.key(HEAD, &[&[bucket], key]))? else {
             let head = Head::missing(self.bucket(table, bucket)?.floor);
             return Ok(Versioned { head, record: None });
         };
+        self.whole(table, key, row)
+    }
+
+    /// Adds the record to a row if the record lies apart from its head.
+    pub(super) fn whole(
+        &self,
+        table: &dyn RowTable,
+        key: &[u8],
+        mut row: Versioned,
+    ) -> io::Result<Versioned> {
         if is_large(row.head) {
             row.record = Some(get(table, &self.key(LARGE, &[key]))?.ok_or_else(damaged)?);
         }
@@ -134,6 +145,20 @@ impl ShardRows {
             |(key, value): (Bytes, Bytes)| Ok((text(&key, 0)?, decode::<Versioned>(&value)?.head));
         let rows = table.range(&at(from.as_bytes()), &at(END))?;
         Ok(rows.map(move |row| head(row?)))
+    }
+
+    /// Returns the rows of a bucket in a range, without their large records.
+    pub(super) fn range<'a>(
+        &self,
+        table: &'a dyn RowTable,
+        bucket: u8,
+        range: &KeyRange,
+    ) -> io::Result<impl Iterator<Item = io::Result<(String, Versioned)>> + use<'a>> {
+        let at = |key: &String| self.key(HEAD, &[&[bucket], key.as_bytes()]);
+        let (from, to) = (at(&range.from), at((&range.to).max(&range.from)));
+        let decoded = |(key, value): (Bytes, Bytes)| Ok((text(&key, 0)?, decode(&value)?));
+        let rows = table.rows(&from, &to, range.is_reversed)?;
+        Ok(rows.map(move |row| decoded(row?)))
     }
 
     /// Returns the entries of an agenda after this one.
@@ -256,9 +281,14 @@ impl ShardRows {
     }
 
     fn key(&self, kind: u8, parts: &[&[u8]]) -> Bytes {
-        [&[kind][..], &self.number.to_be_bytes(), &parts.concat()]
-            .concat()
-            .into()
+        let length: usize = parts.iter().map(|part| part.len()).sum();
+        let mut key = Vec::with_capacity(1 + size_of::<u32>() + length);
+        key.push(kind);
+        key.extend(self.number.to_be_bytes());
+        for part in parts {
+            key.extend_from_slice(part);
+        }
+        key.into()
     }
 }
 

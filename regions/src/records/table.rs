@@ -14,7 +14,11 @@ pub trait RowTable {
     /// Returns the value of a key.
     fn get(&self, key: &[u8]) -> io::Result<Option<Bytes>>;
     /// Returns the rows from the key `from` on and before `to`, which is greater. Reads lazily.
-    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>>;
+    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
+        self.rows(from, to, false)
+    }
+    /// As [`range`](Self::range), and with the highest key first if `is_reversed`.
+    fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>>;
 }
 
 /// A table to which a log entry is applied. Reads see the changes.
@@ -33,10 +37,10 @@ impl RowTable for MemoryTable {
         Ok(Self::get(self, key).cloned())
     }
 
-    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
+    fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>> {
         let rows = Self::range::<[u8], _>(self, (Bound::Included(from), Bound::Excluded(to)));
         Ok(Box::new(
-            rows.map(|(key, it)| Ok((key.clone(), it.clone()))),
+            directed(rows, is_reversed).map(|(key, it)| Ok((key.clone(), it.clone()))),
         ))
     }
 }
@@ -49,4 +53,18 @@ impl RowTableMut for MemoryTable {
         };
         Ok(())
     }
+}
+
+/// Returns the items from the front, or from the back.
+pub(crate) fn directed<T>(
+    mut items: impl DoubleEndedIterator<Item = T>,
+    is_reversed: bool,
+) -> impl Iterator<Item = T> {
+    std::iter::from_fn(move || {
+        if is_reversed {
+            items.next_back()
+        } else {
+            items.next()
+        }
+    })
 }

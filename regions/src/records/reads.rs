@@ -1,0 +1,193 @@
+//! The replies of a region to questions about one shard. The cost of each has a bound that does not
+//! depend on the size of the shard.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use crate::lease::SaveLabel;
+
+use super::message::{
+    DuePage, HeadPage, Order, PAGE_KEYS_MAX, RangePage, RecordReply, ShardRead, ShardSummary,
+    ShardUsage,
+};
+use super::range::{KeyRange, PageRoom};
+use super::record::{Agenda, BucketSummary, Versioned, bucket_of};
+use super::rows::ShardRows;
+use super::table::RowTable;
+
+/// The size that a listed key has in an answer beside its text, roughly.
+const ENTRY_BYTES: usize = 64;
+
+/// Answers a question. `is_new` says whether the region was added and has not settled.
+pub(super) fn read(
+    table: &dyn RowTable,
+    rows: ShardRows,
+    question: &ShardRead,
+    is_new: bool,
+) -> io::Result<RecordReply> {
+    let bounded = |limit: &u16| usize::from(*limit).clamp(1, PAGE_KEYS_MAX);
+    Ok(match question {
+        ShardRead::Summary => summary(table, &rows)?,
+        ShardRead::Load(key) => RecordReply::Loaded(rows.load(table, key)?),
+        ShardRead::LoadMany(keys) => RecordReply::LoadedMany(load_many(table, &rows, keys)?),
+        ShardRead::Range(keys) => RecordReply::Range(range(table, &rows, keys)?),
+        ShardRead::IsNew => RecordReply::IsNew(is_new),
+        ShardRead::Heads(order, from, limit) => RecordReply::Heads(heads(
+            table,
+            &rows,
+            *order,
+            from.as_deref(),
+            bounded(limit),
+        )?),
+        ShardRead::Due(agenda, after, limit) => {
+            let mut all = rows.due(table, *agenda, after.as_ref())?;
+            let entries = all
+                .by_ref()
+                .take(bounded(limit))
+                .collect::<io::Result<_>>()?;
+            let has_more = all.next().is_some();
+            RecordReply::Due(DuePage { entries, has_more })
+        }
+        ShardRead::Usage { due_by, late_by } => {
+            let (mut due, mut late) = (0, 0);
+            for entry in rows
+                .due(table, Agenda::Reminders, None)?
+                .take(PAGE_KEYS_MAX)
+            {
+                let (time, _) = entry?;
+                if time > *due_by {
+                    break;
+                }
+                due += 1;
+                late += u64::from(time <= *late_by);
+            }
+            let totals = rows.totals;
+            RecordReply::Usage(ShardUsage { totals, due, late })
+        }
+    })
+}
+
+pub(super) fn summary(table: &dyn RowTable, rows: &ShardRows) -> io::Result<RecordReply> {
+    Ok(RecordReply::Summary(ShardSummary {
+        fence: rows.fence,
+        totals: rows.totals.clone(),
+        buckets: rows.buckets(table)?,
+    }))
+}
+
+fn load_many(
+    table: &dyn RowTable,
+    rows: &ShardRows,
+    keys: &[String],
+) -> io::Result<Vec<Versioned>> {
+    let (mut loaded, mut room) = (Vec::new(), PageRoom::WHOLE);
+    for key in keys {
+        let row = rows.load(table, key)?;
+        if !room.take(key, row.head.bytes()) {
+            break;
+        }
+        loaded.push(row);
+    }
+    Ok(loaded)
+}
+
+fn range(table: &dyn RowTable, rows: &ShardRows, range: &KeyRange) -> io::Result<RangePage> {
+    let buckets = rows.buckets(table)?;
+    // A k-way merge: the next row of each bucket, with the rest of that bucket.
+    let mut fronts = BTreeMap::new();
+    for bucket in buckets.keys() {
+        let mut rest = rows.range(table, *bucket, range)?;
+        fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+    }
+    let pop = if range.is_reversed {
+        BTreeMap::pop_last
+    } else {
+        BTreeMap::pop_first
+    };
+    let mut room = PageRoom::limited(range.limit);
+    let mut page = RangePage {
+        floors: floors(&buckets),
+        ..RangePage::default()
+    };
+    while let Some((key, (row, mut rest))) = pop(&mut fronts) {
+        if !room.take(&key, row.head.bytes()) {
+            page.has_more = true;
+            break;
+        }
+        let row = rows.whole(table, key.as_bytes(), row)?;
+        page.rows.push((key, row));
+        fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+    }
+    Ok(page)
+}
+
+fn heads(
+    table: &dyn RowTable,
+    rows: &ShardRows,
+    order: Order,
+    from: Option<&str>,
+    limit: usize,
+) -> io::Result<HeadPage> {
+    let buckets = rows.buckets(table)?;
+    let mut heads = Vec::new();
+    if let Order::Buckets(wanted) = order {
+        let first = from.map_or(0, bucket_of);
+        for bucket in wanted.iter().filter(|bucket| *bucket >= first) {
+            let from = from.filter(|_| bucket == first).unwrap_or_default();
+            for head in rows
+                .heads(table, bucket, from)?
+                .take(limit + 1 - heads.len())
+            {
+                heads.push(head?);
+            }
+        }
+    } else {
+        // A k-way merge: the next key of each bucket, with the rest of that bucket.
+        let mut fronts = BTreeMap::new();
+        for bucket in buckets.keys() {
+            let mut rest = rows.heads(table, *bucket, from.unwrap_or_default())?;
+            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+        }
+        while heads.len() <= limit
+            && let Some((key, (head, mut rest))) = fronts.pop_first()
+        {
+            heads.push((key, head));
+            fronts.extend(rest.next().transpose()?.map(|(key, it)| (key, (it, rest))));
+        }
+    }
+    let mut room = PageRoom::WHOLE;
+    let fits = |(key, _): &&(String, _)| order == Order::Keys || room.take(key, None);
+    let limit = heads.iter().take(limit).take_while(fits).count();
+    let next = heads.get(limit).map(|(key, _)| key.clone());
+    heads.truncate(limit);
+    let floors = floors(&buckets);
+    Ok(HeadPage {
+        heads,
+        floors,
+        next,
+    })
+}
+
+fn floors(buckets: &BTreeMap<u8, BucketSummary>) -> BTreeMap<u8, SaveLabel> {
+    let floors = buckets.iter().filter_map(|(at, it)| Some((*at, it.floor?)));
+    floors.collect()
+}
+
+/// Returns the size of a reply, roughly.
+pub(super) fn size(reply: &RecordReply) -> usize {
+    let listed = |key: &String| key.len() + ENTRY_BYTES;
+    let loaded = |row: &Versioned| row.head.bytes().unwrap_or(0);
+    match reply {
+        RecordReply::Loaded(row) => loaded(row),
+        RecordReply::LoadedMany(rows) => rows.iter().map(|it| ENTRY_BYTES + loaded(it)).sum(),
+        RecordReply::Range(page) => page
+            .rows
+            .iter()
+            .map(|(key, it)| listed(key) + loaded(it))
+            .sum(),
+        RecordReply::Heads(page) => page.heads.iter().map(|(key, _)| listed(key)).sum(),
+        RecordReply::Due(page) => page.entries.iter().map(|(_, key)| listed(key)).sum(),
+        RecordReply::Shards(shards) => shards.len() * ENTRY_BYTES,
+        _ => ENTRY_BYTES,
+    }
+}
