@@ -22,7 +22,7 @@ use crate::id::{
 use crate::lease::{
     Binding, Drift, Op, OpKind, RegionSet, Request, RequestKind, SaveLabel, Seq, State, Time,
 };
-use crate::records::MARKER_SHAPE;
+use crate::records::{MARKER_SHAPE, RecordOp, RecordRequest, ShardOp, format_proof};
 
 use super::disk::{DiskKey, Write};
 use super::raft::Vote;
@@ -266,7 +266,7 @@ async fn a_log_with_a_hole_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_in_format_1_gets_no_promise_of_a_marked_shard() {
+async fn a_message_in_an_old_format_gets_no_promise_of_data_that_its_sender_cannot_read() {
     let replica = start_single_replica(&Faults::default()).await;
     let propose = |kind| replica.propose(vec![Op { kind, ..op() }], TIMEOUT);
     let (region, term) = (owner().region, Duration::from_secs(4));
@@ -321,4 +321,21 @@ async fn a_message_in_format_1_gets_no_promise_of_a_marked_shard() {
             assert_eq!(error, is_barred.then_some(ProposeError::OldFormat));
         }
     }
+    let mut prepare = prepare;
+    let resource = ResourceId::global(resource.name);
+    prepare[0].kind = RequestKind::Prepare { resource, ballot };
+    let is_barred = async |format| {
+        let answers = replica.handle_requests(format, &prepare, TIMEOUT).await;
+        answers.expect("it leads")[0].is_err()
+    };
+    assert!(!is_barred(FormatVersion::CHANGES).await);
+    let proof = RecordRequest {
+        binding: op().binding,
+        ops: vec![RecordOp::Write(format_proof(), Epoch(1), ShardOp::Open(0))],
+    };
+    replica
+        .handle_records(proof, TIMEOUT)
+        .await
+        .expect("it leads");
+    assert!(is_barred(FormatVersion::CHANGES).await && !is_barred(FormatVersion::PAGES).await);
 }

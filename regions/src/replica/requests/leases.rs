@@ -4,6 +4,7 @@ use std::slice;
 use std::time::Duration;
 
 use crate::format::FormatVersion;
+use crate::id::{ResourceId, Scope};
 use crate::lease::{Acceptor, Answer, Decision, Reply, Request, RequestKind, Seq};
 use crate::records::{MARKER_SHAPE, RecordAnswer, RecordRequest};
 use crate::replica::error::ProposeError;
@@ -52,8 +53,18 @@ impl Replica {
         let is_old = version < FormatVersion::RECORDS && version < self.format_version();
         // A replica of an earlier release would refuse a vote that this one counts.
         let has_old_replicas = self.format_version() < FormatVersion::CHANGES;
+        // A node before format 4 knows no rows, and a move of records would lose them (K18).
+        let lacks_pages =
+            version < FormatVersion::PAGES && self.format_version() >= FormatVersion::PAGES;
+        let is_global = |it: &ResourceId| it.scope == Scope::Global;
+        let bars_global = lacks_pages
+            && requests.iter().filter_map(wanted).any(is_global)
+            && !self.lacks_format_proof().await;
+        let may_have_rows =
+            |it: &ResourceId| it.scope.kind().is_some() && (bars_global || !is_global(it));
         let is_barred = |acceptor: &Acceptor, request: &Request| {
             (is_old && wants_marked_shard(acceptor, request))
+                || (lacks_pages && wanted(request).is_some_and(may_have_rows))
                 || (has_old_replicas && proposes_other_regions(acceptor, request))
         };
         // Without this check a leader could promise what a lost entry had promised to another.
@@ -136,7 +147,7 @@ impl Replica {
             self.leader().ok_or(ProposeError::Unknown)?,
             self.format_version(),
         );
-        if version < FormatVersion::RECORDS {
+        if version < request.format() {
             return Err(ProposeError::OldFormat);
         }
         let answer = leader
@@ -192,15 +203,19 @@ impl Replica {
     }
 }
 
+/// Returns the resource for whose lease a request asks.
+fn wanted(request: &Request) -> Option<&ResourceId> {
+    match &request.kind {
+        RequestKind::Prepare { resource, .. }
+        | RequestKind::Accept { resource, .. }
+        | RequestKind::Claim { resource, .. } => Some(resource),
+        _ => None,
+    }
+}
+
 /// Returns whether the request asks for the lease of a shard whose keys have records.
 fn wants_marked_shard(acceptor: &Acceptor, request: &Request) -> bool {
-    let (RequestKind::Prepare { resource, .. }
-    | RequestKind::Accept { resource, .. }
-    | RequestKind::Claim { resource, .. }) = &request.kind
-    else {
-        return false;
-    };
-    let state = acceptor.saved(resource).and_then(|it| it.state.as_ref());
+    let state = wanted(request).and_then(|it| acceptor.saved(it)?.state.as_ref());
     state.is_some_and(|state| state.shape == MARKER_SHAPE)
 }
 

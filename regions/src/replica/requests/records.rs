@@ -11,9 +11,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
-use crate::format::FormatVersion;
 use crate::lease::OPS_MAX;
-use crate::records::{RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp};
+use crate::records::{
+    Record, RecordAnswer, RecordOp, RecordReply, RecordRequest, ShardOp, ShardRead, format_proof,
+};
 use crate::replica::disk::{DiskRoom, Fullness};
 use crate::replica::error::{ProposeError, StopCause};
 use crate::replica::handle::Replica;
@@ -58,7 +59,7 @@ impl Replica {
             return Err(ProposeError::Doubtful);
         }
         change_format(&inner.raft, inner.writer.formats());
-        if self.format_version() < FormatVersion::RECORDS {
+        if self.format_version() < request.format() {
             return Err(ProposeError::OldFormat);
         }
         if request.ops.len() > OPS_MAX {
@@ -93,6 +94,17 @@ impl Replica {
         self.inner.writer.records().room()
     }
 
+    /// Returns whether this replica knows that it lacks the proof of format 4 (K18).
+    pub(super) async fn lacks_format_proof(&self) -> bool {
+        let Some(binding) = self.read(|acceptor, _, _| acceptor.binding()) else {
+            return true;
+        };
+        let ops = vec![RecordOp::Read(format_proof(), None, ShardRead::Summary)];
+        let answer = self.read_records(RecordRequest { binding, ops }).await;
+        let replies = answer.ok().and_then(|it| it.replies.ok());
+        matches!(replies.as_deref(), Some([RecordReply::Summary(it)]) if it.fence.is_none())
+    }
+
     async fn read_records(&self, request: RecordRequest) -> RecordResult {
         let permit = Arc::clone(&self.inner.records.reads).acquire_owned().await;
         let answer = self.inner.state.read_records(request, permit).await;
@@ -102,7 +114,12 @@ impl Replica {
 
 /// Returns whether the operation saves data. During a move, an empty record stands for a delete.
 fn needs_room(op: &RecordOp) -> bool {
-    matches!(op, RecordOp::Write(_, _, ShardOp::Save { record: Some(it), .. }) if it.size() > 0)
+    let has_data = |record: &Option<Record>| record.iter().any(|it| it.size() > 0);
+    match op {
+        RecordOp::Write(_, _, ShardOp::Save { record, .. }) => has_data(record),
+        RecordOp::Write(_, _, ShardOp::SaveMany(all)) => all.iter().any(|it| has_data(&it.record)),
+        _ => false,
+    }
 }
 
 /// The record requests that wait.
@@ -181,7 +198,12 @@ async fn submit_all(raft: Raft, server: Arc<RpcServer>, mut waiting: mpsc::Recei
         }
         let (mut batch, mut ops, mut bytes) = (Vec::new(), 0, 0);
         while let Some(write) = next.take_if(|write| {
-            ops += write.request.ops.len();
+            ops += write
+                .request
+                .ops
+                .iter()
+                .map(RecordOp::weight)
+                .sum::<usize>();
             bytes += write.bytes.num_permits();
             batch.is_empty() || (ops <= OPS_MAX && bytes <= ENTRY_BYTES_MAX)
         }) {

@@ -12,7 +12,7 @@ use redb::{ReadOnlyTable, ReadableTable};
 use tokio::sync::watch;
 
 use crate::id::mix;
-use crate::records::RowIter;
+use crate::records::{RowIter, directed};
 use crate::replica::disk::io_error;
 
 /// A key and its value.
@@ -32,9 +32,13 @@ impl StoredRows {
         found.map(|it| verified(key, it.value())).transpose()
     }
 
-    pub(super) fn range(&self, keys: (Bound<&[u8]>, Bound<&[u8]>)) -> io::Result<RowIter<'_>> {
+    pub(super) fn range(
+        &self,
+        keys: (Bound<&[u8]>, Bound<&[u8]>),
+        is_reversed: bool,
+    ) -> io::Result<RowIter<'_>> {
         let rows = ReadableTable::range::<&[u8]>(&*self.table, keys).map_err(io_error)?;
-        Ok(Box::new(rows.map(|row| {
+        Ok(Box::new(directed(rows, is_reversed).map(|row| {
             let (key, value) = row.map_err(io_error)?;
             let value = verified(key.value(), value.value())?;
             Ok((Bytes::copy_from_slice(key.value()), value))
@@ -48,7 +52,7 @@ impl StoredRows {
         bytes: usize,
     ) -> io::Result<Vec<Row>> {
         let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let mut rows = self.range((from, Bound::Unbounded))?;
+        let mut rows = self.range((from, Bound::Unbounded), false)?;
         let (mut page, mut size) = (Vec::new(), 0);
         while size < bytes
             && let Some((key, value)) = rows.next().transpose()?

@@ -3,6 +3,7 @@
 //! A clone is cheap and never changes. So reads and checkpoints hold no lock while they wait for
 //! the disk, and cannot delay the entries that renew leases.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 use std::iter::{self, Peekable};
@@ -11,7 +12,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::records::{RowIter, RowTable, RowTableMut};
+use crate::records::{RowIter, RowTable, RowTableMut, directed};
 
 use super::stored::StoredRows;
 
@@ -98,7 +99,14 @@ impl RowView {
     /// Returns the changes since the last checkpoint, in the order of their keys.
     pub(super) fn changes(&self) -> impl Iterator<Item = io::Result<ChangedRow>> {
         let all = (Bound::Unbounded, Bound::Unbounded);
-        merge(self.layers.iter().rev().map(|it| it.range(all)).collect())
+        merge(
+            self.layers
+                .iter()
+                .rev()
+                .map(|it| it.range(all, false))
+                .collect(),
+            false,
+        )
     }
 
     fn range_below<'a>(
@@ -106,19 +114,20 @@ impl RowView {
         top: Option<&'a RowChanges>,
         from: &[u8],
         to: &[u8],
+        is_reversed: bool,
     ) -> io::Result<RowIter<'a>> {
         // A map would panic for a range whose end lies before its start.
         let keys = (Bound::Included(from), Bound::Excluded(to.max(from)));
         let layers = self.layers.iter().map(Arc::as_ref).chain(top);
-        let mut sources: Vec<_> = layers.rev().map(|it| it.range(keys)).collect();
+        let mut sources: Vec<_> = layers.rev().map(|it| it.range(keys, is_reversed)).collect();
         if let Some(stored) = &self.stored {
-            let rows = stored.range(keys)?;
+            let rows = stored.range(keys, is_reversed)?;
             sources.push(Box::new(
                 rows.map(|row| row.map(|(key, it)| (key, Some(it)))),
             ));
         }
         let present = |(key, value): ChangedRow| Some((key, value?));
-        let rows = merge(sources).filter_map(move |row| row.map(present).transpose());
+        let rows = merge(sources, is_reversed).filter_map(move |row| row.map(present).transpose());
         Ok(Box::new(rows))
     }
 }
@@ -131,8 +140,8 @@ impl RowTable for RowView {
         }
     }
 
-    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
-        self.range_below(None, from, to)
+    fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>> {
+        self.range_below(None, from, to, is_reversed)
     }
 }
 
@@ -153,8 +162,8 @@ impl RowChanges {
         self.weight -= self.rows.insert(key, value).as_ref().map_or(0, weight);
     }
 
-    fn range(&self, keys: Keys<'_>) -> ChangeIter<'_> {
-        let rows = self.rows.range::<[u8], _>(keys);
+    fn range(&self, keys: Keys<'_>, is_reversed: bool) -> ChangeIter<'_> {
+        let rows = directed(self.rows.range::<[u8], _>(keys), is_reversed);
         Box::new(rows.map(|(key, value)| Ok((key.clone(), value.clone()))))
     }
 }
@@ -171,8 +180,9 @@ impl RowTable for EditedRows {
         changed.map_or_else(|| self.below.get(key), Ok)
     }
 
-    fn range(&self, from: &[u8], to: &[u8]) -> io::Result<RowIter<'_>> {
-        self.below.range_below(Some(&self.changes), from, to)
+    fn rows(&self, from: &[u8], to: &[u8], is_reversed: bool) -> io::Result<RowIter<'_>> {
+        self.below
+            .range_below(Some(&self.changes), from, to, is_reversed)
     }
 }
 
@@ -188,14 +198,21 @@ impl RowTableMut for EditedRows {
 }
 
 /// Merges sorted sources. The first source that has a key decides its value.
-fn merge(sources: Vec<ChangeIter<'_>>) -> impl Iterator<Item = io::Result<ChangedRow>> {
+fn merge(
+    sources: Vec<ChangeIter<'_>>,
+    is_reversed: bool,
+) -> impl Iterator<Item = io::Result<ChangedRow>> {
     let mut sources: Vec<Peekable<_>> = sources.into_iter().map(Iterator::peekable).collect();
     iter::from_fn(move || {
         // An error has no key, and so comes first.
         let fronts = sources.iter_mut().enumerate().filter_map(|(at, source)| {
             Some((source.peek()?.as_ref().ok().map(|(key, _)| key), at))
         });
-        let (_, first) = fronts.min()?;
+        let (_, first) = if is_reversed {
+            fronts.min_by_key(|(key, _)| key.map(Reverse))?
+        } else {
+            fronts.min()?
+        };
         let change = sources[first].next()?;
         if let Ok((key, _)) = &change {
             for older in &mut sources[first + 1..] {
