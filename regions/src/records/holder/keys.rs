@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  load --> Loading -- one source, or an agreeing majority, has answered ------------+
-//!              | the regions differ, or the key is to be repaired                     |
+//!              | the regions differ                                                   |
 //!              v                                                                      v
 //!  save --> Saving -- a majority has it --> Spreading -- no answer is missing --> Resting
 //! ```
@@ -13,7 +13,7 @@
 
 use crate::lease::{Mutation, Time};
 use crate::records::message::{RecordReply, ShardOp, ShardRead};
-use crate::records::record::{Record, Versioned, bucket_of};
+use crate::records::record::{BucketSet, Record, Versioned, bucket_of};
 
 use super::rounds::RoundPurpose;
 use super::{RecordFailure, RecordOutcome, RecordTicket, ShardHolder};
@@ -23,14 +23,12 @@ use super::{RecordFailure, RecordOutcome, RecordTicket, ShardHolder};
 pub(super) struct KeyEntry {
     stage: KeyStage,
     /// The record that was loaded, or sent last (K9).
-    record: Option<Record>,
+    pub(super) record: Option<Record>,
     /// The number of loads whose callers rely on the record.
     pins: usize,
     waiters: Vec<Waiter>,
     /// The rounds of replaced saves whose callers still wait, oldest first. None is begun again.
     earlier: Vec<u64>,
-    /// Whether a comparison waits for this key to reach all regions.
-    is_in_repair: bool,
 }
 
 /// The stages of a key, with the numbers of their rounds.
@@ -57,6 +55,15 @@ impl KeyEntry {
         !self.earlier.is_empty() && self.record.is_some()
     }
 
+    pub(super) fn is_loading(&self) -> bool {
+        matches!(self.stage, KeyStage::Loading(_))
+    }
+
+    /// Returns the record that was sent last, if a region may still lack it.
+    pub(super) fn written(&self) -> Option<&Option<Record>> {
+        self.is_written().then_some(&self.record)
+    }
+
     /// Returns whether a region may still lack a save.
     pub(super) fn is_written(&self) -> bool {
         matches!(self.stage, KeyStage::Saving(_) | KeyStage::Spreading(_))
@@ -70,7 +77,10 @@ impl ShardHolder {
             if !self.admit(ticket) {
                 return;
             }
-            self.begin_load(now, key);
+            match self.saving_in_page(key) {
+                Some((_, record)) => self.begin_save(now, key, record.clone()),
+                None => self.begin_load(now, key),
+            }
         }
         self.add_waiter(now, ticket, key, None);
         if let KeyStage::Resting | KeyStage::Spreading(_) = self.entry(key).stage {
@@ -91,40 +101,39 @@ impl ShardHolder {
     pub fn save(&mut self, now: Time, ticket: RecordTicket, key: &str, record: Option<Record>) {
         let size = |record: Option<&Record>| record.map_or(0, Record::size);
         let known = self.keys.get(key).and_then(|it| it.record.as_ref());
-        let lacking = self.regions.iter().filter(|it| it.lacks_room).count();
-        let is_full = lacking > 0 && self.regions.len() - lacking < self.quorum();
-        if is_full && size(record.as_ref()) > size(known) {
+        if self.is_full() && size(record.as_ref()) > size(known) {
             self.complete(ticket, Err(RecordFailure::Full));
             return self.compare_soon(now);
         }
+        self.save_removals(now, ticket, key, record);
+    }
+
+    /// As [`save`](Self::save), but the record may grow while the regions lack room (T10).
+    pub fn save_removals(
+        &mut self,
+        now: Time,
+        ticket: RecordTicket,
+        key: &str,
+        record: Option<Record>,
+    ) {
         // A save that replaces another needs no further room. So a stuck key can be deleted.
         if self.keys.get(key).is_some_and(KeyEntry::is_written) || self.admit(ticket) {
             self.begin_save(now, key, record);
             self.add_waiter(now, ticket, key, Some(self.last_round));
-            // A key that is saved all the time never rests, and needs no repair either.
-            self.end_repair_of(now, key);
         }
     }
 
-    /// Saves the present record of a key again. Returns false if a save is under way anyway.
-    pub(super) fn repair(&mut self, now: Time, key: &str) -> bool {
-        match self.keys.get(key) {
-            Some(entry) if entry.is_written() || entry.is_in_repair => return false,
-            Some(entry) if matches!(entry.stage, KeyStage::Resting) => {
-                self.begin_save(now, key, entry.record.clone());
-            }
-            Some(_) => {}
-            None => self.begin_load(now, key),
-        }
-        self.entry(key).is_in_repair = true;
-        true
+    /// Returns whether no majority of the regions has room for records to grow.
+    pub(super) fn is_full(&self) -> bool {
+        let lacking = self.regions.iter().filter(|it| it.lacks_room).count();
+        lacking > 0 && self.regions.len() - lacking < self.quorum()
     }
 
     pub(super) fn advance_load(&mut self, now: Time, round: u64, key: &str) {
         let Some((record, is_safe)) = self.loaded(round, key) else {
             return self.ask(round, false);
         };
-        if !is_safe || self.entry(key).is_in_repair {
+        if !is_safe {
             return self.begin_save(now, key, record);
         }
         self.rounds.remove(&round);
@@ -141,7 +150,8 @@ impl ShardHolder {
             RecordReply::Loaded(row) => Some((region, row)),
             _ => None,
         });
-        let is_source = |region| self.is_source(&self.rounds[&round], region, key);
+        let is_source =
+            |region| self.is_source(&self.rounds[&round], region, BucketSet::of_key(key));
         // A source that settles may import a record that no majority has (L39).
         let trusts_copies = self.mutations.has(Mutation::TrustsCopies)
             || self.mutations.has(Mutation::IgnoresGenerations);
@@ -234,7 +244,7 @@ impl ShardHolder {
         match entry.stage {
             KeyStage::Spreading(_) => self.end_save(now, round, key),
             KeyStage::Saving(_) if !goes_back => self.restart_round(now, round),
-            _ if entry.waiters.is_empty() && !entry.is_in_repair => {
+            _ if entry.waiters.is_empty() => {
                 self.rounds.remove(&round);
                 self.keys.remove(key);
             }
@@ -256,6 +266,7 @@ impl ShardHolder {
         if self.mutations.has(Mutation::EndlessRounds) {
             return;
         }
+        self.expire_page_callers(now);
         let mut late = Vec::new();
         for round in self.rounds.values() {
             if let RoundPurpose::Load(key) | RoundPurpose::Save(key) = &round.purpose
@@ -275,11 +286,12 @@ impl ShardHolder {
         self.entry(key).stage = KeyStage::Loading(round);
     }
 
-    fn begin_save(&mut self, now: Time, key: &str, record: Option<Record>) {
+    pub(super) fn begin_save(&mut self, now: Time, key: &str, record: Option<Record>) {
         match &record {
             Some(record) => self.shapes.add_record(record),
-            None => self.tombstones[usize::from(bucket_of(key))] += 1,
+            None => self.count_tombstones(u64::MAX, [(bucket_of(key), 1)].into()),
         }
+        self.pages.latest.remove(key);
         let version = self.next_version();
         let op = self.write_op(ShardOp::Save {
             key: key.to_owned(),
@@ -309,17 +321,11 @@ impl ShardHolder {
             return;
         };
         for region in (0..self.regions.len()).filter(|it| !round.has_answer_of(*it)) {
-            self.note_missed_save(now, region, bucket_of(key));
+            self.note_missed_saves(now, region, BucketSet::of_key(key));
         }
         self.entry(key).stage = KeyStage::Resting;
-        self.end_repair_of(now, key);
+        self.note_saved(key);
         self.forget_if_unused(key);
-    }
-
-    fn end_repair_of(&mut self, now: Time, key: &str) {
-        if std::mem::take(&mut self.entry(key).is_in_repair) {
-            self.end_repair(now);
-        }
     }
 
     fn add_waiter(&mut self, now: Time, ticket: RecordTicket, key: &str, saved_in: Option<u64>) {

@@ -2,14 +2,19 @@
 //!
 //! - `rounds`: sends one operation to the regions, and collects the answers that count together.
 //! - `keys`: loads and saves; `lists` lists keys and agendas.
-//! - `comparison`: finds the sources of each bucket, and repairs the regions that are none.
-//! - `sweeps`: drops tombstones.
+//! - `page_saves`, `page_reads`: the same for many keys in one round.
+//! - `comparison`: finds the sources of each bucket; `repairs` mends the regions that are none.
+//! - `sweeps`: drops tombstones; `budget` bounds the repairs and sweeps of a node.
 //!
 //! The holder remembers only keys that are in use. So a take-over costs nothing for each key.
 
+mod budget;
 mod comparison;
 mod keys;
 mod lists;
+mod page_reads;
+mod page_saves;
+mod repairs;
 mod rounds;
 mod sweeps;
 
@@ -18,14 +23,17 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::id::{ConfigVersion, Epoch, RegionName, ResourceId};
 use crate::lease::{Binding, Mutation, Mutations, RegionSet, Time, Timing, majority};
 
+pub use self::budget::RepairBudget;
 use self::comparison::Comparison;
 use self::keys::KeyEntry;
 pub use self::lists::ListedKey;
+use self::page_saves::PageSaves;
 pub use self::rounds::OpTag;
 use self::rounds::{Round, RoundPurpose};
-use self::sweeps::SWEEP_ROUND;
+use self::sweeps::{SWEEP_ROUND, Sweeps};
 use super::message::{DuePage, LogPosition, OpAnswer, RecordOp, RecordReply};
-use super::record::{BUCKETS, BucketSet, Record, SavedShapes};
+use super::range::RecordPage;
+use super::record::{BucketSet, Record, SavedShapes};
 
 /// The number by which a caller recognises the result of its request.
 pub type RecordTicket = u64;
@@ -46,8 +54,9 @@ pub struct ShardHolder {
     rounds: BTreeMap<u64, Round>,
     keys: BTreeMap<String, KeyEntry>,
     comparison: Comparison,
-    /// An upper bound for the tombstones of each bucket.
-    tombstones: [u64; BUCKETS as usize],
+    pages: PageSaves,
+    sweeps: Sweeps,
+    budget: RepairBudget,
     shapes: SavedShapes,
     last_round: u64,
     last_version: u64,
@@ -70,6 +79,10 @@ struct KnownRegion {
     sources: BucketSet,
     /// The buckets in which the region has missed no save since the comparison began.
     candidates: BucketSet,
+    /// The number of sweeps that the region has not answered.
+    sweeps: usize,
+    /// The last round before a sweep was lost, until a later round has counted the tombstones.
+    lost_sweep: Option<u64>,
 }
 
 /// A command to the driver.
@@ -101,6 +114,10 @@ pub enum RecordOutcome {
     Keys(Vec<ListedKey>, Option<String>),
     /// A page of an agenda.
     Due(DuePage),
+    /// The records of the first keys that were asked for, and at least of one.
+    LoadedMany(Vec<Option<Record>>),
+    /// A page of a range.
+    Range(RecordPage),
 }
 
 /// Reasons why a request has failed.
@@ -133,7 +150,9 @@ impl ShardHolder {
             rounds: BTreeMap::new(),
             keys: BTreeMap::new(),
             comparison: Comparison::default(),
-            tombstones: [0; BUCKETS as usize],
+            pages: PageSaves::default(),
+            sweeps: Sweeps::default(),
+            budget: RepairBudget::default(),
             shapes: SavedShapes::default(),
             last_round: 0,
             last_version: 0,
@@ -141,6 +160,12 @@ impl ShardHolder {
             commands: VecDeque::new(),
             mutations,
         }
+    }
+
+    /// Lets this holder share a budget with the other holders of its node.
+    #[must_use]
+    pub fn with_budget(self, budget: RepairBudget) -> Self {
+        Self { budget, ..self }
     }
 
     /// Changes to a newer configuration, and opens the shard in its regions (K6, K7).
@@ -160,6 +185,8 @@ impl ShardHolder {
             lacks_room: false,
             sources: BucketSet::default(),
             candidates: BucketSet::default(),
+            sweeps: 0,
+            lost_sweep: None,
         });
         self.regions = regions.collect();
         self.start_over(now);
@@ -199,8 +226,8 @@ impl ShardHolder {
         }
         let has_opened = region.is_open && !was_open;
         let reply = answer.map(|it| it.reply);
-        if tag.round == SWEEP_ROUND && reply != Some(RecordReply::Done) {
-            self.note_lost_sweep(now, tag.region);
+        if tag.round == SWEEP_ROUND {
+            self.end_sweep(now, tag.region, reply == Some(RecordReply::Done));
         }
         if self.note_reply(now, tag, reply) {
             self.advance_round(now, tag.round);
@@ -262,8 +289,16 @@ impl ShardHolder {
             RoundPurpose::Save(key) => self.advance_save(now, round, &key),
             RoundPurpose::List(ticket) => self.advance_list(round, ticket),
             RoundPurpose::Open => self.advance_open(now, round),
-            RoundPurpose::Scan => self.advance_scan(now, round),
+            RoundPurpose::NewRegions => self.advance_new_regions(now, round),
+            RoundPurpose::Heads => self.advance_heads(now, round),
+            RoundPurpose::RepairLoad(_) => self.advance_repair_load(now, round),
+            RoundPurpose::SavePage { page, .. } => self.advance_page(now, round, page),
+            RoundPurpose::ReadPage(read) => self.advance_read(round, &read),
         }
+    }
+
+    fn near_region(&self) -> Option<usize> {
+        self.regions.iter().position(|it| it.name == self.near)
     }
 
     fn quorum(&self) -> usize {
@@ -291,6 +326,6 @@ impl ShardHolder {
 
 impl KnownRegion {
     fn is_behind(&self) -> bool {
-        self.sources != BucketSet::ALL
+        self.sources != BucketSet::ALL || self.lost_sweep.is_some()
     }
 }

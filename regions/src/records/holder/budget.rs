@@ -1,0 +1,31 @@
+//! The bound on the repairs and sweeps of all shards of a node.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// The most pages that a node repairs or sweeps at once. This bounds their memory, and the work
+/// that lies before a caller's save in the log of a region.
+const PERMITS_MAX: usize = 8;
+
+/// Counts the permits of a node's holders. Clones share the count, which publishes no other memory.
+#[derive(Debug, Clone, Default)]
+pub struct RepairBudget(Arc<AtomicUsize>);
+
+/// The right to work on one page at a time, until this value is dropped.
+#[derive(Debug)]
+pub(super) struct RepairPermit(RepairBudget);
+
+impl RepairBudget {
+    /// Returns a permit if one is free. A holder without one asks again at its next tick.
+    pub(super) fn take(&self) -> Option<RepairPermit> {
+        let taken = self.0.fetch_add(1, Ordering::Relaxed);
+        let permit = RepairPermit(self.clone());
+        (taken < PERMITS_MAX).then_some(permit)
+    }
+}
+
+impl Drop for RepairPermit {
+    fn drop(&mut self) {
+        self.0.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
