@@ -4,11 +4,15 @@
 //! that has lost its memory waits longer than that before it imports. So no round counts an answer
 //! that its region has forgotten and cannot learn again from the others (K5).
 
+use std::sync::Arc;
+
 use crate::id::ConfigVersion;
 use crate::lease::{Mutation, Time};
 use crate::records::message::{LogPosition, RecordOp, RecordReply, ShardOp, ShardRead};
-use crate::records::record::{BucketSet, bucket_of};
+use crate::records::record::BucketSet;
 
+use super::page_reads::PageRead;
+use super::page_saves::LINGERING_TERMS;
 use super::{RecordFailure, RecordTicket, ShardCommand, ShardHolder};
 
 /// The most rounds of one shard. Further requests are refused.
@@ -22,13 +26,15 @@ pub struct OpTag {
     pub(super) region: usize,
     /// The position that a replica must have applied for its answer to count (K10).
     pub(super) least: Option<LogPosition>,
+    /// Whether the operation carries a page of a repair, for which no caller waits.
+    pub is_repair: bool,
 }
 
 /// One operation, with its progress in each region.
 #[derive(Debug)]
 pub(super) struct Round {
     pub(super) purpose: RoundPurpose,
-    op: RecordOp,
+    pub(super) op: RecordOp,
     since: Time,
     slots: Vec<RoundSlot>,
     /// The sources of each region when the round began.
@@ -43,8 +49,45 @@ pub(super) enum RoundPurpose {
     List(RecordTicket),
     /// The first step of a comparison.
     Open,
-    /// A page of a comparison.
-    Scan,
+    /// The first step of a scan.
+    NewRegions,
+    /// The labels of a repair.
+    Heads,
+    /// The records of a repair, from this region.
+    RepairLoad(usize),
+    SavePage {
+        page: u64,
+        is_repair: bool,
+    },
+    ReadPage(Arc<PageRead>),
+}
+
+impl RoundPurpose {
+    /// Returns whether the round ends with its scan.
+    pub(super) fn is_scan(&self) -> bool {
+        matches!(self, Self::NewRegions | Self::Heads | Self::RepairLoad(_))
+    }
+
+    fn is_repair(&self) -> bool {
+        matches!(
+            self,
+            Self::Heads
+                | Self::RepairLoad(_)
+                | Self::SavePage {
+                    is_repair: true,
+                    ..
+                }
+        )
+    }
+
+    /// Returns the buckets of a read that one source can answer.
+    fn read_buckets(&self) -> Option<BucketSet> {
+        match self {
+            Self::Load(key) => Some(BucketSet::of_key(key)),
+            Self::ReadPage(read) => Some(read.buckets),
+            _ => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -63,6 +106,21 @@ impl Round {
             RoundSlot::Answered(reply) => Some((region, reply)),
             _ => None,
         })
+    }
+
+    /// Returns the operation, and the [`replies`](Self::replies).
+    pub(super) fn into_replies(self) -> (RecordOp, impl Iterator<Item = (usize, RecordReply)>) {
+        let slots = self.slots.into_iter().enumerate();
+        let replies = slots.filter_map(|(region, slot)| match slot {
+            RoundSlot::Answered(reply) => Some((region, reply)),
+            _ => None,
+        });
+        (self.op, replies)
+    }
+
+    /// Returns whether a region has neither answered nor failed.
+    pub(super) fn expects(&self, region: usize) -> bool {
+        matches!(self.slots[region], RoundSlot::Unsent | RoundSlot::Sent)
     }
 
     pub(super) fn has_answer_of(&self, region: usize) -> bool {
@@ -130,8 +188,14 @@ impl ShardHolder {
                 let round = self.begin_round(now, purpose.clone(), op);
                 self.note_restart(key, round);
             }
-            RoundPurpose::List(_) => drop(self.begin_round(now, purpose, op)),
-            RoundPurpose::Open | RoundPurpose::Scan => {}
+            RoundPurpose::List(_) | RoundPurpose::SavePage { .. } => {
+                self.begin_round(now, purpose, op);
+            }
+            RoundPurpose::ReadPage(read) => self.begin_read(now, read.ticket, op),
+            RoundPurpose::Open
+            | RoundPurpose::NewRegions
+            | RoundPurpose::Heads
+            | RoundPurpose::RepairLoad(_) => {}
         }
     }
 
@@ -152,7 +216,14 @@ impl ShardHolder {
                 self.complete(ticket, Err(RecordFailure::Unconfirmed));
             }
             RoundPurpose::Open => self.end_open(now, round),
-            RoundPurpose::Scan => self.end_comparison(now),
+            RoundPurpose::NewRegions | RoundPurpose::Heads | RoundPurpose::RepairLoad(_) => {
+                self.end_comparison(now);
+            }
+            RoundPurpose::SavePage { page, .. } => self.expire_page(now, round, page),
+            RoundPurpose::ReadPage(read) => {
+                self.rounds.remove(&round);
+                self.complete(read.ticket, Err(RecordFailure::Unconfirmed));
+            }
         }
     }
 
@@ -176,14 +247,14 @@ impl ShardHolder {
     /// Begins those loads again of which the near region has become a source. Otherwise the first
     /// loads after a move would wait for a far region.
     pub(super) fn restart_near_loads(&mut self, now: Time) {
-        let Some(near) = self.regions.iter().position(|it| it.name == self.near) else {
+        let Some(near) = self.near_region() else {
             return;
         };
-        let gains = |round: &Round| match &round.purpose {
-            RoundPurpose::Load(key) => {
-                self.regions[near].sources.has(bucket_of(key)) && !self.is_source(round, near, key)
-            }
-            _ => false,
+        let gains = |round: &Round| {
+            round.purpose.read_buckets().is_some_and(|it| {
+                it.without(self.regions[near].sources).is_empty()
+                    && !self.is_source(round, near, it)
+            })
         };
         let loads = self.rounds.iter().filter(|(_, round)| gains(round));
         for round in loads.map(|(number, _)| *number).collect::<Vec<_>>() {
@@ -233,15 +304,19 @@ impl ShardHolder {
                 config: self.config,
                 region: index,
                 least: region.answered,
+                is_repair: self
+                    .rounds
+                    .get(&round)
+                    .is_some_and(|it| it.purpose.is_repair()),
             },
         });
     }
 
     /// Returns whether the answer of a region is enough for a load. A region that has become a
     /// source only since may have answered before a late save reached it.
-    pub(super) fn is_source(&self, round: &Round, region: usize, key: &str) -> bool {
-        let was_source = round.sources[region].has(bucket_of(key));
-        self.regions[region].sources.has(bucket_of(key))
+    pub(super) fn is_source(&self, round: &Round, region: usize, buckets: BucketSet) -> bool {
+        let was_source = buckets.without(round.sources[region]).is_empty();
+        buckets.without(self.regions[region].sources).is_empty()
             && (was_source || self.mutations.has(Mutation::TrustsLaterSources))
     }
 
@@ -251,16 +326,20 @@ impl ShardHolder {
             RecordOp::Write(_, _, ShardOp::Save { version, .. }) => Some(version),
             _ => None,
         });
-        versions.min().unwrap_or(self.last_version + 1)
+        versions
+            .chain(self.pages.oldest())
+            .min()
+            .unwrap_or(self.last_version + 1)
     }
 
     fn needs(&self, round: &Round, index: usize, is_repetition: bool) -> bool {
         let region = &self.regions[index];
         let answers = round.replies().count();
         match &round.purpose {
-            RoundPurpose::Load(key) => {
+            RoundPurpose::Load(_) | RoundPurpose::ReadPage(_) => {
+                let buckets = round.purpose.read_buckets().unwrap_or(BucketSet::ALL);
                 let is_near_source = |it: usize| {
-                    self.regions[it].name == self.near && self.is_source(round, it, key)
+                    self.regions[it].name == self.near && self.is_source(round, it, buckets)
                 };
                 let is_near_enough = !is_repetition && answers == 0 && !round.has_failure();
                 region.name == self.near
@@ -271,11 +350,23 @@ impl ShardHolder {
             // The others are left alone until a region answers that has been away.
             RoundPurpose::Open if is_repetition => !region.is_open,
             RoundPurpose::Open => region.is_behind() || region.lacks_room || answers > 0,
-            RoundPurpose::Scan => self.comparison.scans(index),
+            RoundPurpose::NewRegions | RoundPurpose::Heads => self.comparison.scans(index),
+            RoundPurpose::RepairLoad(asked) => *asked == index,
+            // A page that overtook the first `Open` would make nearly all digests differ.
+            RoundPurpose::SavePage { .. } if round.expects(index) => {
+                region.is_open || is_repetition
+            }
+            RoundPurpose::SavePage { .. } => answers < self.quorum() || self.keeps_up(index),
         }
     }
 
     fn is_expired(&self, now: Time, round: &Round) -> bool {
-        now >= round.since.after(self.timing.term) && !self.mutations.has(Mutation::EndlessRounds)
+        // The late answers to a confirmed page count for no majority.
+        let lingers = matches!(round.purpose, RoundPurpose::SavePage { .. })
+            && round.replies().count() >= self.quorum()
+            && (0..self.regions.len()).any(|it| !round.has_answer_of(it) && self.keeps_up(it));
+        let terms = if lingers { LINGERING_TERMS } else { 1 };
+        now >= round.since.after(terms * self.timing.term)
+            && !self.mutations.has(Mutation::EndlessRounds)
     }
 }
