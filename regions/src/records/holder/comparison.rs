@@ -1,7 +1,7 @@
 //! Finds the sources of each bucket, and repairs the regions that are none (K3, K4, K7).
 //!
 //! ```text
-//!  Idle --> Opening: digests --> Scanning: a page of heads --> repairs --> the next page --> Idle
+//!  Idle --> Opening: digests --> Scanning: leaves out new regions, then repairs --> Idle
 //! ```
 //!
 //! Saves go on meanwhile. A region becomes a source of a bucket if a majority has agreed with it
@@ -9,18 +9,17 @@
 
 use std::time::Duration;
 
+use crate::id::RegionName;
 use crate::lease::{Mutation, Time};
-use crate::records::merge::{self, MergedHeads};
-use crate::records::message::{
-    Order, PAGE_KEYS_MAX, RecordReply, ShardOp, ShardRead, ShardSummary,
-};
-use crate::records::record::{BUCKETS, BucketSet, bucket_of};
+use crate::records::message::{PAGE_KEYS_MAX, RecordReply, ShardOp, ShardRead, ShardSummary};
+use crate::records::record::{BUCKETS, BucketSet};
 
+use super::repairs::Repair;
 use super::rounds::RoundPurpose;
 use super::{KnownRegion, ShardHolder};
 
-/// The most keys of a shard that are repaired at once, so that the saves of callers go on.
-const REPAIRS_MAX: usize = 4;
+/// The most repairs of one shard that run side by side. Other shards get the node's other permits.
+const REPAIRS_MAX: usize = 6;
 /// The longest pause between two comparisons, in lease terms. The pause doubles until then.
 const PAUSE_TERMS_MAX: u32 = 2;
 
@@ -29,8 +28,8 @@ const PAUSE_TERMS_MAX: u32 = 2;
 pub(super) struct Comparison {
     stage: ComparisonStage,
     pause: Duration,
-    /// The number of keys that are being repaired, also for an earlier comparison.
-    repairs: usize,
+    /// The repairs of the present scan.
+    pub(super) repairs: Vec<Repair>,
 }
 
 #[derive(Debug)]
@@ -45,13 +44,10 @@ enum ComparisonStage {
 struct Scan {
     /// The regions that are compared, by their index. They are a majority.
     regions: Vec<usize>,
-    buckets: BucketSet,
-    /// The round that reads a page.
-    round: Option<u64>,
-    /// The keys of the last page that are still to be repaired.
-    differing: Vec<String>,
-    /// The first key of the next page.
-    next: Option<String>,
+    /// The buckets that no repair has begun; `None` until the regions have said if they are new.
+    waiting: Option<BucketSet>,
+    /// The number of rows in a bucket, roughly.
+    bucket_rows: u64,
 }
 
 impl Default for ComparisonStage {
@@ -73,6 +69,7 @@ impl Comparison {
 impl ShardHolder {
     /// Begins a comparison at once. The rounds of the present one are gone.
     pub(super) fn restart_comparison(&mut self, now: Time) {
+        self.comparison.repairs.clear();
         self.comparison.stage = ComparisonStage::Idle(now);
         self.comparison.pause = Duration::ZERO;
         self.compare_if_due(now);
@@ -80,7 +77,7 @@ impl ShardHolder {
 
     pub(super) fn compare_if_due(&mut self, now: Time) {
         let ComparisonStage::Idle(at) = self.comparison.stage else {
-            return;
+            return self.continue_scan(now);
         };
         if !self
             .regions
@@ -109,19 +106,41 @@ impl ShardHolder {
         }
     }
 
-    /// Notes that a region may lack a save of this bucket.
-    pub(super) fn note_missed_save(&mut self, now: Time, region: usize, bucket: u8) {
+    /// Notes that a region may lack a save in these buckets. A scan goes on with the others.
+    pub(super) fn note_missed_saves(&mut self, now: Time, index: usize, buckets: BucketSet) {
+        let region = &mut self.regions[index];
         if !self.mutations.has(Mutation::KeepsLaggingSources) {
-            self.regions[region].sources.remove(bucket);
+            region.sources = region.sources.without(buckets);
         }
         if !self.mutations.has(Mutation::CountsLateOpens) {
-            self.regions[region].candidates.remove(bucket);
-            // Each further repair might wait a term for this region.
-            if self.comparison.scans(region) {
-                self.end_comparison(now);
-            }
+            region.candidates = region.candidates.without(buckets);
+        }
+        let is_useless = region.lacks_room || region.candidates.is_empty();
+        if self.comparison.scans(index) && (is_useless || self.scanned_buckets().is_empty()) {
+            self.end_comparison(now);
         }
         self.tick_soon(now);
+    }
+
+    /// Returns the regions that are being repaired, each with the rows that are left to compare.
+    pub fn backlog(&self) -> Vec<(RegionName, u64)> {
+        let ComparisonStage::Scanning(
+            scan @ Scan {
+                waiting: Some(_), ..
+            },
+        ) = &self.comparison.stage
+        else {
+            return Vec::new();
+        };
+        let left = |index: &usize| {
+            let region = &self.regions[*index];
+            let buckets = BucketSet::ALL.without(region.sources).iter().count() as u64;
+            (
+                region.name.clone(),
+                scan.bucket_rows.saturating_mul(buckets),
+            )
+        };
+        scan.regions.iter().map(left).collect()
     }
 
     /// Makes the regions sources whose digests agree (K3).
@@ -137,6 +156,7 @@ impl ShardHolder {
         for (_, summary) in &summaries {
             self.shapes.add_totals(&summary.totals);
         }
+        let mut has_new_source = false;
         let copies_agree = self.mutations.has(Mutation::CopiesAgree);
         for bucket in 0..BUCKETS {
             let of = |summary: &ShardSummary| {
@@ -147,15 +167,28 @@ impl ShardHolder {
                 Some(of(summary).digest).filter(|_| of(summary).copies == 0 || copies_agree)
             };
             for (region, summary) in &summaries {
-                let tombstones = &mut self.tombstones[usize::from(bucket)];
-                *tombstones = of(summary).tombstones.max(*tombstones);
+                if let found @ 1.. = of(summary).tombstones {
+                    let count = self.sweeps.tombstones.entry(bucket).or_default();
+                    // The tombstones of a lost sweep are no longer in the count.
+                    *count = match self.regions[*region].lost_sweep {
+                        Some(_) => found.saturating_add(*count),
+                        None => found.max(*count),
+                    };
+                }
                 let equal = summaries
                     .iter()
                     .filter(|it| digest(it.1) == digest(summary));
                 if digest(summary).is_some() && equal.count() >= quorum {
-                    self.regions[*region].add_sources(BucketSet::of(|it| it == bucket));
+                    has_new_source |=
+                        self.regions[*region].add_sources(BucketSet::of(|it| it == bucket));
                 }
             }
+        }
+        for (region, _) in summaries {
+            self.regions[region].lost_sweep.take_if(|at| *at < round);
+        }
+        if has_new_source {
+            self.hold_floors();
         }
         self.restart_near_loads(now);
         self.ask(round, false);
@@ -174,96 +207,98 @@ impl ShardHolder {
         let regions: Vec<_> = answered
             .filter(|it| !self.regions[*it].lacks_room)
             .collect();
-        let buckets = BucketSet::of(|bucket| {
-            let mut known = regions.iter().map(|it| &self.regions[*it]);
-            known.any(|it| it.candidates.has(bucket) && !it.sources.has(bucket))
+        let rows = round.replies().map(|(_, reply)| match reply {
+            RecordReply::Summary(summary) => {
+                let tombstones = summary.buckets.values().map(|it| it.tombstones);
+                tombstones.fold(summary.totals.records, u64::saturating_add)
+            }
+            _ => 0,
         });
-        if regions.len() < self.quorum() || buckets == BucketSet::default() {
-            return self.end_comparison(now);
-        }
         self.comparison.stage = ComparisonStage::Scanning(Scan {
             regions,
-            buckets,
-            round: None,
-            differing: Vec::new(),
-            next: None,
+            waiting: None,
+            bucket_rows: rows.fold(1, Ord::max).div_ceil(BUCKETS.into()),
         });
-        self.read_page(now, buckets, None);
-    }
-
-    /// Finds the keys of a page about which the regions differ.
-    pub(super) fn advance_scan(&mut self, now: Time, round: u64) {
-        let (ComparisonStage::Scanning(scan), found) =
-            (&mut self.comparison.stage, &self.rounds[&round])
-        else {
-            return;
-        };
-        let pages = found.replies().filter_map(|(_, reply)| match reply {
-            RecordReply::Heads(page) => Some(page),
-            _ => None,
-        });
-        let pages: Vec<_> = pages.collect();
-        if pages.len() < scan.regions.len() {
-            return;
+        if self.scanned_buckets().is_empty() {
+            return self.end_comparison(now);
         }
-        let MergedHeads { rows, next } = merge::heads(Order::Buckets(scan.buckets), &pages);
-        let differing = rows.into_iter().filter(|(_, heads)| {
-            let mut all = heads.iter();
-            all.any(|it| it.is_copy || *it != heads[0])
-        });
-        scan.differing = differing.map(|(key, _)| key).collect();
-        (scan.round, scan.next) = (None, next);
-        self.rounds.remove(&round);
-        self.continue_scan(now);
+        self.begin_round(
+            now,
+            RoundPurpose::NewRegions,
+            self.read_op(ShardRead::IsNew),
+        );
     }
 
-    /// Notes that a repaired key has reached the regions, or was saved by a caller.
-    pub(super) fn end_repair(&mut self, now: Time) {
-        self.comparison.repairs -= 1;
-        self.continue_scan(now);
-    }
-
-    /// Repairs further keys of the page. After the last one, reads the next page.
-    fn continue_scan(&mut self, now: Time) {
-        while self.comparison.repairs < REPAIRS_MAX
+    /// Leaves out the regions that were just added. They import their records, and a repair would
+    /// send each record a second time.
+    pub(super) fn advance_new_regions(&mut self, now: Time, round: u64) {
+        if self.has_all_answers(round)
+            && let Some(round) = self.rounds.remove(&round)
             && let ComparisonStage::Scanning(scan) = &mut self.comparison.stage
-            && let Some(key) = scan.differing.pop()
         {
-            self.comparison.repairs += usize::from(self.repair(now, &key));
-        }
-        let ComparisonStage::Scanning(scan) = &mut self.comparison.stage else {
-            return;
-        };
-        if self.comparison.repairs > 0 || scan.round.is_some() {
-            return;
-        }
-        let (buckets, next) = (scan.buckets, scan.next.take());
-        let unfinished = next.as_deref().map_or(BUCKETS, bucket_of);
-        let finished = BucketSet::of(|it| buckets.has(it) && it < unfinished);
-        for region in &scan.regions {
-            self.regions[*region].add_sources(finished);
-        }
-        match next {
-            Some(_) => self.read_page(now, buckets, next),
-            None => self.end_comparison(now),
+            let old = round
+                .replies()
+                .filter(|it| *it.1 != RecordReply::IsNew(true));
+            scan.regions = old.map(|(region, _)| region).collect();
+            scan.waiting = Some(BucketSet::ALL);
+            self.continue_scan(now);
         }
     }
 
-    fn read_page(&mut self, now: Time, buckets: BucketSet, from: Option<String>) {
-        let question = ShardRead::Heads(Order::Buckets(buckets), from, PAGE_KEYS_MAX as u16);
-        let round = self.begin_round(now, RoundPurpose::Scan, self.read_op(question));
-        if let ComparisonStage::Scanning(scan) = &mut self.comparison.stage {
-            scan.round = Some(round);
+    /// Returns whether all regions of the scan have answered in a round.
+    pub(super) fn has_all_answers(&self, round: u64) -> bool {
+        let mut scanned = (0..self.regions.len()).filter(|it| self.comparison.scans(*it));
+        scanned.all(|it| self.rounds[&round].has_answer_of(it))
+    }
+
+    /// Returns the buckets of which the scan can still make a region a source.
+    pub(super) fn scanned_buckets(&self) -> BucketSet {
+        match &self.comparison.stage {
+            ComparisonStage::Scanning(scan) if scan.regions.len() >= self.quorum() => {
+                BucketSet::of(|bucket| {
+                    let mut known = scan.regions.iter().map(|it| &self.regions[*it]);
+                    known.any(|it| it.candidates.has(bucket) && !it.sources.has(bucket))
+                })
+            }
+            _ => BucketSet::default(),
+        }
+    }
+
+    /// Makes the regions of the scan sources of buckets whose keys are all repaired.
+    pub(super) fn finish_buckets(&mut self, buckets: BucketSet) {
+        for index in 0..self.regions.len() {
+            if self.comparison.scans(index) && self.regions[index].add_sources(buckets) {
+                self.hold_floors();
+            }
+        }
+    }
+
+    /// Begins further repairs, each with about one page of rows or one bucket, or ends the scan.
+    pub(super) fn continue_scan(&mut self, now: Time) {
+        let useful = self.scanned_buckets();
+        while let ComparisonStage::Scanning(scan) = &mut self.comparison.stage
+            && let Some(waiting) = &mut scan.waiting
+            && self.comparison.repairs.len() < REPAIRS_MAX
+        {
+            if useful.is_empty() {
+                return self.end_comparison(now);
+            }
+            let count = (PAGE_KEYS_MAX as u64 / scan.bucket_rows).max(1) as usize;
+            let mut buckets = BucketSet::default();
+            for bucket in waiting.iter().filter(|it| useful.has(*it)).take(count) {
+                buckets.insert(bucket);
+            }
+            let Some(permit) = self.budget.take().filter(|_| !buckets.is_empty()) else {
+                return self.tick_soon(now);
+            };
+            *waiting = waiting.without(buckets);
+            self.begin_repair(now, buckets, permit);
         }
     }
 
     pub(super) fn end_comparison(&mut self, now: Time) {
-        if let ComparisonStage::Scanning(Scan {
-            round: Some(round), ..
-        }) = &self.comparison.stage
-        {
-            self.rounds.remove(round);
-        }
+        self.comparison.repairs.clear();
+        self.rounds.retain(|_, round| !round.purpose.is_scan());
         let shortest = self.timing.retry_interval();
         // Nothing can be read before a majority is open.
         let is_open = self.regions.iter().filter(|it| it.is_open).count() >= self.quorum();
@@ -275,9 +310,12 @@ impl ShardHolder {
 }
 
 impl KnownRegion {
-    /// Makes the region a source of those buckets in which it has missed no save.
-    fn add_sources(&mut self, agreed: BucketSet) {
+    /// Makes the region a source of those buckets in which it has missed no save. Returns whether
+    /// one of them is new.
+    fn add_sources(&mut self, agreed: BucketSet) -> bool {
+        let before = self.sources;
         let is_new = |bucket| agreed.has(bucket) && self.candidates.has(bucket);
         self.sources = BucketSet::of(|bucket| self.sources.has(bucket) || is_new(bucket));
+        self.sources != before
     }
 }
