@@ -39,6 +39,7 @@ pub(crate) use note::{MemberNote, other_settings};
 #[cfg(feature = "admin")]
 pub(crate) use problem_report::printable;
 pub(crate) use problem_report::{ProblemReport, Subject};
+pub(crate) use problems::catching_up;
 pub(crate) use regions::{RegionTable, RegionTables};
 pub(crate) use shard_log::{ShardEvent, ShardLog};
 pub use status::{HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};

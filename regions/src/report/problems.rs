@@ -11,6 +11,8 @@ use super::status::{RegionStatus, Status};
 
 /// The most nodes that a sentence names.
 const NAMED_MAX: usize = 3;
+/// The fewest records for which a repair is reported. A shorter repair ends within moments.
+const BACKLOG_MIN: u64 = 1_000;
 
 impl Status {
     /// Returns a sentence for each thing that needs an operator: regions that do not answer, wrong
@@ -112,6 +114,18 @@ impl Status {
             bound.resource
         ))
     }
+}
+
+/// Returns a sentence for each region in which a node has many records left to compare.
+pub(crate) fn catching_up(backlog: BTreeMap<RegionName, u64>) -> impl Iterator<Item = String> {
+    let long = backlog.into_iter().filter(|(_, left)| *left >= BACKLOG_MIN);
+    long.map(|(region, left)| {
+        // Two digits are enough, because each change of a node's note is a write.
+        let left = left - left % 10_u64.pow(left.ilog10() - 1);
+        format!(
+            "the region {region} is catching up: about {left} records of this node's shards are left to compare; this ends by itself, so keep the other regions running"
+        )
+    })
 }
 
 fn region_problems(region: &RegionStatus) -> Vec<String> {

@@ -233,7 +233,7 @@ impl NodeRuntime {
             config.node.region.clone(),
             timing(config),
             HostClock::start(ClockRole::Holder, drift),
-            [(); 2].map(|()| {
+            [(); 3].map(|()| {
                 RemoteRegions::new(
                     known.clone(),
                     voters(connections.sessions(store.clone(), STORE)),
@@ -370,6 +370,7 @@ impl NodeRuntime {
         };
         let watches = NodeWatches {
             names: self.names.clone(),
+            records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),
             replica: self.replica.clone(),
             regions: regions.clone(),

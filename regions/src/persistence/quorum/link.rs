@@ -143,12 +143,14 @@ impl RegionLink {
             queue.senders -= 1;
             return None;
         };
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let (mut batch, mut bytes, mut weight) = (Vec::new(), 0, 0);
         while let Some(next) = queue.waiting.pop_front_if(|it| {
-            let fits = batch.len() < OPS_MAX && bytes + it.op.size() <= STATE_BYTES_MAX;
+            let fits =
+                weight + it.op.weight() <= OPS_MAX && bytes + it.op.size() <= STATE_BYTES_MAX;
             batch.is_empty() || (fits && it.binding == binding)
         }) {
             bytes += next.op.size();
+            weight += next.op.weight();
             batch.push(next);
         }
         queue.bytes -= bytes;

@@ -3,7 +3,9 @@
 //! - `store`: the regions as one store, for all shards of a node.
 //! - `shard`: drives the holder of one shard.
 //! - `link`: carries the operations of all shards to one region, in batches.
+//! - `formats`: finds out whether all regions write format 4.
 
+mod formats;
 mod link;
 mod shard;
 mod store;

@@ -12,8 +12,8 @@ use tokio::sync::{Notify, oneshot};
 use crate::lease::Time;
 use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{
-    Agenda, DuePage, ListedKey, OpAnswer, OpTag, Record, RecordFailure, RecordOutcome,
-    RecordTicket, SavedShapes, ShardCommand, ShardHolder, WallTime,
+    Agenda, DuePage, KeyRange, ListedKey, OpAnswer, OpTag, PageRoom, Record, RecordFailure,
+    RecordOutcome, RecordPage, RecordTicket, SavedShapes, ShardCommand, ShardHolder, WallTime,
 };
 
 use super::store::QuorumStore;
@@ -63,6 +63,7 @@ impl QuorumShard {
 impl Driver {
     async fn keep_deadlines(self: Arc<Self>) {
         let mut config = self.store.watch_config();
+        let mut backlog = Vec::new();
         loop {
             let known = config.borrow_and_update().clone();
             let Some(wait) = self.step(|open, now| {
@@ -70,9 +71,13 @@ impl Driver {
                     open.holder.adopt_config(now, config);
                 }
                 open.holder.handle_timeout(now);
+                let old = std::mem::replace(&mut backlog, open.holder.backlog());
+                if old != backlog {
+                    self.store.change_backlog(&old, &backlog);
+                }
                 open.holder.next_deadline().map(|at| at.since(now))
             }) else {
-                return;
+                return self.store.change_backlog(&backlog, &[]);
             };
             tokio::select! {
                 () = tokio::time::sleep(wait.unwrap_or_default()), if wait.is_some() => {}
@@ -109,11 +114,12 @@ impl Driver {
         drop(guard);
         for (region, binding, op, tag) in sends {
             let driver = Arc::downgrade(self);
-            self.store.send(&region, binding, op, move |answer| {
-                if let Some(driver) = driver.upgrade() {
-                    driver.handle_answer(tag, answer);
-                }
-            });
+            self.store
+                .send(&region, binding, op, tag.is_repair, move |answer| {
+                    if let Some(driver) = driver.upgrade() {
+                        driver.handle_answer(tag, answer);
+                    }
+                });
         }
         for ((caller, key), result) in results {
             let pin = |key| Pin(Arc::downgrade(self), key);
@@ -182,6 +188,69 @@ impl ShardStore for QuorumShard {
         let save = move |it: &mut ShardHolder, now, ticket| it.save(now, ticket, &key, record);
         let saving = self.0.request(None, save);
         Box::pin(async move { saving.await.map(drop) })
+    }
+
+    fn save_removals(&self, key: &str, record: Record) -> Storing<()> {
+        let key = key.to_owned();
+        let saving = self.0.request(None, move |it, now, ticket| {
+            it.save_removals(now, ticket, &key, Some(record));
+        });
+        Box::pin(async move { saving.await.map(drop) })
+    }
+
+    fn save_many(&self, records: Vec<(String, Option<Record>)>) -> Storing<()> {
+        // Deletes have pages of their own, which a full region takes too.
+        let (deleted, saved): (Vec<_>, _) = records.into_iter().partition(|it| it.1.is_none());
+        let mut saves = Vec::new();
+        for mut rest in [deleted, saved].map(|it| it.into_iter().peekable()) {
+            while rest.peek().is_some() {
+                let (mut page, mut room) = (Vec::new(), PageRoom::WHOLE);
+                while let Some(next) =
+                    rest.next_if(|(key, it)| room.take(key, it.as_ref().map(Record::size)))
+                {
+                    page.push(next);
+                }
+                saves.push(
+                    self.0
+                        .request(None, |it, now, ticket| it.save_many(now, ticket, page)),
+                );
+            }
+        }
+        let saving = try_join_all(saves);
+        Box::pin(async move { saving.await.map(drop) })
+    }
+
+    fn load_many(&self, keys: Vec<String>) -> Storing<Vec<Option<Record>>> {
+        let driver = Arc::clone(&self.0);
+        Box::pin(async move {
+            let mut records = Vec::with_capacity(keys.len());
+            while records.len() < keys.len() {
+                let (rest, mut room) = (keys[records.len()..].iter(), PageRoom::WHOLE);
+                let page = rest
+                    .take_while(|key| room.take(key, None))
+                    .cloned()
+                    .collect();
+                let loading =
+                    driver.request(None, |it, now, ticket| it.load_many(now, ticket, page));
+                let (RecordOutcome::LoadedMany(loaded), _) = loading.await? else {
+                    return Err(SaveError::InDoubt);
+                };
+                records.extend(loaded);
+            }
+            Ok(records)
+        })
+    }
+
+    fn range(&self, range: KeyRange) -> Storing<RecordPage> {
+        let reading = self
+            .0
+            .request(None, |it, now, ticket| it.range(now, ticket, range));
+        Box::pin(async move {
+            match reading.await? {
+                (RecordOutcome::Range(page), _) => Ok(page),
+                _ => Err(SaveError::InDoubt),
+            }
+        })
     }
 
     fn overlaps_saves(&self) -> bool {

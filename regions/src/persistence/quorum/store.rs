@@ -5,45 +5,61 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::{OnceCell, oneshot, watch};
 
+use crate::format::FormatVersion;
 use crate::id::{Epoch, RegionName, ResourceId, Scope};
 use crate::lease::{Binding, Mutations, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
 use crate::persistence::{RecordStore, ShardStore};
 use crate::records::{
-    OpAnswer, Record, RecordOp, RecordReply, ShardHolder, ShardRead, ShardUsage, WallTime,
+    OpAnswer, Record, RecordOp, RecordReply, RepairBudget, ShardHolder, ShardRead, ShardUsage,
+    WallTime,
 };
 use crate::rpc::RemoteRegions;
 
+use super::formats::FormatQuestion;
 use super::link::{RegionLink, adopt};
 use super::shard::QuorumShard;
 
-/// The pause between two questions to regions that do not write format 2 yet.
-const READY_PAUSE: Duration = Duration::from_millis(500);
+/// The pause between two questions to regions that do not write a format yet.
+pub(super) const READY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Operations above this size have links and sessions of their own, so that they delay no others.
 const SMALL_BYTES_MAX: usize = 16 << 10;
 
 /// The records in the regions. Clones share their links.
 #[derive(Clone)]
-pub(crate) struct QuorumStore(Arc<Shared>);
+pub(crate) struct QuorumStore(pub(super) Arc<Shared>);
 
-struct Shared {
+/// The kinds of operations that have links and sessions of their own.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Traffic {
+    Small,
+    Large,
+    Repairs,
+}
+
+pub(super) struct Shared {
     own: RegionName,
     timing: Timing,
     clock: HostClock,
     runtime: Handle,
     config: watch::Sender<Option<RegionSet>>,
-    /// The connections for small operations, then those for large ones.
-    remotes: [Arc<RemoteRegions>; 2],
-    /// The links to each region that has ever voted, by whether they carry large operations.
-    links: Mutex<BTreeMap<(RegionName, bool), Arc<RegionLink>>>,
+    /// The connections for each kind of [`Traffic`].
+    remotes: [Arc<RemoteRegions>; 3],
+    /// The links to each region that has ever voted.
+    links: Mutex<BTreeMap<(RegionName, Traffic), Arc<RegionLink>>>,
     /// Set when the regions keep records: for regional names, then for global ones.
     ready: [OnceCell<()>; 2],
+    /// The same for format 4.
+    pub(super) formats: [FormatQuestion; 2],
+    budget: RepairBudget,
+    backlog: Mutex<BTreeMap<RegionName, u64>>,
 }
 
 impl QuorumStore {
@@ -52,7 +68,7 @@ impl QuorumStore {
         own: RegionName,
         timing: Timing,
         clock: HostClock,
-        remotes: [Arc<RemoteRegions>; 2],
+        remotes: [Arc<RemoteRegions>; 3],
     ) -> Self {
         Self(Arc::new(Shared {
             own,
@@ -63,6 +79,9 @@ impl QuorumStore {
             remotes,
             links: Mutex::default(),
             ready: Default::default(),
+            formats: Default::default(),
+            budget: RepairBudget::default(),
+            backlog: Mutex::default(),
         }))
     }
 
@@ -89,16 +108,28 @@ impl QuorumStore {
             .await;
     }
 
-    /// Returns whether all regions of this shard are known to write format 4, which the operations
-    /// on many keys need. It never waits, and never goes back to false.
-    pub(crate) fn has_pages(&self, _shard: &ResourceId) -> bool {
-        false
+    /// Returns the regions that this node repairs, each with the records that are left to compare.
+    pub(crate) fn backlog(&self) -> BTreeMap<RegionName, u64> {
+        self.0
+            .backlog
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
-    /// Completes when [`has_pages`](Self::has_pages) is true.
-    pub(crate) async fn pages_ready(&self, shard: &ResourceId) {
-        while !self.has_pages(shard) {
-            tokio::time::sleep(READY_PAUSE).await;
+    /// Replaces the share of one shard in the [`backlog`](Self::backlog).
+    pub(super) fn change_backlog(&self, old: &[(RegionName, u64)], new: &[(RegionName, u64)]) {
+        let mut sums = self
+            .0
+            .backlog
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let old = old
+            .iter()
+            .map(|(region, it)| (region.clone(), it.wrapping_neg()));
+        for (region, change) in old.chain(new.iter().cloned()) {
+            let sum = sums.entry(region).or_default();
+            *sum = sum.wrapping_add(change);
         }
     }
 
@@ -145,7 +176,7 @@ impl QuorumStore {
         self.ask(region, binding, op).await
     }
 
-    async fn voters(&self, shard: &ResourceId) -> Vec<(RegionName, Binding)> {
+    pub(super) async fn voters(&self, shard: &ResourceId) -> Vec<(RegionName, Binding)> {
         let mut watched = self.watch_config();
         let known = watched.wait_for(Option::is_some).await;
         let known = known.ok().and_then(|it| it.clone());
@@ -158,9 +189,14 @@ impl QuorumStore {
     }
 
     /// Returns the reply of a region, unless the region recovers and so may lack records.
-    async fn ask(&self, region: RegionName, binding: Binding, op: RecordOp) -> Option<RecordReply> {
+    pub(super) async fn ask(
+        &self,
+        region: RegionName,
+        binding: Binding,
+        op: RecordOp,
+    ) -> Option<RecordReply> {
         let (answer, answered) = oneshot::channel();
-        self.send(&region, binding, op, |it| drop(answer.send(it)));
+        self.send(&region, binding, op, false, |it| drop(answer.send(it)));
         let answer = answered.await.ok()??;
         (!answer.is_recovering).then_some(answer.reply)
     }
@@ -171,19 +207,37 @@ impl QuorumStore {
         region: &RegionName,
         binding: Binding,
         op: RecordOp,
+        is_repair: bool,
         on_answer: impl FnOnce(Option<OpAnswer>) + Send + 'static,
     ) {
-        self.link(region, op.size() > SMALL_BYTES_MAX)
-            .send(binding, op, Box::new(on_answer));
+        let traffic = match op.size() {
+            _ if is_repair => Traffic::Repairs,
+            ..=SMALL_BYTES_MAX => Traffic::Small,
+            _ => Traffic::Large,
+        };
+        let link = self.link(region, traffic);
+        if op.format() < FormatVersion::PAGES || self.writes_pages(region) {
+            return link.send(binding, op, Box::new(on_answer));
+        }
+        let send = |part| {
+            let (answer, answered) = oneshot::channel();
+            link.send(binding, part, Box::new(|it| drop(answer.send(it))));
+            answered
+        };
+        let parts = join_all(op.in_format_2().into_iter().map(send));
+        self.runtime().spawn(async move {
+            let parts: Option<_> = parts.await.into_iter().map(|it| it.ok()?).collect();
+            on_answer(parts.and_then(OpAnswer::joined));
+        });
     }
 
-    fn link(&self, region: &RegionName, is_large: bool) -> Arc<RegionLink> {
+    fn link(&self, region: &RegionName, traffic: Traffic) -> Arc<RegionLink> {
         let shared = &*self.0;
         let mut links = shared.links.lock().unwrap_or_else(PoisonError::into_inner);
-        let link = links.entry((region.clone(), is_large)).or_insert_with(|| {
+        let link = links.entry((region.clone(), traffic)).or_insert_with(|| {
             let (runtime, remotes) = (
                 shared.runtime.clone(),
-                Arc::clone(&shared.remotes[usize::from(is_large)]),
+                Arc::clone(&shared.remotes[traffic as usize]),
             );
             let (term, config) = (shared.timing.term, shared.config.clone());
             Arc::new(RegionLink::new(
@@ -214,6 +268,9 @@ impl RecordStore for QuorumStore {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
         let holder = ShardHolder::new(shard.clone(), epoch, near, timing, Mutations::default());
+        let holder = holder.with_budget(self.0.budget.clone());
+        // The regions must have the proof before one of them is down.
+        self.watch_pages(shard);
         Arc::new(QuorumShard::open(self.clone(), holder))
     }
 

@@ -11,8 +11,9 @@ use crate::config::SurvivalGoal;
 use crate::hosting::StartNotes;
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
+use crate::persistence::QuorumStore;
 use crate::replica::{Replica, Role};
-use crate::report::{ClusterView, Lateness, Status, Trust};
+use crate::report::{ClusterView, Lateness, Status, Trust, catching_up};
 use crate::rpc::{KnownRegions, OwnReplica};
 use crate::sharding::NamedRecords;
 use crate::singleton::answers::Answers;
@@ -22,6 +23,7 @@ use super::calls::NodeCalls;
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) replica: OwnReplica,
     pub(crate) regions: KnownRegions,
@@ -154,6 +156,7 @@ impl Inspection {
         }
         problems.extend(self.node.starts.problems());
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
+        problems.extend(catching_up(self.node.records.backlog()));
         problems
     }
 }
