@@ -216,9 +216,7 @@ impl JsonSettling {
             shards,
             remaining,
         } = report.progress.unwrap_or_default();
-        let estimate = remaining.map_or("no estimate yet".to_owned(), |it| {
-            format!("about {} s left", ms(it).div_ceil(1_000))
-        });
+        let estimate = estimate(remaining);
         (!report.is_settled).then(|| Self {
             region: region.to_string(),
             states,
@@ -230,6 +228,23 @@ impl JsonSettling {
             ),
         })
     }
+}
+
+/// Returns a sentence about a region that recovers, and has records left to import.
+pub(super) fn recovery_of(region: &RegionName, report: &RegionReport) -> Option<String> {
+    let progress = report.progress.filter(|_| report.is_recovering)?;
+    let (copied, shards, estimate) = (
+        progress.shards_copied,
+        progress.shards,
+        estimate(progress.remaining),
+    );
+    (copied < shards).then(|| format!("the region {region} recovers: records of {copied} of {shards} shards copied; {estimate}"))
+}
+
+fn estimate(remaining: Option<Duration>) -> String {
+    remaining.map_or("no estimate yet".to_owned(), |it| {
+        format!("about {} s left", ms(it).div_ceil(1_000))
+    })
 }
 
 impl From<Move> for JsonMove {

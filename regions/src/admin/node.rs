@@ -18,7 +18,7 @@ use crate::sharding::NamedRecords;
 use crate::singleton::{Event, Readiness};
 
 use super::inspector::{INSPECTOR, Inspector};
-use super::json::{JsonMove, JsonStatus};
+use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
 use super::{names, recorder, tree};
 
 /// A text, or the HTTP status code and the reason why there is none.
@@ -141,10 +141,22 @@ impl AdminNode {
     pub(super) async fn status(&self) -> AdminReply {
         let status = self.shared_status().await?;
         let mut answer = JsonStatus::from(&*status);
-        if status.config > ConfigVersion::FIRST {
-            let answering = status.regions.iter().filter(|it| it.answers);
-            let settling = join_all(answering.map(|it| self.settling_of(&it.region))).await;
-            answer.settling.extend(settling.into_iter().flatten());
+        // A region that recovers grants no membership.
+        let is_empty = |region| status.members.iter().all(|it| &it.region != region);
+        let answering = status
+            .regions
+            .iter()
+            .filter(|it| it.answers)
+            .map(|it| &it.region);
+        let asked: Vec<_> = answering
+            .filter(|it| status.config > ConfigVersion::FIRST || is_empty(*it))
+            .collect();
+        let reports = join_all(asked.iter().map(|it| self.report_of(it))).await;
+        for (region, report) in asked.into_iter().zip(reports) {
+            if let Some(report) = report {
+                answer.settling.extend(JsonSettling::of(region, &report));
+                answer.problems.extend(recovery_of(region, &report));
+            }
         }
         json(&answer)
     }

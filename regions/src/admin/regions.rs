@@ -171,10 +171,10 @@ impl AdminNode {
         unreached
     }
 
-    /// Returns the progress of a region that answers and has not settled.
-    pub(super) async fn settling_of(&self, region: &RegionName) -> Option<JsonSettling> {
+    /// Returns the report of a region that answers.
+    pub(super) async fn report_of(&self, region: &RegionName) -> Option<RegionReport> {
         let (remotes, _) = self.regions().ok()?;
-        JsonSettling::of(region, &report(&remotes, region).await.ok()?)
+        report(&remotes, region).await.ok()
     }
 
     /// Returns this node's handles, and the set that its replica uses.

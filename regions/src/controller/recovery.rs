@@ -14,7 +14,7 @@ use crate::format::FormatVersion;
 use crate::id::{Ballot, ConfigVersion, ProcessId, RegionName, ResourceId};
 use crate::lease::{
     Acceptor, Binding, ConfigVote, Mutation, OpKind, Outcome, Recovery, RecoveryCommand, RegionSet,
-    Reply, Request, RequestKind, SavedState, Time, VoteProposal, VoteRecovery,
+    Reply, Request, RequestKind, SavedState, SettleProgress, Time, VoteProposal, VoteRecovery,
 };
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
 
@@ -147,6 +147,17 @@ impl RegionRecovery {
     /// Returns whether the region has all records.
     pub fn has_imported(&self, acceptor: &Acceptor) -> bool {
         self.import.is_complete(acceptor)
+    }
+
+    /// Returns the progress of the import. `elapsed` is the time since the recovery began.
+    pub(super) fn progress(&self, elapsed: Duration) -> Option<SettleProgress> {
+        let (shards_copied, shards) = self.import.shards();
+        (shards > 0).then(|| SettleProgress {
+            states: 0,
+            shards_copied,
+            shards,
+            remaining: self.import.remaining(elapsed),
+        })
     }
 
     /// Forgets the import, because the replica has lost its leader's  role.

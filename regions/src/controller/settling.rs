@@ -113,8 +113,7 @@ impl RegionSettling {
         let copying = if self.has_imported(acceptor) {
             Some(Duration::ZERO)
         } else {
-            let rest = (shards - shards_copied) as f64;
-            (shards_copied > 0).then(|| spent.mul_f64(rest / shards_copied as f64))
+            self.import.remaining(spent)
         };
         let copying = copying.filter(|_| self.leases.has_copied(acceptor));
         SettleProgress {

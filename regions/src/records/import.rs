@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::id::{RegionName, ResourceId, Scope};
+use crate::id::{ConfigVersion, RegionName, ResourceId, Scope};
 use crate::lease::{
     Acceptor, Binding, Mutation, Mutations, OpIndex, RegionSet, SettleAttempt, Time, majority,
 };
@@ -21,7 +21,7 @@ use crate::lease::{
 use super::message::{LogPosition, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use super::shard_import::{ImportOps, OWN, ShardImport};
 
-/// The most shards that are imported at once.
+/// The most shards, or buckets of large shards, that are imported at once.
 const SHARDS_MAX: usize = 16;
 /// The pause before a request is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -45,8 +45,12 @@ pub struct RecordImport {
     waiting: BTreeSet<ResourceId>,
     /// The last listed shard, while more may follow.
     listed: Option<ResourceId>,
-    /// The number of shards whose import has ended.
-    imported: u64,
+    /// The buckets of large shards whose import has not begun. They go before further shards.
+    parts: Vec<ShardImport>,
+    /// The number of shards whose import has begun.
+    begun: u64,
+    /// The number of shards and buckets whose import has ended.
+    ended: u64,
     last_request: u64,
     mutations: Mutations,
 }
@@ -77,7 +81,7 @@ struct Step {
 enum Work {
     Barrier,
     Listing,
-    Shard(ShardImport),
+    Shard(Box<ShardImport>),
 }
 
 #[derive(Debug)]
@@ -168,10 +172,25 @@ impl RecordImport {
 
     /// Returns the number of imported shards, and of all that are listed so far.
     pub fn shards(&self) -> (u64, u64) {
-        let steps = self.steps.values();
-        let under_way = steps.filter(|it| matches!(it.work, Work::Shard(_))).count();
-        let rest = (under_way + self.waiting.len()) as u64;
-        (self.imported, self.imported + rest)
+        let running = self.steps.values().filter_map(|step| match &step.work {
+            Work::Shard(import) => Some(&**import),
+            _ => None,
+        });
+        let unfinished: BTreeSet<_> = running.chain(&self.parts).map(|it| &it.shard).collect();
+        (
+            self.begun - unfinished.len() as u64,
+            self.begun + self.waiting.len() as u64,
+        )
+    }
+
+    /// Estimates the rest of an import that has taken this long so far.
+    pub fn remaining(&self, spent: Duration) -> Option<Duration> {
+        let pieces = (self.ended + (self.steps.len() + self.parts.len()) as u64) as f64;
+        let unknown = self.waiting.len() as f64 * pieces / self.begun as f64;
+        Duration::try_from_secs_f64(
+            spent.as_secs_f64() * ((pieces + unknown) / self.ended as f64 - 1.0),
+        )
+        .ok()
     }
 
     /// Returns whether the region has all records, so that its recovery or settling may end.
@@ -267,6 +286,13 @@ impl RecordImport {
         // The row of a removed region proves nothing.
         let removed = self.regions.len() - config.regions.len();
         self.quorum = majority(config.regions.len()) + removed;
+        // The first region of a cluster has been in every majority so far, so its rows are proven.
+        let is_second = acceptor.is_new()
+            && config.regions.len() == 2
+            && config.version.0 == ConfigVersion::FIRST.0 + 1;
+        if self.is_for_settling && (is_second || self.mutations.has(Mutation::TrustsOneRegion)) {
+            self.quorum = 1;
+        }
         if self.mutations.has(Mutation::ImportsFromTooFew) {
             self.regions.truncate(self.regions.len() - self.quorum + 2);
         } else if self.mutations.has(Mutation::ImportsNothing) {
@@ -278,7 +304,12 @@ impl RecordImport {
 
     fn subject_of(&self, acceptor: &Acceptor) -> Option<ImportSubject> {
         if self.is_for_settling {
-            return acceptor.settling().map(ImportSubject::Settling);
+            // The import of the recovery reads the same regions, and would load each record too.
+            let must_wait = acceptor.recovery().is_some() && acceptor.source_sets().count() == 1;
+            return acceptor
+                .settling()
+                .filter(|_| !must_wait)
+                .map(ImportSubject::Settling);
         }
         Some(ImportSubject::Recovery(
             acceptor.recovery()?,
@@ -309,7 +340,8 @@ impl RecordImport {
         self.regions.remove(region);
         self.steps.clear();
         self.waiting.clear();
-        (self.listed, self.imported) = (None, 0);
+        self.parts.clear();
+        (self.listed, self.begun, self.ended) = (None, 0, 0);
         self.begin_barrier(now);
     }
 
@@ -348,16 +380,24 @@ impl RecordImport {
             Work::Listing => self.note_shards(replies.flat_map(|(_, all)| all)),
             Work::Shard(mut shard) => {
                 let ops = shard.handle_replies(replies.collect());
-                self.imported += u64::from(ops.is_empty());
+                self.ended += u64::from(ops.is_empty());
+                self.parts.append(&mut shard.parts);
                 self.begin_step(now, Work::Shard(shard), ops);
             }
         }
         while self.steps.len() < SHARDS_MAX
+            && let Some(mut part) = self.parts.pop()
+        {
+            let ops = part.handle_replies(BTreeMap::new());
+            self.begin_step(now, Work::Shard(Box::new(part)), ops);
+        }
+        while self.steps.len() < SHARDS_MAX
             && let Some(shard) = self.waiting.pop_first()
         {
+            self.begun += 1;
             let regions = self.regions.len();
             let (shard, ops) = ShardImport::new(shard, regions, self.quorum, self.mutations);
-            self.begin_step(now, Work::Shard(shard), ops);
+            self.begin_step(now, Work::Shard(Box::new(shard)), ops);
         }
         if self.steps.is_empty()
             && let Some(last) = self.listed.take()

@@ -5,6 +5,8 @@
 //!                      ^-------------------------+
 //! ```
 //!
+//! A large shard is divided after its summaries, and its buckets are imported side by side.
+//!
 //! The floors are read before the rows, and written after them. Otherwise a floor could hide a
 //! record that was saved meanwhile, or one that an interrupted import has not copied yet.
 
@@ -15,10 +17,12 @@ use crate::lease::{Mutation, Mutations, OPS_MAX, STATE_BYTES_MAX, SaveLabel};
 
 use super::merge::{self, MergedHeads};
 use super::message::{Order, PAGE_KEYS_MAX, RecordOp, RecordReply, ShardOp, ShardRead};
-use super::record::{BucketSet, Head, Versioned, bucket_of};
+use super::record::{BucketSet, BucketSummary, Head, Versioned, bucket_of};
 
 /// The index of the region that imports.
 pub(super) const OWN: usize = 0;
+/// The number of records from which each bucket has an import of its own.
+const DIVIDED_RECORDS_MIN: u64 = 2 * PAGE_KEYS_MAX as u64;
 
 /// The operations for some regions, by their index. None are left when the work is complete.
 pub(super) type ImportOps = BTreeMap<usize, Vec<RecordOp>>;
@@ -26,7 +30,9 @@ pub(super) type ImportOps = BTreeMap<usize, Vec<RecordOp>>;
 /// The import of one shard.
 #[derive(Debug)]
 pub(super) struct ShardImport {
-    shard: ResourceId,
+    pub(super) shard: ResourceId,
+    /// The imports of single buckets that this one has given off. Each begins with no replies.
+    pub(super) parts: Vec<Self>,
     regions: usize,
     quorum: usize,
     stage: ImportStage,
@@ -70,6 +76,7 @@ impl ShardImport {
     ) -> (Self, ImportOps) {
         let import = Self {
             shard,
+            parts: Vec::new(),
             regions,
             quorum,
             stage: ImportStage::Summaries,
@@ -132,9 +139,36 @@ impl ShardImport {
         }
         self.buckets = BucketSet::of(|bucket| {
             let found = summaries.clone().map(|it| it.buckets.get(&bucket));
-            let digests: Vec<_> = found.map(|it| it.map_or(0, |it| it.digest)).collect();
-            digests.iter().any(|it| *it != digests[OWN])
+            let found: Vec<_> = found.map(|it| it.copied().unwrap_or_default()).collect();
+            // A bucket that was never written has nothing to give.
+            let mut written = found.iter().filter(|it| **it != BucketSummary::default());
+            written.any(|it| it.digest != found[OWN].digest)
         });
+        if summaries
+            .clone()
+            .any(|it| it.totals.records >= DIVIDED_RECORDS_MIN)
+        {
+            self.divide();
+        }
+    }
+
+    /// Gives each differing bucket to a part, with the floor that must follow its rows.
+    fn divide(&mut self) {
+        for bucket in std::mem::take(&mut self.buckets).iter() {
+            let (new, _) = Self::new(
+                self.shard.clone(),
+                self.regions,
+                self.quorum,
+                self.mutations,
+            );
+            self.parts.push(Self {
+                stage: ImportStage::Rows,
+                fence: self.fence,
+                floors: self.floors.remove_entry(&bucket).into_iter().collect(),
+                buckets: BucketSet::of(|it| it == bucket),
+                ..new
+            });
+        }
     }
 
     fn note_heads(&mut self, replies: &[RecordReply]) {

@@ -32,10 +32,14 @@ impl RegionController {
         apply_times: &mut ApplyTimes,
     ) -> ReplicaReading {
         let (mut recovery, mut own) = (Vec::new(), None);
+        let mut settling = self.settling.advance(now, &replica, acceptor);
         if speaks_for_region(&replica) {
             if replica.is_leader() {
                 let elapsed = apply_times.recovery_elapsed(acceptor, now);
                 recovery = self.recovery.advance(now, &replica, acceptor, elapsed);
+                if let progress @ Some(_) = self.recovery.progress(elapsed) {
+                    settling.push(ControllerCommand::ShowProgress(progress));
+                }
             } else {
                 self.recovery.reset_import();
             }
@@ -43,7 +47,7 @@ impl RegionController {
         }
         ReplicaReading {
             recovery,
-            settling: self.settling.advance(now, &replica, acceptor),
+            settling,
             own,
             is_recovering: acceptor.recovery().is_some() || !replica.doubted.is_empty(),
             is_removed: acceptor.is_removed(),
