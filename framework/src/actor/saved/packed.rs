@@ -37,7 +37,7 @@ use super::requests::{SavedRequest, SavedRequests};
 use crate::message::shape;
 
 const VERSION: u8 = 1;
-const VERSION_WITH_SPACES: u8 = 2;
+pub(super) const VERSION_WITH_SPACES: u8 = 2;
 const REMINDER_TAG: u8 = 1;
 const REQUEST_TAG: u8 = 2;
 const UNFINISHED_TAG: u8 = 3;

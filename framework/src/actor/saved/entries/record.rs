@@ -2,14 +2,21 @@
 
 use super::spaces::{Space, SpaceKind};
 use super::tail::Tail;
-use crate::actor::saved::packed::Contents;
+use crate::actor::saved::packed::{Contents, VERSION_WITH_SPACES};
 use crate::actor::saved::{RowSpace, SpaceId, StoredState};
 
 #[doc(hidden)]
 impl StoredState {
     /// Returns whether the record has entries, which earlier releases cannot read.
     pub fn has_entries(&self) -> bool {
-        self.extras().is_some_and(|it| !it.spaces.is_empty())
+        self.split()
+            .is_some_and(|(_, extras)| extras.starts_with(&[VERSION_WITH_SPACES]))
+    }
+
+    /// Returns the size of the record once its tail is filed.
+    pub fn size_without_tail(&self) -> usize {
+        let extras = self.has_entries().then(|| self.extras()).flatten();
+        self.bytes.len() - extras.map_or(0, |it| it.tail.len())
     }
 
     /// Returns the spaces that may have rows.
