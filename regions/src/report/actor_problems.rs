@@ -35,6 +35,8 @@ pub(crate) enum ActorProblem {
     StartFails,
     /// The actor has failed more often than its supervisor restarts it.
     Crashes,
+    /// The store keeps failing the reads or the writes of rows. The key is empty.
+    EntriesFail,
     ReminderLate,
     ReminderFails,
     /// This program lacks the method of a reminder, or cannot read its arguments.
@@ -54,6 +56,7 @@ impl ActorProblem {
             Self::ReminderCrashes => "reminder_crashes",
             Self::StartFails => "start_fails",
             Self::Crashes => "crashes",
+            Self::EntriesFail => "entries_fail",
             Self::ReminderLate => "reminder_late",
             Self::ReminderFails => "reminder_fails",
             Self::ReminderUnreadable => "reminder_unreadable",

@@ -97,6 +97,9 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::Crashes => {
             format!("{actor} failed too often to be restarted at once: it {detail}; see the log")
         }
+        ActorProblem::EntriesFail => format!(
+            "the store keeps failing for the entries of {name}, so their reads and saves may fail: {detail}; check the disks of the regions, or the database"
+        ),
         ActorProblem::ReminderLate => format!(
             "{actor} did not finish {detail} within a minute of its time, so a handler may hang{}",
             commands("; see `quorate restart` and `quorate cancel-reminder`")

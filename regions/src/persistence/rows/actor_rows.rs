@@ -1,0 +1,115 @@
+//! The rows of one actor, as the framework uses them.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use quorate::__private::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
+use quorate::{SaveError, Storing};
+
+use crate::records::{KeyRange, RecordPage, WallTime};
+
+use super::encoding::{SpaceRow, entry_key, row_key, row_record};
+use super::host::RowHost;
+
+pub(super) struct ActorRows {
+    pub(super) host: Arc<dyn RowHost>,
+    pub(super) owner: Arc<str>,
+}
+
+/// Keeps the cleaner from the spaces of a write, from its call to the end of its future. By then
+/// the store has the write and orders it before all later ones, or will never get it.
+struct WriteGuard {
+    host: Arc<dyn RowHost>,
+    number: u64,
+}
+
+impl ActorRows {
+    fn begin_write(&self, spaces: BTreeSet<SpaceId>) -> WriteGuard {
+        self.host.rows().want();
+        let writes = &mut self.host.rows().work().writes;
+        let number = writes.last_key_value().map_or(0, |(last, _)| last + 1);
+        writes.insert(number, (Arc::clone(&self.owner), spaces));
+        let host = Arc::clone(&self.host);
+        WriteGuard { host, number }
+    }
+}
+
+impl RowStore for ActorRows {
+    fn is_ready(&self) -> bool {
+        self.host.rows().is_ready()
+    }
+
+    fn create(&self, space: RowSpace) -> Storing<()> {
+        let guard = self.begin_write([space.id].into());
+        let row = SpaceRow {
+            id: space.id,
+            owner: self.owner.to_string(),
+            end: space.end.map_or(WallTime(u64::MAX), WallTime::from),
+        };
+        Box::pin(async move {
+            let now = guard.host.rows().clock.now().await;
+            guard
+                .host
+                .write(vec![(row.key(), Some(row.record(now)))])
+                .await?;
+            guard.host.rows().list_by(row.next_review(now));
+            Ok(())
+        })
+    }
+
+    fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
+        let guard = self.begin_write(rows.iter().map(|((space, _), _)| *space).collect());
+        Box::pin(async move {
+            let changes = rows
+                .into_iter()
+                .map(|((space, key), value)| (row_key(space, &key), value.map(row_record)))
+                .collect();
+            guard.host.write(changes).await
+        })
+    }
+
+    fn get(&self, keys: Vec<RowKey>) -> Storing<Vec<Option<Bytes>>> {
+        let host = Arc::clone(&self.host);
+        let keys = keys
+            .iter()
+            .map(|(space, key)| row_key(*space, key))
+            .collect();
+        Box::pin(async move {
+            let records = host.get(keys).await?.into_iter();
+            Ok(records.map(|it| Some(it?.state?.bytes)).collect())
+        })
+    }
+
+    fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
+        let host = Arc::clone(&self.host);
+        let range = KeyRange {
+            from: row_key(space, &range.from),
+            to: row_key(space, &range.to),
+            is_reversed: range.is_reversed,
+            limit: range.limit,
+        };
+        Box::pin(async move {
+            let damaged = || SaveError::Failed("the store has a damaged entry".to_owned());
+            decode_page(host.range(range).await?).ok_or_else(damaged)
+        })
+    }
+}
+
+impl Drop for WriteGuard {
+    fn drop(&mut self) {
+        self.host.rows().work().writes.remove(&self.number);
+    }
+}
+
+fn decode_page(page: RecordPage) -> Option<RowPage> {
+    let records = page.records.into_iter();
+    let rows = records.map(|(key, it)| Some((entry_key(&key)?, it.state?.bytes)));
+    Some(RowPage {
+        rows: rows.collect::<Option<_>>()?,
+        last: match page.last {
+            Some(last) => Some(entry_key(&last)?),
+            None => None,
+        },
+    })
+}

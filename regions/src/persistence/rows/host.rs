@@ -1,0 +1,63 @@
+//! Requests for rows. A result counts only under a valid lease, because another holder may have
+//! written since.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use quorate::{SaveError, StoredState};
+use tokio::sync::RwLockReadGuard;
+
+use crate::records::{KeyRange, Record, RecordPage};
+
+use super::layout::{RowChanges, RowLayout};
+use super::lease_rows::{LeaseRows, RowRequest};
+
+/// The stores of the rows, with the guard that keeps a move from replacing them.
+pub(super) type EnteredRows<'a> = (Option<RwLockReadGuard<'a, ()>>, Arc<RowLayout>);
+
+/// A shard or a singleton under one lease, which has the records that own some rows.
+pub(in crate::persistence) trait RowHost: Send + Sync + 'static {
+    fn rows(&self) -> &LeaseRows;
+
+    /// Returns the stores, which are opened on first use.
+    fn enter_rows(&self) -> BoxFuture<'_, Result<EnteredRows<'_>, SaveError>>;
+
+    /// Returns a firm state of an owner that is no older than any which its actor knows to be firm.
+    fn firm_state<'a>(
+        &'a self,
+        owner: &'a str,
+    ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>>;
+
+    fn is_lease_valid(&self) -> bool;
+}
+
+impl dyn RowHost {
+    pub(super) async fn write(&self, changes: RowChanges) -> Result<(), SaveError> {
+        if changes.is_empty() {
+            return Ok(());
+        }
+        let (_gate, layout) = self.enter_rows().await?;
+        self.accept(RowRequest::Write, layout.write(changes).await)
+    }
+
+    pub(super) async fn get(&self, keys: Vec<String>) -> Result<Vec<Option<Record>>, SaveError> {
+        if keys.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (_gate, layout) = self.enter_rows().await?;
+        self.accept(RowRequest::Read, layout.get(keys).await)
+    }
+
+    pub(super) async fn range(&self, range: KeyRange) -> Result<RecordPage, SaveError> {
+        let (_gate, layout) = self.enter_rows().await?;
+        self.accept(RowRequest::Read, layout.range(range).await)
+    }
+
+    fn accept<T>(&self, kind: RowRequest, result: Result<T, SaveError>) -> Result<T, SaveError> {
+        if !self.is_lease_valid() {
+            return Err(SaveError::InDoubt);
+        }
+        self.rows().note_result(kind, result.as_ref().err());
+        result
+    }
+}

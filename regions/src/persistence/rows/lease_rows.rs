@@ -1,0 +1,148 @@
+//! The state that the actors, the cleaner and the mover of one lease share about their rows.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate::__private::SpaceId;
+use quorate::SaveError;
+use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+use tokio::time::Instant;
+
+use crate::cluster_time::ClusterTime;
+use crate::hosting::LeaseProblems;
+use crate::id::ResourceId;
+use crate::persistence::Stores;
+use crate::records::WallTime;
+use crate::report::ActorProblem;
+
+/// The most owners that wait for a review. The agenda brings the others within a day.
+const REVIEWS_MAX: usize = 16_384;
+/// Requests are a problem in the status when all of a kind have failed for so long.
+const FAILING_MIN: Duration = Duration::from_secs(10);
+
+/// The rows of one shard or singleton under one lease. They cost no request until they are wanted.
+pub(crate) struct LeaseRows {
+    /// Weak, because a ref to an actor may keep its store for longer than the node runs.
+    pub(super) stores: Weak<Stores>,
+    pub(super) resource: ResourceId,
+    pub(super) clock: ClusterTime,
+    problems: Arc<LeaseProblems>,
+    is_wanted: watch::Sender<bool>,
+    work: Mutex<RowWork>,
+    /// Wakes the cleaner.
+    pub(super) changed: Notify,
+}
+
+/// The work that waits, or is under way.
+#[derive(Default)]
+pub(super) struct RowWork {
+    /// The owners that may have dropped a space.
+    pub(super) reviews: BTreeSet<String>,
+    /// The time at which the cleaner lists the agenda.
+    pub(super) list_at: WallTime,
+    /// The owner and the spaces of each write of an actor that has not ended, by its number.
+    pub(super) writes: BTreeMap<u64, (Arc<str>, BTreeSet<SpaceId>)>,
+    /// For each kind of request, the time of the first failure since the last success.
+    failing_since: [Option<Instant>; 2],
+}
+
+/// The kinds of requests. A full store fails only writes.
+#[derive(Clone, Copy)]
+pub(super) enum RowRequest {
+    Read,
+    Write,
+}
+
+impl LeaseRows {
+    pub(crate) fn new(
+        stores: Weak<Stores>,
+        resource: ResourceId,
+        clock: ClusterTime,
+        problems: Arc<LeaseProblems>,
+    ) -> Self {
+        Self {
+            stores,
+            resource,
+            clock,
+            problems,
+            is_wanted: watch::Sender::default(),
+            work: Mutex::default(),
+            changed: Notify::new(),
+        }
+    }
+
+    /// Returns whether each later holder of the lease can read entries (K18).
+    pub(super) fn is_ready(&self) -> bool {
+        let stores = self.stores.upgrade();
+        stores.is_some_and(|it| it.regions.has_pages(&self.resource))
+    }
+
+    /// See [`Stores::await_format`].
+    pub(in crate::persistence) async fn await_format(&self) {
+        if let Some(stores) = self.stores.upgrade() {
+            stores.await_format(&self.resource).await;
+        }
+    }
+
+    /// Notes that there are rows, or will be, so that their stores must be opened.
+    pub(in crate::persistence) fn want(&self) {
+        self.is_wanted
+            .send_if_modified(|it| !std::mem::replace(it, true));
+    }
+
+    pub(in crate::persistence) async fn wanted(&self) {
+        drop(self.is_wanted.subscribe().wait_for(|it| *it).await);
+    }
+
+    /// Asks the cleaner to compare the spaces of an owner with its record. This is always safe.
+    pub(in crate::persistence) fn review(&self, owner: &str) {
+        if *self.is_wanted.borrow() {
+            let reviews = &mut self.work().reviews;
+            if reviews.len() < REVIEWS_MAX && reviews.insert(owner.to_owned()) {
+                self.changed.notify_one();
+            }
+        }
+    }
+
+    /// Lets the cleaner list the agenda at this time, or earlier.
+    pub(super) fn list_by(&self, time: WallTime) {
+        let mut work = self.work();
+        if time < work.list_at {
+            work.list_at = time;
+            self.changed.notify_one();
+        }
+    }
+
+    /// Returns the spaces to which an actor is writing.
+    pub(super) fn written_spaces(&self, owner: &str) -> BTreeSet<SpaceId> {
+        let work = self.work();
+        let own = work.writes.values().filter(|it| *it.0 == *owner);
+        own.flat_map(|it| &it.1).copied().collect()
+    }
+
+    /// Waits until the node may copy or delete one more page.
+    pub(super) async fn page_permit(&self) -> Option<OwnedSemaphorePermit> {
+        let permits = Arc::clone(&self.stores.upgrade()?.page_permits);
+        permits.acquire_owned().await.ok()
+    }
+
+    /// Tells the status of requests that keep failing.
+    pub(super) fn note_result(&self, kind: RowRequest, error: Option<&SaveError>) {
+        let since = {
+            let since = &mut self.work().failing_since[kind as usize];
+            *since = error.map(|_| since.unwrap_or_else(Instant::now));
+            *since
+        };
+        if let Some((error, since)) = error.zip(since)
+            && since.elapsed() >= FAILING_MIN
+        {
+            self.problems
+                .note_failure(ActorProblem::EntriesFail, "", error.to_string());
+        }
+    }
+
+    pub(super) fn work(&self) -> MutexGuard<'_, RowWork> {
+        self.work.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

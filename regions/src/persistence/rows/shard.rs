@@ -1,0 +1,57 @@
+//! The rows of the keys of a shard. They lie in the stores of its records.
+
+use std::sync::Arc;
+
+use futures_util::future::BoxFuture;
+use quorate::__private::RowStore;
+use quorate::{SaveError, StoredState};
+
+use crate::persistence::{ShardRecords, stored};
+
+use super::actor_rows::ActorRows;
+use super::host::{EnteredRows, RowHost};
+use super::lease_rows::LeaseRows;
+
+impl ShardRecords {
+    /// Returns the rows of a key.
+    pub(crate) fn rows_of(self: &Arc<Self>, key: &str) -> Arc<dyn RowStore> {
+        let (host, owner) = (Arc::clone(self) as _, key.into());
+        Arc::new(ActorRows { host, owner })
+    }
+}
+
+impl RowHost for ShardRecords {
+    fn rows(&self) -> &LeaseRows {
+        self.backend.rows()
+    }
+
+    fn enter_rows(&self) -> BoxFuture<'_, Result<EnteredRows<'_>, SaveError>> {
+        Box::pin(async move {
+            loop {
+                let changed = self.changed();
+                let (gate, layout) = self.enter().await?;
+                if let Some(rows) = &layout.rows {
+                    return Ok((Some(gate), Arc::clone(rows)));
+                }
+                drop(gate);
+                // The mover first saves a marker that tells later holders of the rows.
+                self.rows().want();
+                changed.await;
+            }
+        })
+    }
+
+    fn firm_state<'a>(
+        &'a self,
+        owner: &'a str,
+    ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
+        Box::pin(async move {
+            let record = self.load(owner).await?.record;
+            Ok(record.and_then(|it| it.state).map(stored))
+        })
+    }
+
+    fn is_lease_valid(&self) -> bool {
+        self.backend.is_lease_valid()
+    }
+}
