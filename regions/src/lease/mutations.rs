@@ -159,6 +159,10 @@ pub enum Mutation {
     ConfirmsLaterSaves,
     /// A keyed actor's store confirms a save that it has only begun (breaks K3).
     RepliesBeforeSave,
+    /// The cleaner deletes a space that the record of its owner names (breaks T8).
+    CleansNamedSpace,
+    /// The cleaner deletes the last row that leads to a space before its entries (breaks T8).
+    DropsSpaceRowEarly,
     /// A replica confirms a write to its log without a sync (breaks L25).
     SkipsSync,
     /// A read of many keys ignores the saves that were under way when it began (breaks K16).

@@ -65,6 +65,7 @@ mod faults;
 #[doc(hidden)]
 pub mod network;
 mod node;
+mod rows;
 mod runtime;
 mod schema_check;
 mod site;
