@@ -4,12 +4,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use quorate::__private::RowStore;
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;
 use crate::lease::STATE_BYTES_MAX;
 use crate::os::clock::ValidityCell;
+use crate::persistence::SingletonRows;
 
 use super::problems::LeaseProblems;
 use super::shapes::Shapes;
@@ -36,6 +38,8 @@ pub(crate) struct LeaseStore {
     /// The time at which the lease began.
     began: SystemTime,
     pub(crate) problems: Arc<LeaseProblems>,
+    /// `None` for a shard, whose state is its marker.
+    pub(crate) rows: Option<Arc<SingletonRows>>,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -45,6 +49,7 @@ impl LeaseStore {
         clock: ClusterTime,
         starts: Arc<StartNotes>,
         problems: Arc<LeaseProblems>,
+        rows: Option<Arc<SingletonRows>>,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -53,6 +58,7 @@ impl LeaseStore {
             clock,
             starts,
             problems,
+            rows,
             send: Box::new(send),
         }
     }
@@ -83,10 +89,13 @@ impl LeaseStore {
 impl StateStore for LeaseStore {
     fn load(&self) -> Storing<Option<StoredState>> {
         let loaded = self.ask(StoreRequest::Load, Err(SaveError::InDoubt));
-        let problems = Arc::clone(&self.problems);
+        let (problems, rows) = (Arc::clone(&self.problems), self.rows.clone());
         Box::pin(async move {
             let state = loaded.await?;
             problems.note_singleton(state.as_ref());
+            if let Some(rows) = rows {
+                rows.note_load(state.as_ref()).await;
+            }
             Ok(state)
         })
     }
@@ -100,10 +109,17 @@ impl StateStore for LeaseStore {
     fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
         self.problems.note_singleton(state.as_ref());
         let (done, answer) = oneshot::channel();
+        let confirm = self.rows.as_ref().map(|it| it.begin_save(state.as_ref()));
         let queued = (self.send)(StoreRequest::Save(state, done));
         Box::pin(async move {
             queued.await;
-            Ok(Box::pin(async { answer.await.unwrap_or(Err(SaveError::InDoubt)) }) as _)
+            Ok(Box::pin(async {
+                answer.await.unwrap_or(Err(SaveError::InDoubt))?;
+                if let Some(confirm) = confirm {
+                    confirm();
+                }
+                Ok(())
+            }) as _)
         })
     }
 
@@ -113,6 +129,10 @@ impl StateStore for LeaseStore {
 
     fn clock(&self) -> Arc<dyn WallClock> {
         Arc::new(LeaseClock(self.clock.clone(), self.began))
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        self.rows.as_ref().map(SingletonRows::of_actor)
     }
 
     fn abandon(&self) {

@@ -51,6 +51,7 @@ struct LeaseState {
 struct Summary {
     /// The shape of the actor's own state, and that of the packed form if there are reminders.
     shapes: BTreeSet<u64>,
+    /// The size without the tail, which the actor keeps within the limit by itself (T10).
     bytes: usize,
 }
 
@@ -151,7 +152,10 @@ impl Saves {
             self.add_saver(cx, around, &won, Start::Taken);
         }
         let last = Summary::of(saved.as_ref());
-        if last.bytes > STATE_BYTES_MAX {
+        if saved
+            .as_ref()
+            .is_some_and(|it| it.bytes.len() > STATE_BYTES_MAX)
+        {
             cx.respond(done, Err(TOO_LARGE));
         } else if let Some(state) = self.of(resource, epoch) {
             let saved = saved.map(|it| State {
@@ -310,7 +314,7 @@ impl Summary {
                 .into_iter()
                 .chain([state.shape])
                 .collect(),
-            bytes: state.bytes.len(),
+            bytes: state.size_without_tail(),
         })
     }
 }

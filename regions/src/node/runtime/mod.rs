@@ -350,8 +350,9 @@ impl NodeRuntime {
         }
         let sessions = Arc::clone(&self.app_sessions);
         let (app, starts) = (self.app.clone(), Arc::clone(&self.starts));
-        let mut actors =
-            HostedActors::new(app, sessions, self.clock.clone(), starts, sender.clone());
+        let (stores, replica) = (Arc::downgrade(&self.stores), self.replica.clone());
+        let (time, manager) = (self.clock.clone(), sender.clone());
+        let mut actors = HostedActors::new(app, sessions, time, starts, manager, stores, replica);
         let own = NodeFacts {
             process: self.process,
             name: MemberName {

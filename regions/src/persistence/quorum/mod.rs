@@ -2,11 +2,13 @@
 //!
 //! - `store`: the regions as one store, for all shards of a node.
 //! - `shard`: drives the holder of one shard.
+//! - `search`: asks whether a shard exists.
 //! - `link`: carries the operations of all shards to one region, in batches.
 //! - `formats`: finds out whether all regions write format 4.
 
 mod formats;
 mod link;
+mod search;
 mod shard;
 mod store;
 

@@ -1,7 +1,7 @@
 //! Carries out the commands about actors and refs, on the user's runtime. Keeps the validity cells.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use quorate::remote::ActorAddress;
@@ -13,13 +13,13 @@ use tokio::task::JoinSet;
 use crate::cluster_time::ClusterTime;
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
 use crate::hosting::{
-    LeaseProblems, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
-    StoreRequest,
+    LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes, StoreRequest, Task,
 };
 use crate::id::{Epoch, ResourceId};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
-use crate::rpc::Sessions;
+use crate::persistence::{LeaseRows, SingletonRows, Stores};
+use crate::rpc::{OwnReplica, Sessions};
 use crate::singleton::message::{HostCommand, LeaseEvent};
 use crate::singleton::search::TargetSearch;
 use crate::singleton::surroundings::SingletonFacts;
@@ -39,6 +39,8 @@ pub(crate) struct HostedActors {
     clock: ClusterTime,
     starts: Arc<StartNotes>,
     manager: mpsc::Sender<Event>,
+    stores: Weak<Stores>,
+    replica: OwnReplica,
     pub(super) problems: NodeProblems,
 }
 
@@ -77,6 +79,8 @@ impl HostedActors {
         clock: ClusterTime,
         starts: Arc<StartNotes>,
         manager: mpsc::Sender<Event>,
+        stores: Weak<Stores>,
+        replica: OwnReplica,
     ) -> Self {
         Self {
             singletons: BTreeMap::new(),
@@ -86,6 +90,8 @@ impl HostedActors {
             clock,
             starts,
             manager,
+            stores,
+            replica,
         }
     }
 
@@ -102,6 +108,12 @@ impl HostedActors {
             config,
             host,
         } = added;
+        if host.needs_store()
+            && let Some(stores) = self.stores.upgrade()
+        {
+            // This begins the question, so that the answer is known before the first save.
+            stores.regions.has_pages(&resource);
+        }
         let is_filed = has_place || !file.has_default_home(name);
         let facts = SingletonFacts {
             filed_homes: is_filed.then(|| config.home.clone()),
@@ -145,13 +157,25 @@ impl HostedActors {
                 hosted.lease = Some((lease.clone(), Arc::clone(&cell)));
                 let clock = self.clock.of(&resource);
                 let problems = self.problems.begin_lease(&resource, host.is_shard());
+                let rows = (!host.is_shard()).then(|| {
+                    let (stores, problems) = (Weak::clone(&self.stores), Arc::clone(&problems));
+                    let rows = LeaseRows::new(stores, resource.clone(), clock.clone(), problems);
+                    Arc::new(SingletonRows::new(
+                        rows,
+                        epoch,
+                        Arc::clone(&cell),
+                        host.needs_store(),
+                    ))
+                });
+                let replica = self.replica.clone();
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
                 // The pause begins here, so that it hears the next command.
                 let (pause, starts) = (host.pause(&self.starts), Arc::clone(&self.starts));
                 self.user.spawn(async move {
                     if pause.await {
-                        return run_actor(host, lease, cell, clock, starts, problems, reporter)
-                            .await;
+                        let send = reporter.clone().into_store_sender();
+                        let store = LeaseStore::new(cell, clock, starts, problems, rows, send);
+                        return run_actor(host, lease, store, replica, reporter).await;
                     }
                     let reason = "the actor was stopped before its start".to_owned();
                     let was_valid = cell.is_valid();
@@ -245,6 +269,17 @@ impl HostedActors {
 }
 
 impl Reporter {
+    fn into_store_sender(self) -> impl Fn(StoreRequest) -> Task<()> {
+        move |request| {
+            Box::pin(self.send(match request {
+                StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
+                StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),
+                StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
+                StoreRequest::StartsFail => LeaseEvent::StartsFail,
+            }))
+        }
+    }
+
     fn send(&self, event: LeaseEvent) -> impl Future<Output = ()> + use<> {
         let Self(manager, resource, epoch) = self.clone();
         async move { drop(manager.send(Event::lease(resource, epoch, event)).await) }
@@ -255,21 +290,17 @@ impl Reporter {
 async fn run_actor(
     host: Arc<dyn SingletonHost>,
     lease: Lease,
-    cell: Arc<ValidityCell>,
-    clock: ClusterTime,
-    starts: Arc<StartNotes>,
-    problems: Arc<LeaseProblems>,
+    store: LeaseStore,
+    replica: OwnReplica,
     reporter: Reporter,
 ) {
-    let requests = reporter.clone();
-    let store = LeaseStore::new(Arc::clone(&cell), clock, starts, problems, move |request| {
-        Box::pin(requests.send(match request {
-            StoreRequest::Load(done) => LeaseEvent::Load(done.into()),
-            StoreRequest::Save(state, done) => LeaseEvent::Save(state, done.into()),
-            StoreRequest::MoveToReader(of, done) => LeaseEvent::Unreadable(of, done.into()),
-            StoreRequest::StartsFail => LeaseEvent::StartsFail,
-        }))
-    });
+    let cell = Arc::clone(&store.cell);
+    // Dropping the set ends the task, and closes the rows.
+    let mut cleaner = JoinSet::new();
+    match store.rows.clone() {
+        Some(rows) => drop(cleaner.spawn(rows.run(replica))),
+        None => drop(replica),
+    }
     let start = Arc::clone(&host).start(lease.clone(), Arc::new(store));
     let reason = match tokio::time::timeout(START_MAX, start).await {
         Ok(Ok(())) => {

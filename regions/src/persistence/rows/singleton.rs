@@ -1,0 +1,203 @@
+//! The rows of a singleton. They always lie in the regions, as its state does.
+//!
+//! A singleton has no marker. Its rows are opened when its state names some. To find those that a
+//! crash has left behind, the holder also asks the regions once, some time after its start.
+
+use std::future::{pending, ready};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use quorate::__private::{RowSpace, RowStore};
+use quorate::{SaveError, StoredState};
+use tokio::sync::watch;
+
+use crate::config::StoreKind;
+use crate::id::Epoch;
+use crate::os::clock::ValidityCell;
+use crate::persistence::StoreIdentity;
+use crate::rpc::OwnReplica;
+
+use super::actor_rows::ActorRows;
+use super::cleaner::RowCleaner;
+use super::encoding::shard_of_rows;
+use super::host::{EnteredRows, RowHost};
+use super::layout::RowLayout;
+use super::lease_rows::LeaseRows;
+
+/// The pause before a holder asks for rows that its state does not name.
+const SEARCH_DELAY: Duration = Duration::from_secs(10);
+
+/// The rows of a singleton under one lease.
+pub(crate) struct SingletonRows {
+    rows: LeaseRows,
+    epoch: Epoch,
+    cell: Arc<ValidityCell>,
+    /// Whether the actor has a `#[saved]` state.
+    is_stateful: bool,
+    /// Set by the first use, or to `None` by the end of the lease.
+    layout: OnceLock<Option<Arc<RowLayout>>>,
+    /// Numbers the loads and saves. It publishes no other memory.
+    requests: AtomicU64,
+    /// The cleaner cannot load the state, because a load ends the saves of the running actor.
+    firm: watch::Sender<Option<FirmState>>,
+}
+
+/// The result of the latest load or save that is confirmed.
+struct FirmState {
+    number: u64,
+    /// `None` for any state without entries.
+    state: Option<StoredState>,
+    spaces: Vec<RowSpace>,
+}
+
+/// Closes the store of the rows when it is dropped.
+struct CloseRows<'a>(&'a SingletonRows);
+
+impl SingletonRows {
+    pub(crate) fn new(
+        rows: LeaseRows,
+        epoch: Epoch,
+        cell: Arc<ValidityCell>,
+        is_stateful: bool,
+    ) -> Self {
+        Self {
+            rows,
+            epoch,
+            cell,
+            is_stateful,
+            layout: OnceLock::new(),
+            requests: AtomicU64::new(0),
+            firm: watch::Sender::default(),
+        }
+    }
+
+    pub(crate) fn of_actor(self: &Arc<Self>) -> Arc<dyn RowStore> {
+        // This begins the question for the format, before the actor's entries have grown.
+        self.rows.is_ready();
+        let (host, owner) = (Arc::clone(self) as _, Arc::default());
+        Arc::new(ActorRows { host, owner })
+    }
+
+    /// Notes a loaded state, before the actor gets it.
+    pub(crate) async fn note_load(&self, state: Option<&StoredState>) {
+        let packed = state.filter(|it| it.shape == StoredState::PACKED_SHAPE);
+        self.confirm(self.next_state(packed));
+        if state.is_none() && self.is_stateful {
+            self.rows.await_format().await;
+        }
+    }
+
+    /// Returns the function that notes the confirmation of a save, before the actor learns of it.
+    pub(crate) fn begin_save(
+        self: &Arc<Self>,
+        state: Option<&StoredState>,
+    ) -> impl FnOnce() + use<> {
+        let (own, next) = (
+            Arc::clone(self),
+            self.next_state(state.filter(|it| it.has_entries())),
+        );
+        move || own.confirm(next)
+    }
+
+    /// Cleans the rows, if there are any. Dropping the future closes their store.
+    pub(crate) async fn run(self: Arc<Self>, replica: OwnReplica) {
+        let _close = CloseRows(&self);
+        drop(self.firm.subscribe().wait_for(Option::is_some).await);
+        tokio::select! {
+            biased;
+            () = self.rows.wanted() => {}
+            () = self.find_rows(replica) => self.rows.want(),
+        }
+        self.open();
+        self.rows.review("");
+        Box::pin(RowCleaner::run(Arc::clone(&self) as _)).await;
+    }
+
+    /// Completes if an earlier holder has had rows. A singleton that has never saved asks nobody.
+    async fn find_rows(&self, replica: OwnReplica) {
+        let resource = &self.rows.resource;
+        tokio::time::sleep(SEARCH_DELAY).await;
+        let has_saved = (replica.borrow().as_ref())
+            .is_none_or(|it| it.read(|acceptor, _, _| acceptor.saved(resource).is_some()));
+        drop(replica);
+        if has_saved && let Some(stores) = self.rows.stores.upgrade() {
+            stores.regions.pages_ready(resource).await;
+            if stores.regions.was_opened(&shard_of_rows(resource)).await {
+                return;
+            }
+        }
+        pending::<()>().await;
+    }
+
+    fn next_state(&self, state: Option<&StoredState>) -> FirmState {
+        FirmState {
+            number: self.requests.fetch_add(1, Ordering::Relaxed),
+            state: state.cloned(),
+            spaces: state.map(StoredState::row_spaces).unwrap_or_default(),
+        }
+    }
+
+    fn confirm(&self, next: FirmState) {
+        if !next.spaces.is_empty() {
+            self.rows.want();
+        }
+        self.firm.send_if_modified(|firm| {
+            if let Some(last) = firm {
+                if last.number > next.number {
+                    return false;
+                }
+                if !last.spaces.iter().all(|it| next.spaces.contains(it)) {
+                    self.rows.review("");
+                }
+            }
+            firm.replace(next).is_none()
+        });
+    }
+
+    fn open(&self) -> Option<&Arc<RowLayout>> {
+        let open = || {
+            let (stores, identity) = (self.rows.stores.upgrade()?, StoreIdentity::default());
+            let store = stores.open_rows(
+                StoreKind::Regions,
+                identity,
+                &self.rows.resource,
+                self.epoch,
+            );
+            Some(Arc::new(RowLayout::new(store.ok()?, None)))
+        };
+        self.layout.get_or_init(open).as_ref()
+    }
+}
+
+impl RowHost for SingletonRows {
+    fn rows(&self) -> &LeaseRows {
+        &self.rows
+    }
+
+    fn enter_rows(&self) -> BoxFuture<'_, Result<EnteredRows<'_>, SaveError>> {
+        let entered = self.open().map(|it| (None, Arc::clone(it)));
+        Box::pin(ready(entered.ok_or(SaveError::InDoubt)))
+    }
+
+    fn firm_state<'a>(
+        &'a self,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
+        let state = self.firm.borrow().as_ref().map(|it| it.state.clone());
+        Box::pin(ready(state.ok_or(SaveError::InDoubt)))
+    }
+
+    fn is_lease_valid(&self) -> bool {
+        self.cell.is_valid()
+    }
+}
+
+impl Drop for CloseRows<'_> {
+    fn drop(&mut self) {
+        if let Some(layout) = self.0.layout.get_or_init(|| None) {
+            layout.close();
+        }
+    }
+}
