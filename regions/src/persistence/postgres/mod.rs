@@ -8,11 +8,14 @@
 //! The holder remembers the last confirmed turn. Its reads demand that turn, so a standby that lags
 //! answers none of them, and a primary with a lower turn has lost commits.
 //!
+//! The entries of the actors of `shop/carts:17` are the records of a second shard,
+//! `shop/carts+rows:17`, which belongs to the owner of the first.
+//!
 //! - `error`: the failures, by their effect on the data.
 //! - `url`, `endpoint`, `connection`, `pool`: connections.
 //! - `tls`, `verifier`, `certificate`: their encryption.
 //! - `schema`, `statements`: the SQL.
-//! - `rows`: the rows of one shard, with a method for each statement.
+//! - `rows`: the rows of one shard, with a method for each statement; `pages` reads many.
 //! - `writer`: the task that opens a shard and writes its batches; `health` has its failures.
 //! - `shard`, `store`: the interfaces of `storage`.
 
@@ -21,6 +24,7 @@ mod connection;
 mod endpoint;
 mod error;
 mod health;
+mod pages;
 mod pool;
 mod rows;
 mod schema;

@@ -18,7 +18,7 @@ use super::health::DatabaseHealth;
 use super::pool::ConnectionPool;
 use super::statements as sql;
 
-type Queried<T> = Result<T, DatabaseError>;
+pub(super) type Queried<T> = Result<T, DatabaseError>;
 
 /// Access to the rows of a shard, for one owner and one epoch.
 pub(super) struct DatabaseRows {
@@ -27,6 +27,8 @@ pub(super) struct DatabaseRows {
     pub(super) name: String,
     /// The column `shard`, such as `shop/carts:17`.
     shard: String,
+    /// For a shard of entries, the shard of their actors.
+    parent: Option<String>,
     owner: i64,
     epoch: Option<i64>,
     /// The last turn that the database has confirmed. Only the shard's writer raises it.
@@ -79,9 +81,21 @@ impl DatabaseRows {
             pool,
             shard: format!("{name}:{number}"),
             name,
+            parent: None,
             owner: owner.0,
             epoch: epoch.map(|epoch| bigint(epoch.0)),
             turn: AtomicI64::new(0),
+        }
+    }
+
+    /// Returns the access to the entries of this shard's actors. No name of a user has a `+`.
+    pub(super) fn of_entries(self) -> Self {
+        let name = format!("{}+rows", self.name);
+        Self {
+            shard: self.shard.replacen(&self.name, &name, 1),
+            name,
+            parent: Some(self.shard),
+            ..self
         }
     }
 
@@ -126,8 +140,17 @@ impl DatabaseRows {
         if let Some(row) = self.query(sql::OPEN, &[]).await?.first() {
             return self.confirm(row);
         }
-        let name = &self.name;
-        Err(match self.standing().await? {
+        let (name, standing) = (&self.name, self.standing().await?);
+        if let Some(parent) = &self.parent
+            && standing
+                .as_ref()
+                .is_none_or(|it| it.owner != Some(self.owner))
+            && !self.query(sql::FOLLOW, &[parent]).await?.is_empty()
+        {
+            self.query(sql::ADOPT, &[]).await?;
+            return Err(DatabaseError::Mismatch);
+        }
+        Err(match standing {
             Some(row) if row.owner.is_none() => {
                 self.query(sql::ADOPT, &[]).await?;
                 DatabaseError::Mismatch
@@ -192,23 +215,7 @@ impl DatabaseRows {
     pub(super) async fn load(&self, key: &str) -> Queried<(Option<Record>, bool)> {
         let row = &self.read(sql::LOAD, &[&self.id(key)]).await?[0];
         let is_confirmed = row.try_get::<_, i64>("turn")? <= self.turn();
-        let Some(saved_at) = unsigned(row, "saved_at")? else {
-            return Ok((None, is_confirmed));
-        };
-        let state = |bytes, shape| -> Queried<_> {
-            let bytes = row.try_get::<_, Option<Vec<u8>>>(bytes)?.map(Into::into);
-            let parts = unsigned(row, shape)?.zip(bytes);
-            Ok(parts.map(|(shape, bytes)| State { shape, bytes }))
-        };
-        let record = Record {
-            state: state("archive", "archive_shape")?,
-            shape: unsigned(row, "state_shape")?,
-            arguments: state("arguments", "arguments_shape")?,
-            saved_at: WallTime(saved_at),
-            remind_at: unsigned(row, "remind_at")?.map(WallTime),
-            expires_at: unsigned(row, "expires_at")?.map(WallTime),
-        };
-        Ok((Some(record), is_confirmed))
+        Ok((record_in(row)?, is_confirmed))
     }
 
     pub(super) async fn keys(&self, from: &str, limit: u16) -> Queried<KeyPage> {
@@ -267,6 +274,9 @@ impl DatabaseRows {
         let (due_by, late_by) = (bigint(due_by.0), bigint(late_by.0));
         let values: &SqlValues = &[&self.shard, &due_by, &late_by, &bigint(PAGE_KEYS_MAX)];
         let rows = self.pool.query(sql::USAGE, values).await?;
+        if rows.is_empty() && self.parent.is_some() {
+            return Ok(ShardUsage::default());
+        }
         let row = rows.first().ok_or(DatabaseError::Mismatch)?;
         let count = |name| {
             row.try_get(name)
@@ -295,7 +305,7 @@ impl DatabaseRows {
     }
 
     /// Runs a query that has a guard. Returns at least one row.
-    async fn read(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
+    pub(super) async fn read(&self, sql: &str, values: &SqlValues<'_>) -> Queried<Vec<Row>> {
         let mut rows = self.query(sql, values).await?;
         if rows.is_empty() {
             // A pooler may have sent the query to a standby that lags.
@@ -333,11 +343,11 @@ impl DatabaseRows {
     }
 
     /// Returns the primary key. Bytes have the same order in every collation, and may be zero.
-    fn id(&self, key: &str) -> Vec<u8> {
+    pub(super) fn id(&self, key: &str) -> Vec<u8> {
         format!("{}:{key}", self.shard).into_bytes()
     }
 
-    fn key(&self, row: &Row) -> Queried<Option<String>> {
+    pub(super) fn key(&self, row: &Row) -> Queried<Option<String>> {
         let id: Option<&[u8]> = row.try_get("id")?;
         let key = id.and_then(|id| id.get(self.shard.len() + 1..));
         Ok(key.map(|key| String::from_utf8_lossy(key).into_owned()))
@@ -353,6 +363,27 @@ impl DatabaseRows {
     }
 }
 
+/// Returns the record in a result, or `None` for a row of nulls.
+pub(super) fn record_in(row: &Row) -> Queried<Option<Record>> {
+    let Some(saved_at) = unsigned(row, "saved_at")? else {
+        return Ok(None);
+    };
+    let state = |bytes, shape| -> Queried<_> {
+        let bytes = row.try_get::<_, Option<Vec<u8>>>(bytes)?.map(Into::into);
+        let parts = unsigned(row, shape)?.zip(bytes);
+        Ok(parts.map(|(shape, bytes)| State { shape, bytes }))
+    };
+    let record = Record {
+        state: state("archive", "archive_shape")?,
+        shape: unsigned(row, "state_shape")?,
+        arguments: state("arguments", "arguments_shape")?,
+        saved_at: WallTime(saved_at),
+        remind_at: unsigned(row, "remind_at")?.map(WallTime),
+        expires_at: unsigned(row, "expires_at")?.map(WallTime),
+    };
+    Ok(Some(record))
+}
+
 fn on_primary(query: &str) -> String {
     [query, sql::ON_PRIMARY].concat()
 }
@@ -361,7 +392,7 @@ fn column<'a, R, T>(rows: &'a [R], value: impl Fn(&'a R) -> T) -> Vec<T> {
     rows.iter().map(value).collect()
 }
 
-fn bigint(number: impl TryInto<i64>) -> i64 {
+pub(super) fn bigint(number: impl TryInto<i64>) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
 }
 

@@ -12,7 +12,7 @@ use tokio::task::AbortHandle;
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stores::View;
 use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
-use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime};
+use crate::records::{Agenda, DuePage, KeyRange, Record, RecordPage, SavedShapes, WallTime};
 
 use super::error::DatabaseError;
 use super::health::DatabaseHealth;
@@ -134,9 +134,31 @@ impl ShardStore for DatabaseShard {
         };
         submit(
             &self.jobs,
-            WriterTask::Save(change),
+            WriterTask::Save(vec![change]),
             self.rows.pool.retries(),
         )
+    }
+
+    fn save_many(&self, records: Vec<(String, Option<Record>)>) -> Storing<()> {
+        let change = |(key, record)| RowChange {
+            key,
+            record,
+            view: None,
+            shows_key: false,
+        };
+        let task = WriterTask::Save(records.into_iter().map(change).collect());
+        submit(&self.jobs, task, self.rows.pool.retries())
+    }
+
+    fn load_many(&self, keys: Vec<String>) -> Storing<Vec<Option<Record>>> {
+        self.read(
+            keys,
+            |rows, keys| async move { rows.load_many(&keys).await },
+        )
+    }
+
+    fn range(&self, range: KeyRange) -> Storing<RecordPage> {
+        self.read(range, |rows, range| async move { rows.range(&range).await })
     }
 
     fn keys(&self, from: &str, limit: u16) -> Storing<KeyPage> {

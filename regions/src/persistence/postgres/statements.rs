@@ -46,6 +46,26 @@ macro_rules! page {
     };
 }
 
+/// Returns the first `$7` records with ids from `$8` to `$9`, until they have `$10` bytes. The
+/// subqueries are those of `page!`.
+macro_rules! range {
+    ($order:literal) => {
+        read!(
+            concat!(
+                "SELECT * FROM (SELECT *, sum(bytes) OVER (ORDER BY ",
+                $order,
+                ") - bytes AS earlier FROM (
+                   SELECT id, bytes, archive, archive_shape, state_shape, arguments,
+                     arguments_shape, saved_at, remind_at, expires_at
+                   FROM quorate_records WHERE id >= (SELECT $8) AND id < (SELECT $9) ORDER BY ",
+                $order,
+                " LIMIT (SELECT $7)) p LIMIT $7) q WHERE earlier < $10"
+            ),
+            concat!("ORDER BY ", $order)
+        )
+    };
+}
+
 /// Guards a change of the records with the ids `$7` by the turn `$6`. `$8` to `$10` are the totals
 /// of the new records. The result is the next turn, or no row.
 macro_rules! change {
@@ -108,6 +128,13 @@ pub(super) const ADOPT: &str = "
     ) r
     WHERE shard = $1 AND owner IS NULL";
 
+/// Adds or releases a shard of entries, if the shard `$7` of their actors is this holder's.
+pub(super) const FOLLOW: &str = "
+    INSERT INTO quorate_shards AS s (shard)
+    SELECT $1 FROM quorate_shards WHERE shard = $7 AND owner = $2 AND epoch <= $3
+    ON CONFLICT (shard) DO UPDATE SET owner = CASE WHEN s.owner = $2 THEN s.owner END
+    RETURNING 1";
+
 /// Waits for a write that has locked the shard's row, and fences all others that were sent.
 ///
 /// The turn jumps to the server's time in microseconds. After a fail-over, it so passes the turns
@@ -150,6 +177,15 @@ pub(super) const LOAD: &str = read!(
        expires_at
      FROM quorate_records WHERE id = $7"
 );
+
+pub(super) const LOAD_MANY: &str = read!(
+    "SELECT id, archive, archive_shape, state_shape, arguments, arguments_shape, saved_at,
+       remind_at, expires_at
+     FROM quorate_records WHERE id = ANY($7::bytea[])"
+);
+
+pub(super) const RANGE: &str = range!("id");
+pub(super) const REVERSED_RANGE: &str = range!("id DESC");
 
 pub(super) const KEYS: &str = page!(
     "SELECT id FROM quorate_records WHERE id >= (SELECT $8) AND id < (SELECT $5)",

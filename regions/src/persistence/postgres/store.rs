@@ -27,6 +27,8 @@ pub(crate) struct Postgres {
     runtime: Handle,
     /// The random part of the identities that this process makes.
     seed: u64,
+    /// Whether each shard stands for the entries of its actors.
+    is_for_rows: bool,
 }
 
 /// The database as one marker names it.
@@ -46,11 +48,17 @@ impl Postgres {
             health: Arc::default(),
             runtime: Handle::current(),
             seed: random::u64(),
+            is_for_rows: false,
         })
     }
 
     fn rows(&self, shard: &ResourceId, owner: StoreIdentity, epoch: Option<Epoch>) -> DatabaseRows {
-        DatabaseRows::new(Arc::clone(&self.pool), &self.cluster, shard, owner, epoch)
+        let rows = DatabaseRows::new(Arc::clone(&self.pool), &self.cluster, shard, owner, epoch);
+        if self.is_for_rows {
+            rows.of_entries()
+        } else {
+            rows
+        }
     }
 }
 
@@ -88,6 +96,13 @@ impl ExternalStore for Postgres {
                 .retries()
                 .run(|| rows.usage(due_by, late_by))
                 .await?)
+        })
+    }
+
+    fn for_rows(&self) -> Box<dyn ExternalStore> {
+        Box::new(Self {
+            is_for_rows: true,
+            ..self.clone()
         })
     }
 

@@ -36,7 +36,7 @@ pub(super) struct WriterJob {
 }
 
 pub(super) enum WriterTask {
-    Save(RowChange),
+    Save(Vec<RowChange>),
     /// Waits until each earlier save has taken effect, or never will.
     Settle,
     /// Opens the shard again, because a read has failed.
@@ -108,9 +108,10 @@ impl DatabaseWriter {
         let (mut changes, mut savers, mut readers) = (BTreeMap::new(), Vec::new(), Vec::new());
         for WriterJob { task, reply, .. } in jobs {
             match task {
-                WriterTask::Save(change) => {
-                    savers.push((change.key.clone(), reply));
-                    changes.insert(change.key.clone(), change);
+                WriterTask::Save(own) => {
+                    let keys: Vec<_> = own.iter().map(|it| it.key.clone()).collect();
+                    changes.extend(keys.iter().cloned().zip(own));
+                    savers.push((keys, reply));
                 }
                 WriterTask::Settle => readers.push(reply),
                 WriterTask::Reopen => {
@@ -122,8 +123,9 @@ impl DatabaseWriter {
         let failed = self
             .save(changes.into_values().collect(), &mut retries)
             .await;
-        for (key, reply) in savers {
-            let _ = reply.send(failed.get(&key).cloned().map_or(Ok(()), Err));
+        for (keys, reply) in savers {
+            let error = keys.iter().find_map(|key| failed.get(key));
+            let _ = reply.send(error.cloned().map_or(Ok(()), Err));
         }
         if !readers.is_empty() {
             let settled = self.write(&[], &mut retries, &mut false).await;
@@ -225,8 +227,10 @@ impl DatabaseWriter {
 fn batch(first: WriterJob, queue: &mut mpsc::Receiver<WriterJob>) -> Vec<WriterJob> {
     let (mut jobs, mut bytes) = (Vec::new(), 0);
     for job in std::iter::once(first).chain(std::iter::from_fn(|| queue.try_recv().ok())) {
-        if let WriterTask::Save(change) = &job.task {
-            bytes += change.size() + change.view.as_ref().map_or(0, String::len);
+        if let WriterTask::Save(changes) = &job.task {
+            for change in changes {
+                bytes += change.size() + change.view.as_ref().map_or(0, String::len);
+            }
         }
         jobs.push(job);
         if jobs.len() == BATCH_JOBS_MAX || bytes >= BATCH_BYTES {
