@@ -8,7 +8,7 @@ use tokio::sync::Semaphore;
 
 use crate::config::StoreKind;
 use crate::hosting::{LeaseProblems, Task};
-use crate::persistence::{ShardStore, StoreIdentity};
+use crate::persistence::{LeaseRows, ShardStore, StoreIdentity};
 use crate::records::{Record, WallTime};
 
 use super::migration::Marker;
@@ -38,6 +38,18 @@ pub(crate) trait ShardBackend: Send + Sync + 'static {
         store: StoreKind,
         identity: StoreIdentity,
     ) -> Result<Arc<dyn ShardStore>, SaveError>;
+
+    /// Opens the rows of the shard in a store.
+    fn open_rows(
+        &self,
+        store: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError>;
+
+    /// Returns whether a store has rows of the shard that a lost cluster has left.
+    fn inherits_rows(&self, store: StoreKind) -> Storing<bool>;
+
+    fn rows(&self) -> &LeaseRows;
 
     /// Returns the time for a save.
     fn now(&self) -> Task<WallTime>;

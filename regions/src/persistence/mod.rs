@@ -5,6 +5,7 @@
 //! - `interface`: the promises of every store; `stores` and `backend` have the stores of a node.
 //! - `quorum`: records in a majority of the regions. `postgres`: records in a database of the user.
 //! - `migration`: takes the records of a shard from one store to another.
+//! - `rows`: the entries of actors that lie outside of their records.
 //! - `convert`: the forms of a saved state.
 
 mod backend;
@@ -17,6 +18,7 @@ mod migration;
 #[cfg(feature = "postgres")]
 mod postgres;
 mod quorum;
+mod rows;
 mod shard_records;
 mod stores;
 
@@ -28,5 +30,6 @@ pub(crate) use key_locks::KeyLocks;
 pub(crate) use lifetime::first_end;
 pub(crate) use migration::{Marker, MoveStage};
 pub(crate) use quorum::QuorumStore;
+pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};
 pub(crate) use shard_records::{ShardRecords, ShardStorage, ViewedRecord};
 pub(crate) use stores::{StoreIdentity, Stores};

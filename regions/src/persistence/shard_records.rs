@@ -18,10 +18,12 @@ use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
 use crate::report::{ActorProblem, ProblemTable};
 
 use super::backend::ShardBackend;
+use super::convert::stored;
 use super::expiry::{RunningKey, RunningKeys};
 use super::key_locks::KeyLocks;
 use super::lifetime::stamped;
 use super::migration::{MapStore, Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
+use super::rows::SaveFacts;
 
 /// A record is a problem in the status above this size.
 const LARGE_BYTES: usize = STATE_BYTES_MAX * 80 / 100;
@@ -157,7 +159,8 @@ impl ShardRecords {
         record: Record,
         lifetime: Option<Duration>,
     ) -> Result<Option<WallTime>, SaveError> {
-        self.save_in_order(key, record, lifetime, None).await
+        self.save_in_order(key, record, lifetime, SaveFacts::default(), None)
+            .await
     }
 
     /// As [`save`](Self::save). If the store takes several saves of a key at once, this tells
@@ -167,6 +170,7 @@ impl ShardRecords {
         key: &str,
         record: Record,
         lifetime: Option<Duration>,
+        facts: SaveFacts,
         ordered: Option<oneshot::Sender<()>>,
     ) -> Result<Option<WallTime>, SaveError> {
         let (_gate, layout) = self.enter().await?;
@@ -176,7 +180,7 @@ impl ShardRecords {
             record = Some(stamped(unstamped, self.backend.now().await, lifetime));
         }
         let expires_at = record.as_ref().and_then(|it| it.expires_at);
-        let writing = self.begin_write(&layout, key, record)?;
+        let writing = self.begin_write(&layout, key, record, facts)?;
         if let Some(ordered) = ordered.filter(|_| layout.store.overlaps_saves()) {
             drop(turn);
             let _ = ordered.send(());
@@ -349,7 +353,8 @@ impl ShardRecords {
         key: &str,
         record: Option<Record>,
     ) -> Result<(), SaveError> {
-        self.begin_write(layout, key, record)?.await
+        self.begin_write(layout, key, record, SaveFacts::default())?
+            .await
     }
 
     /// Gives a record to the store, and returns the rest of [`write`](Self::write).
@@ -358,16 +363,24 @@ impl ShardRecords {
         layout: &StoreLayout,
         key: &str,
         record: Option<Record>,
+        facts: SaveFacts,
     ) -> Result<impl Future<Output = Result<(), SaveError>>, SaveError> {
         let size = record.as_ref().map_or(0, Record::size);
         if size > STATE_BYTES_MAX {
             return Err(SaveError::TooLarge(STATE_BYTES_MAX as u64));
         }
-        let large = (size > LARGE_BYTES).then(String::new);
+        let large = record.as_ref().is_some_and(is_large).then(String::new);
         self.problems().set(ActorProblem::LargeState, key, large);
         let is_delete = record.is_none();
         let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
-        let saving = layout.store.save(key, record.or_else(|| hides.then(blank)));
+        let saving = match record {
+            Some(record) if facts.only_removes => layout.store.save_removals(key, record),
+            record => layout.store.save(key, record.or_else(|| hides.then(blank))),
+        };
+        if !facts.keeps_spaces {
+            // The review loads the key, and so waits for the outcome of this save.
+            self.backend.rows().review(key);
+        }
         Ok(async move {
             saving.await?;
             if is_delete {
@@ -395,7 +408,9 @@ impl ShardRecords {
         drop(self.access.subscribe().wait_for(is_over).await);
     }
 
-    async fn enter(&self) -> Result<(RwLockReadGuard<'_, ()>, Arc<StoreLayout>), SaveError> {
+    pub(super) async fn enter(
+        &self,
+    ) -> Result<(RwLockReadGuard<'_, ()>, Arc<StoreLayout>), SaveError> {
         self.opened().await;
         let gate = self.gate.read().await;
         match self.access() {
@@ -415,4 +430,16 @@ impl ShardRecords {
     fn problems(&self) -> MutexGuard<'_, ProblemTable> {
         self.backend.problems().table()
     }
+}
+
+/// Returns whether a record is near its limit. A tail makes room by itself (T10).
+fn is_large(record: &Record) -> bool {
+    let state = record
+        .state
+        .as_ref()
+        .filter(|_| record.size() > LARGE_BYTES);
+    let tail = state.map_or(0, |it| {
+        it.bytes.len() - stored(it.clone()).size_without_tail()
+    });
+    record.size() - tail > LARGE_BYTES
 }

@@ -3,17 +3,25 @@
 use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::FutureExt;
 use quorate::{SaveError, Storing};
 use serde::{Deserialize, Serialize};
+use tokio::sync::{OnceCell, Semaphore};
 
 use crate::config::{Config, StoreKind};
-use crate::id::{Epoch, ResourceId, ResourceName};
-use crate::records::{Record, ShardUsage, WallTime};
+use crate::id::{Epoch, ResourceId, ResourceName, Scope};
+use crate::records::{Record, ShardTotals, ShardUsage, WallTime};
 
-use super::interface::RecordStore;
+use super::interface::{RecordStore, ShardStore};
 use super::quorum::QuorumStore;
+use super::rows::shard_of_rows;
+
+/// The most pages of rows that a node copies or deletes at once, so that calls go on.
+const BACKGROUND_PAGES_MAX: usize = 8;
+/// The longest wait for the answer whether the regions can have rows.
+const FORMAT_WAIT: Duration = Duration::from_secs(1);
 
 /// Returns the JSON that shows the record of a key to SQL. It must not panic.
 pub(crate) type View = Arc<dyn Fn(&str, &Record) -> Option<String> + Send + Sync>;
@@ -28,6 +36,9 @@ pub(crate) struct Stores {
     names: BTreeMap<ResourceName, StoreKind>,
     pub(crate) regions: QuorumStore,
     database: Option<Box<dyn ExternalStore>>,
+    pub(super) page_permits: Arc<Semaphore>,
+    /// Set when the wait for the format is over: for regional names, then for global ones.
+    format_waits: [OnceCell<()>; 2],
 }
 
 /// A store outside of the regions. [`Stores`] documents the methods.
@@ -43,6 +54,9 @@ pub(super) trait ExternalStore: Send + Sync {
 
     fn usage(&self, shard: &ResourceId, due_by: WallTime, late_by: WallTime)
     -> Storing<ShardUsage>;
+
+    /// Returns the same store for the rows of its shards, which need no claim of their own.
+    fn for_rows(&self) -> Box<dyn ExternalStore>;
 
     /// Fails with the cause if the store cannot be reached.
     fn check(&self) -> Storing<()>;
@@ -73,6 +87,8 @@ impl Stores {
             names,
             regions,
             database,
+            page_permits: Arc::new(Semaphore::new(BACKGROUND_PAGES_MAX)),
+            format_waits: Default::default(),
         })
     }
 
@@ -142,6 +158,55 @@ impl Stores {
                 .await
                 .ok(),
         }
+    }
+
+    /// Opens the rows of a shard or a singleton, for the holder of its lease.
+    pub(crate) fn open_rows(
+        &self,
+        kind: StoreKind,
+        identity: StoreIdentity,
+        resource: &ResourceId,
+        epoch: Epoch,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        Ok(match kind {
+            StoreKind::Regions => self.regions.open(&shard_of_rows(resource), epoch),
+            StoreKind::Postgres => {
+                let store = self.database()?.for_rows().get(identity, None);
+                store.open(resource, epoch)
+            }
+        })
+    }
+
+    /// Returns the amounts of the rows of a shard or a singleton, in the nearest copy.
+    pub(crate) async fn row_totals(
+        &self,
+        kind: StoreKind,
+        resource: &ResourceId,
+    ) -> Result<ShardTotals, SaveError> {
+        let (shard, time) = (shard_of_rows(resource), WallTime(0));
+        let usage = match kind {
+            StoreKind::Regions => {
+                let usage = self.regions.usage(&shard, time, time).await;
+                usage.ok_or(SaveError::InDoubt)?
+            }
+            StoreKind::Postgres => {
+                let store = self.database()?.for_rows();
+                store.usage(resource, time, time).await?
+            }
+        };
+        Ok(usage.totals)
+    }
+
+    /// Waits until rows are possible, so that they are from the first save of a new cluster on.
+    /// Beside nodes of an older release, only the first callers wait, and in vain.
+    pub(super) async fn await_format(&self, resource: &ResourceId) {
+        let wait = async || {
+            let _ = tokio::time::timeout(FORMAT_WAIT, self.regions.pages_ready(resource)).await;
+        };
+        let is_global = resource.scope == Scope::Global;
+        self.format_waits[usize::from(is_global)]
+            .get_or_init(wait)
+            .await;
     }
 
     /// Returns the reason why a shard of this node cannot use the database at present.

@@ -4,11 +4,12 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::RowStore;
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
 use crate::lease::{Mutation, STATE_BYTES_MAX, State};
-use crate::persistence::{RunningKey, ShardRecords, record_of, stored};
+use crate::persistence::{LastRecord, RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;
 
@@ -36,6 +37,7 @@ struct Loaded {
     pin: Option<Box<dyn Any + Send + Sync>>,
     /// Set by the first load. A restart or a failed save does not end the lifetime.
     running: Option<RunningKey>,
+    last: LastRecord,
 }
 
 /// The times at which the holder must act for a key whose actor does not run.
@@ -96,12 +98,13 @@ impl Shared {
         ordered: Option<oneshot::Sender<()>>,
     ) -> Result<(), SaveError> {
         self.records.note_reminders(&self.key, state.as_ref());
+        let facts = self.loaded().last.replace(state.as_ref());
         let record = record_of(state, self.loaded().arguments.clone());
         let due = DueTimes {
             remind_at: record.remind_at,
             expires_at: self
                 .records
-                .save_in_order(&self.key, record, self.lifetime, ordered)
+                .save_in_order(&self.key, record, self.lifetime, facts, ordered)
                 .await?,
         };
         self.due.send_replace(Some(due));
@@ -130,6 +133,7 @@ impl StateStore for KeyStore {
             let state = record.state.map(stored);
             own.records.note_reminders(&own.key, state.as_ref());
             let mut loaded = own.loaded();
+            loaded.last.replace(state.as_ref());
             (loaded.arguments, loaded.pin) = (record.arguments, Some(found.pin));
             Ok(state)
         })
@@ -159,6 +163,10 @@ impl StateStore for KeyStore {
             .as_ref()
             .map_or(0, |it| it.bytes.len());
         STATE_BYTES_MAX.saturating_sub(arguments)
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        Some(self.shared.records.rows_of(&self.shared.key))
     }
 
     fn abandon(&self) {

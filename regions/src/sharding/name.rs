@@ -14,7 +14,8 @@ use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
 use crate::lease::Mutations;
 use crate::persistence::{
-    Marker, MoveStage, ShardBackend, ShardRecords, ShardStore, StoreIdentity, Stores, first_end,
+    LeaseRows, Marker, MoveStage, ShardBackend, ShardRecords, ShardStore, StoreIdentity, Stores,
+    first_end,
 };
 use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
@@ -108,7 +109,14 @@ impl HostedName {
         store: Arc<LeaseStore>,
         actors: Arc<dyn ShardFactory>,
     ) -> Arc<ShardRecords> {
+        let stores = self.node.upgrade().map(|it| Arc::downgrade(&it.stores));
         let backend = Arc::new(NodeBackend {
+            rows: LeaseRows::new(
+                stores.unwrap_or_default(),
+                self.shards[number].clone(),
+                store.clock.clone(),
+                Arc::clone(&store.problems),
+            ),
             name: Arc::clone(self),
             shard: self.shards[number].clone(),
             clock: store.clock.clone(),
@@ -157,7 +165,11 @@ impl HostedName {
         let (stores, clock) = (Arc::clone(&node.stores), node.clock.of(shard));
         drop(node);
         let now = clock.now().await;
-        stores.usage(store, shard, (now, now.before(late))).await
+        let mut usage = stores.usage(store, shard, (now, now.before(late))).await?;
+        if self.marker(shard).is_some_and(|it| it.has_rows) {
+            usage.totals.bytes += stores.row_totals(store, shard).await.ok()?.bytes;
+        }
+        Some(usage)
     }
 
     /// Returns at most one sentence for each kind of problem, and logs those that are new.
@@ -215,6 +227,7 @@ impl HostedName {
 
 /// The backend of one shard under one lease.
 struct NodeBackend {
+    rows: LeaseRows,
     name: Arc<HostedName>,
     shard: ResourceId,
     clock: ClusterTime,
@@ -286,6 +299,29 @@ impl ShardBackend for NodeBackend {
         let view = move |key: &str, record: &Record| actors.view(key, record);
         let store = node.stores.get(store, identity, Some(Arc::new(view)))?;
         Ok(store.open(&self.shard, Epoch(self.lease.epoch())))
+    }
+
+    fn open_rows(
+        &self,
+        store: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        let node = self.name.node.upgrade().ok_or(SaveError::InDoubt)?;
+        node.stores
+            .open_rows(store, identity, &self.shard, Epoch(self.lease.epoch()))
+    }
+
+    fn inherits_rows(&self, store: StoreKind) -> Storing<bool> {
+        let stores = self.name.node.upgrade().map(|it| Arc::clone(&it.stores));
+        let shard = self.shard.clone();
+        Box::pin(async move {
+            let stores = stores.ok_or(SaveError::InDoubt)?;
+            Ok(store != StoreKind::Regions && stores.row_totals(store, &shard).await?.records > 0)
+        })
+    }
+
+    fn rows(&self) -> &LeaseRows {
+        &self.rows
     }
 
     fn now(&self) -> Task<WallTime> {

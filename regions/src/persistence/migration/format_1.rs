@@ -342,6 +342,7 @@ mod tests {
             store: StoreKind::Postgres,
             identity: crate::persistence::StoreIdentity::default(),
             stage: MoveStage::Importing,
+            has_rows: false,
         };
         // The room that the longest identity needs beyond the default one.
         let identity_bytes = 2 * size_of_val(&marker.identity);

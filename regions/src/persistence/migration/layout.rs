@@ -9,6 +9,7 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use quorate::SaveError;
 
+use crate::persistence::rows::RowLayout;
 use crate::persistence::{KeyPage, ShardStore};
 use crate::records::{Agenda, DuePage, Record, SavedShapes, WallTime, merge_agendas};
 
@@ -16,7 +17,7 @@ use super::format_1::MapStore;
 use super::marker::{Marker, MoveStage};
 
 /// The time under which [`Agenda::Expiries`] lists blank records, so finding them needs no scan.
-pub(super) const BLANK_EXPIRY: WallTime = WallTime(0);
+pub(in crate::persistence) const BLANK_EXPIRY: WallTime = WallTime(0);
 
 /// The open stores of a shard.
 pub(in crate::persistence) struct StoreLayout {
@@ -26,6 +27,8 @@ pub(in crate::persistence) struct StoreLayout {
     pub(in crate::persistence) source: Option<Arc<dyn ShardStore>>,
     /// The map, while it is the store or the source.
     pub(in crate::persistence) map: Option<MapStore>,
+    /// `None` until the marker says that the shard has rows.
+    pub(in crate::persistence) rows: Option<Arc<RowLayout>>,
 }
 
 impl StoreLayout {

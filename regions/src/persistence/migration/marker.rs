@@ -8,6 +8,7 @@
 //!
 //! The bytes are the format version, the marker, and in `Importing` the frozen map. They are stored
 //! for ever. A frozen map is shorter than its old form, so a full map leaves room for the marker.
+//! The marker of a shard with rows has the same bytes under version 4, which older nodes refuse.
 
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,9 @@ pub(crate) struct Marker {
     pub(crate) store: StoreKind,
     pub(crate) identity: StoreIdentity,
     pub(crate) stage: MoveStage,
+    /// Whether a holder must open the rows. It is set before the first row, and stays.
+    #[serde(skip)]
+    pub(crate) has_rows: bool,
 }
 
 /// The progress of a move to the marker's store.
@@ -48,6 +52,7 @@ impl Marker {
             store,
             identity: StoreIdentity::default(),
             stage: MoveStage::Settled,
+            has_rows: false,
         }
     }
 
@@ -70,15 +75,25 @@ impl Marker {
 
     /// Reads the marker in a state without its map, so the cost is the same for all states.
     pub(crate) fn peek(shape: u64, bytes: &[u8]) -> Option<Self> {
-        format::version(bytes)
+        let version = format::version(bytes)
             .ok()
             .filter(|_| shape == MARKER_SHAPE)?;
         let ((_version, marker), _map) = postcard::take_from_bytes::<(u16, Self)>(bytes).ok()?;
-        Some(marker)
+        Some(marker.in_version(version))
+    }
+
+    fn in_version(self, version: FormatVersion) -> Self {
+        let has_rows = version >= FormatVersion::PAGES;
+        Self { has_rows, ..self }
     }
 
     pub(super) fn encode(self, frozen: &SavedStates) -> Result<StoredState, SaveError> {
-        let bytes = format::encode(FormatVersion::RECORDS, &(self, frozen));
+        let version = if self.has_rows {
+            FormatVersion::PAGES
+        } else {
+            FormatVersion::RECORDS
+        };
+        let bytes = format::encode(version, &(self, frozen));
         Ok(StoredState {
             shape: MARKER_SHAPE,
             bytes: bytes.map_err(|error| SaveError::Failed(error.to_string()))?,
@@ -91,7 +106,9 @@ impl Marker {
     ) -> Result<(Option<Self>, SavedStates), SaveError> {
         match state {
             Some(state) if state.shape == MARKER_SHAPE => match format::decode(&state.bytes) {
-                Ok((_, (marker, frozen))) => Ok((Some(marker), frozen)),
+                Ok((version, (marker, frozen))) => {
+                    Ok((Some(Self::in_version(marker, version)), frozen))
+                }
                 Err(error) => Err(SaveError::Failed(format!(
                     "this node cannot read the marker of the shard: {error}"
                 ))),

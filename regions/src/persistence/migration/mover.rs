@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use crate::backoff::Backoff;
 use crate::config::StoreKind;
+use crate::persistence::rows::{RowCleaner, RowLayout};
 use crate::persistence::shard_records::{ShardRecords, StoreAccess};
 use crate::persistence::{ShardStore, StoreIdentity};
 use crate::records::Agenda;
@@ -39,6 +40,8 @@ pub(in crate::persistence) struct Mover {
     requests: mpsc::Receiver<MoveRequest>,
     /// A store is opened once in an epoch, because it numbers the saves of that epoch.
     opened: Vec<(StoreKind, Arc<dyn ShardStore>)>,
+    opened_rows: Vec<(StoreKind, Arc<dyn ShardStore>)>,
+    has_cleaner: bool,
 }
 
 impl Mover {
@@ -52,6 +55,8 @@ impl Mover {
             state,
             requests,
             opened: Vec::new(),
+            opened_rows: Vec::new(),
+            has_cleaner: false,
         }
     }
 
@@ -100,7 +105,9 @@ impl Mover {
                 return Ok(StoreAccess::Refused(marker, why));
             }
             let marker = self.claim(marker, None).await?;
-            return match self.state.save(Some(marker.encode(&map)?)).await {
+            let saved = self.state.save(Some(marker.encode(&map)?)).await;
+            backend.rows().await_format().await;
+            return match saved {
                 Ok(()) => self.access(Some(marker), map),
                 Err(_) => self.reload().await,
             };
@@ -115,34 +122,73 @@ impl Mover {
             let marker = self.claim(Marker::first(store), None).await?;
             return self.switch(marker, layout.map.as_ref()).await;
         };
+        let backend = Arc::clone(&self.records.backend);
+        let request = tokio::select! {
+            biased;
+            () = backend.rows().wanted(), if !marker.has_rows => {
+                return self.add_rows(marker, layout.map.as_ref()).await;
+            }
+            request = self.work(marker, layout) => request?,
+        };
+        let Some((to, done)) = request else {
+            return self.switch(marker.next(), None).await;
+        };
+        if to != marker.store && !done.is_closed() {
+            // The operator may have stopped waiting.
+            let _ = done.send(self.begin_move(marker, to).await);
+        }
+        Ok(())
+    }
+
+    /// Does the work of a stage, or waits for the next move. It may be dropped at any time.
+    async fn work(
+        &mut self,
+        marker: Marker,
+        layout: &StoreLayout,
+    ) -> Result<Option<MoveRequest>, SaveError> {
         if let Some(source) = &layout.source {
             let records = &self.records;
             let copy = |key: String| async move {
                 records.load_or_copy(layout, &key, false).await.map(drop)
             };
             self.for_all_keys(source, copy).await?;
+            if let Some(rows) = &layout.rows {
+                rows.copy(records.backend.rows()).await?;
+            }
         } else if let MoveStage::Cleaning(source) = marker.stage {
             self.delete_blanks(&layout.store).await?;
+            if let Some(rows) = &layout.rows {
+                // The list deletes the blank rows.
+                rows.agenda(None, 1).await?;
+            }
             // A store that the file has dropped keeps its records, until a move back clears it.
-            if let Some(Ok(source)) = source.map(|it| self.store(it, marker.identity)) {
+            if let Some(kind) = source
+                && let Ok(source) = self.store(kind, marker.identity)
+            {
                 self.clear(&source).await?;
+                self.clear_rows(kind, marker).await?;
             }
         } else {
-            let (to, done) = self.requests.recv().await.ok_or(SaveError::InDoubt)?;
-            if to != marker.store && !done.is_closed() {
-                // The operator may have stopped waiting.
-                let _ = done.send(self.begin_move(marker, to).await);
-            }
-            return Ok(());
+            return Ok(Some(self.requests.recv().await.ok_or(SaveError::InDoubt)?));
         }
-        self.switch(marker.next(), None).await
+        Ok(None)
+    }
+
+    /// Saves that the shard has rows. Requests need not wait, because their stores stay.
+    async fn add_rows(
+        &mut self,
+        mut marker: Marker,
+        map: Option<&MapStore>,
+    ) -> Result<(), SaveError> {
+        marker.has_rows = true;
+        self.save_marker(marker, map).await
     }
 
     async fn begin_move(&mut self, from: Marker, to: StoreKind) -> Result<(), SaveError> {
         let marker = Marker {
             store: to,
-            identity: from.identity,
             stage: MoveStage::Copying(from.store),
+            ..from
         };
         let marker = self.claim(marker, Some(from.identity)).await?;
         if marker.identity == from.identity {
@@ -152,7 +198,9 @@ impl Mover {
         } else {
             // The target is new and empty. Opening it makes the claim final, so that waits.
             self.opened.retain(|(kind, _)| *kind != to);
+            self.opened_rows.retain(|(kind, _)| *kind != to);
         }
+        self.clear_rows(to, marker).await?;
         self.switch(marker, None).await
     }
 
@@ -166,17 +214,27 @@ impl Mover {
             return Err(SaveError::Failed(why));
         }
         let identity = self.records.backend.claim(marker.store, known).await?;
-        Ok(Marker { identity, ..marker })
+        let present = marker.source().unwrap_or(marker.store);
+        let has_rows = marker.has_rows || self.records.backend.inherits_rows(present).await?;
+        Ok(Marker {
+            identity,
+            has_rows,
+            ..marker
+        })
     }
 
     /// Saves a marker while all requests wait, and freezes `map` in it.
-    async fn switch(
+    async fn switch(&mut self, marker: Marker, map: Option<&MapStore>) -> Result<(), SaveError> {
+        let records = Arc::clone(&self.records);
+        let _gate = records.gate.write().await;
+        self.save_marker(marker, map).await
+    }
+
+    async fn save_marker(
         &mut self,
         mut marker: Marker,
         map: Option<&MapStore>,
     ) -> Result<(), SaveError> {
-        let records = Arc::clone(&self.records);
-        let _gate = records.gate.write().await;
         let frozen = match map {
             Some(map) => map.contents().await?,
             None => SavedStates::default(),
@@ -217,6 +275,7 @@ impl Mover {
                 store: Arc::new(map.clone()),
                 source: None,
                 map: Some(map),
+                rows: None,
             })));
         };
         if let Some(why) = self.records.backend.refusal(&marker) {
@@ -232,7 +291,45 @@ impl Mover {
             store: self.store(marker.store, marker.identity)?,
             source,
             map,
+            rows: self.open_rows(marker)?,
         })))
+    }
+
+    fn open_rows(&mut self, marker: Marker) -> Result<Option<Arc<RowLayout>>, SaveError> {
+        if !marker.has_rows {
+            return Ok(None);
+        }
+        let store = self.row_store(marker.store, marker.identity)?;
+        let source = marker
+            .source()
+            .map(|it| self.row_store(it, marker.identity));
+        if !std::mem::replace(&mut self.has_cleaner, true) {
+            self.records.backend.rows().want();
+            self.records
+                .spawn(RowCleaner::run(Arc::clone(&self.records) as _));
+        }
+        Ok(Some(Arc::new(RowLayout::new(store, source.transpose()?))))
+    }
+
+    fn row_store(
+        &mut self,
+        kind: StoreKind,
+        identity: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        if let Some((_, store)) = self.opened_rows.iter().find(|it| it.0 == kind) {
+            return Ok(Arc::clone(store));
+        }
+        let store = self.records.backend.open_rows(kind, identity)?;
+        self.opened_rows.push((kind, Arc::clone(&store)));
+        Ok(store)
+    }
+
+    async fn clear_rows(&mut self, kind: StoreKind, marker: Marker) -> Result<(), SaveError> {
+        if !marker.has_rows {
+            return Ok(());
+        }
+        let store = self.row_store(kind, marker.identity)?;
+        RowLayout::clear(&*store, self.records.backend.rows()).await
     }
 
     fn store(
@@ -305,6 +402,8 @@ impl Mover {
 
 impl Drop for Mover {
     fn drop(&mut self) {
-        self.opened.iter().for_each(|(_, store)| store.close());
+        for (_, store) in self.opened.iter().chain(&self.opened_rows) {
+            store.close();
+        }
     }
 }
