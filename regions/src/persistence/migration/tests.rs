@@ -1,6 +1,8 @@
 //! Moves under requests, with a fault at each step in turn. The stores are in memory.
 
+mod bytes;
 mod lifetimes;
+mod rows;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -18,8 +20,10 @@ use crate::lease::{Mutation, Mutations};
 use crate::persistence::backend::ShardBackend;
 use crate::persistence::convert::record_of;
 use crate::persistence::shard_records::{ShardRecords, ShardStorage};
-use crate::persistence::{KeyPage, LoadedRecord, ShardStore, StoreIdentity};
-use crate::records::{Agenda, DuePage, MARKER_SHAPE, Record, SavedShapes, WallTime};
+use crate::persistence::{KeyPage, LeaseRows, LoadedRecord, ShardStore, StoreIdentity};
+use crate::records::{
+    Agenda, DuePage, KeyRange, MARKER_SHAPE, Record, RecordPage, SavedShapes, WallTime,
+};
 use crate::report::Subject;
 
 use super::format_1::SavedStates;
@@ -43,7 +47,8 @@ struct Fault {
 #[derive(Default)]
 struct World {
     state: Option<StoredState>,
-    stores: [BTreeMap<String, Record>; 2],
+    /// The records in both stores, then the rows in both.
+    stores: [BTreeMap<String, Record>; 4],
     epoch: u64,
     steps: u64,
     seed: u64,
@@ -55,7 +60,8 @@ struct World {
 struct Holder {
     world: Arc<Mutex<World>>,
     epoch: u64,
-    store: StoreKind,
+    store: usize,
+    rows: Arc<LeaseRows>,
     ready_at: Instant,
     /// The time that this holder knows to have passed.
     passed: WallTime,
@@ -99,7 +105,7 @@ impl Holder {
         &self,
         effect: impl FnOnce(&mut BTreeMap<String, Record>) -> T,
     ) -> Storing<T> {
-        self.step(|world| effect(&mut world.stores[self.store as usize]))
+        self.step(|world| effect(&mut world.stores[self.store]))
     }
 }
 
@@ -122,10 +128,24 @@ impl ShardStore for Holder {
     }
 
     fn save(&self, key: &str, record: Option<Record>) -> Storing<()> {
+        self.save_many(vec![(key.to_owned(), record)])
+    }
+
+    fn save_many(&self, records: Vec<(String, Option<Record>)>) -> Storing<()> {
         self.rows(|rows| {
-            rows.remove(key);
-            rows.extend(record.map(|it| (key.to_owned(), it)));
+            for (key, record) in records {
+                rows.remove(&key);
+                rows.extend(record.map(|it| (key, it)));
+            }
         })
+    }
+
+    fn load_many(&self, keys: Vec<String>) -> Storing<Vec<Option<Record>>> {
+        self.rows(|rows| keys.iter().map(|it| rows.get(it).cloned()).collect())
+    }
+
+    fn range(&self, range: KeyRange) -> Storing<RecordPage> {
+        self.rows(|all| rows::page_of(all, range))
     }
 
     fn keys(&self, from: &str, _: u16) -> Storing<KeyPage> {
@@ -185,9 +205,28 @@ impl ShardBackend for Holder {
 
     fn open(&self, store: StoreKind, _: StoreIdentity) -> Result<Arc<dyn ShardStore>, SaveError> {
         Ok(Arc::new(Self {
-            store,
+            store: store as usize,
             ..self.clone()
         }))
+    }
+
+    fn open_rows(
+        &self,
+        store: StoreKind,
+        _: StoreIdentity,
+    ) -> Result<Arc<dyn ShardStore>, SaveError> {
+        Ok(Arc::new(Self {
+            store: 2 + store as usize,
+            ..self.clone()
+        }))
+    }
+
+    fn inherits_rows(&self, _: StoreKind) -> Storing<bool> {
+        Box::pin(std::future::ready(Ok(false)))
+    }
+
+    fn rows(&self) -> &LeaseRows {
+        &self.rows
     }
 
     fn now(&self) -> Task<WallTime> {
@@ -257,7 +296,8 @@ impl Run {
                 ..World::default()
             })),
             epoch: 0,
-            store: Regions,
+            store: 0,
+            rows: rows::unused(),
             problems: no_problems(),
             ready_at: Instant::now() + Duration::from_millis(15),
             passed: IMPORT_TIME,
@@ -290,7 +330,11 @@ impl Run {
     }
 
     fn open(holder: &Holder, faults: Mutations) -> Arc<ShardRecords> {
-        ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder.clone()), faults)
+        let holder = Holder {
+            rows: rows::unused(),
+            ..holder.clone()
+        };
+        ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder), faults)
     }
 
     async fn move_under_requests(&mut self, to: StoreKind) -> Result<(), String> {
@@ -412,70 +456,4 @@ async fn a_move_loses_and_revives_nothing_whichever_step_is_in_doubt_or_the_last
             assert!(result.is_ok(), "{fault:?}: {result:?}");
         }
     }
-}
-
-#[test]
-fn markers_keep_their_bytes() {
-    let identity = postcard::from_bytes(&[9]).expect("an identity");
-    let cases: [(_, _, &[u8]); 5] = [
-        (Regions, MoveStage::Settled, &[2, 0, 9, 0, 0, 0]),
-        (
-            Regions,
-            MoveStage::Importing,
-            &[2, 0, 9, 1, 1, 1, b'k', 5, 1, 7, 1, 1, b'k', 6, 1, 7],
-        ),
-        (
-            Postgres,
-            MoveStage::Copying(Regions),
-            &[2, 1, 9, 2, 0, 0, 0],
-        ),
-        (Regions, MoveStage::Cleaning(None), &[2, 0, 9, 3, 0, 0, 0]),
-        (
-            Regions,
-            MoveStage::Cleaning(Some(Postgres)),
-            &[2, 0, 9, 3, 1, 1, 0, 0],
-        ),
-    ];
-    for (store, stage, bytes) in cases {
-        let (marker, mut map) = (
-            Marker {
-                store,
-                identity,
-                stage,
-            },
-            SavedStates::default(),
-        );
-        if stage == MoveStage::Importing {
-            map.set(
-                "k",
-                Record {
-                    state: record(5).state,
-                    ..record(6)
-                },
-            )
-            .expect("there is room");
-        }
-        let mut saved = marker.encode(&map).expect("it is encoded");
-        assert_eq!(saved.bytes, bytes);
-        assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker));
-        while saved.bytes.pop().is_some() {
-            assert!(Marker::decode(Some(saved.clone())).is_err());
-        }
-    }
-}
-
-#[test]
-fn the_answer_of_a_holder_about_its_store_keeps_its_bytes() {
-    let storage = ShardStorage {
-        store: Some(Postgres),
-        source: Some(Regions),
-        is_moving: true,
-        map: None,
-        undeliverable: 3,
-        problem: Some("x".to_owned()),
-    };
-    assert_eq!(
-        postcard::to_stdvec(&storage),
-        Ok(vec![1, 1, 1, 0, 1, 0, 3, 1, 1, b'x'])
-    );
 }

@@ -5,11 +5,15 @@ use super::*;
 const END: WallTime = WallTime(IMPORT_TIME.0 + LIFETIME.as_millis() as u64);
 
 /// Opens the shard for the next holder, which knows that this time has passed.
-fn take_over(world: &Arc<Mutex<World>>, passed: WallTime) -> (Holder, Arc<ShardRecords>) {
+pub(super) fn take_over(
+    world: &Arc<Mutex<World>>,
+    passed: WallTime,
+) -> (Holder, Arc<ShardRecords>) {
     let mut holder = Holder {
         world: Arc::clone(world),
         epoch: 0,
-        store: Regions,
+        store: 0,
+        rows: rows::unused(),
         ready_at: Instant::now(),
         passed,
         problems: no_problems(),

@@ -1,0 +1,77 @@
+//! The bytes of markers and answers, which all releases must read alike.
+
+use super::*;
+
+#[test]
+fn markers_keep_their_bytes() {
+    let identity = postcard::from_bytes(&[9]).expect("an identity");
+    let cases: [(_, _, &[u8]); 5] = [
+        (Regions, MoveStage::Settled, &[2, 0, 9, 0, 0, 0]),
+        (
+            Regions,
+            MoveStage::Importing,
+            &[2, 0, 9, 1, 1, 1, b'k', 5, 1, 7, 1, 1, b'k', 6, 1, 7],
+        ),
+        (
+            Postgres,
+            MoveStage::Copying(Regions),
+            &[2, 1, 9, 2, 0, 0, 0],
+        ),
+        (Regions, MoveStage::Cleaning(None), &[2, 0, 9, 3, 0, 0, 0]),
+        (
+            Regions,
+            MoveStage::Cleaning(Some(Postgres)),
+            &[2, 0, 9, 3, 1, 1, 0, 0],
+        ),
+    ];
+    for (store, stage, bytes) in cases {
+        let (marker, mut map) = (
+            Marker {
+                store,
+                identity,
+                stage,
+                has_rows: false,
+            },
+            SavedStates::default(),
+        );
+        if stage == MoveStage::Importing {
+            map.set(
+                "k",
+                Record {
+                    state: record(5).state,
+                    ..record(6)
+                },
+            )
+            .expect("there is room");
+        }
+        let mut saved = marker.encode(&map).expect("it is encoded");
+        assert_eq!(saved.bytes, bytes);
+        assert_eq!(Marker::peek(MARKER_SHAPE, bytes), Some(marker));
+        let with_rows = Marker {
+            has_rows: true,
+            ..marker
+        };
+        let later = with_rows.encode(&map).expect("it is encoded").bytes;
+        assert_eq!(later, [&[4], &bytes[1..]].concat());
+        assert_eq!(Marker::peek(MARKER_SHAPE, &later), Some(with_rows));
+        while saved.bytes.pop().is_some() {
+            assert!(Marker::decode(Some(saved.clone())).is_err());
+        }
+    }
+}
+
+#[test]
+fn the_answer_of_a_holder_about_its_store_keeps_its_bytes() {
+    let storage = ShardStorage {
+        store: Some(Postgres),
+        source: Some(Regions),
+        is_moving: true,
+        map: None,
+        undeliverable: 3,
+        problem: Some("x".to_owned()),
+    };
+    assert_eq!(
+        postcard::to_stdvec(&storage),
+        Ok(vec![1, 1, 1, 0, 1, 0, 3, 1, 1, b'x'])
+    );
+}
