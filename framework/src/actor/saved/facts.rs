@@ -46,6 +46,15 @@ impl StoredState {
         reminders.into_iter().map(ReminderFacts::from).collect()
     }
 
+    /// As [`next_reminder`](Self::next_reminder), but unsent messages do not count.
+    pub fn next_own_reminder(&self) -> Option<SystemTime> {
+        self.extras()?
+            .reminders
+            .iter()
+            .map(|it| time_of(it.due))
+            .min()
+    }
+
     /// Returns this state without the reminder of this name; `None` if nothing else is left.
     /// Damaged bytes stay as they are.
     pub fn without_reminder(self, name: &str) -> Option<Self> {

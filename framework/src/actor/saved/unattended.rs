@@ -35,6 +35,7 @@ pub async fn deliver_unsent(
     )
     .await?;
     while let Some(entries) = storage.sending() {
+        entries.outbox.lock().is_unattended = true;
         entries.outbox.needs_write().await;
         save_deliveries(&mut storage).await?;
     }

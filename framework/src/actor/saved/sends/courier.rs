@@ -142,9 +142,12 @@ impl Courier {
                     outbox.handle_result(origin.elapsed(), &batch, result, random_share());
                     shared.progress.notify_waiters();
                     let problem = outbox.problem();
-                    store.note_undelivered(problem);
-                    if let Some(problem) = problem.filter(|_| !had_problem) {
-                        self.log(problem);
+                    if problem.is_none() && outbox.has_suspects() {
+                        continue;
+                    }
+                    let is_reported = store.note_undelivered(problem);
+                    if let Some(problem) = problem.filter(|_| !had_problem && !is_reported) {
+                        Self::log(problem);
                     }
                     had_problem = problem.is_some();
                 }
@@ -189,12 +192,10 @@ impl Courier {
         receiver.deliver(&attempts).await
     }
 
-    /// Logs the problem of a sender outside of a cluster, which has no status.
-    fn log(&self, problem: &str) {
+    /// Logs the problem of a sender whose store has no status.
+    fn log(problem: &str) {
         static LIMITER: LogLimiter = LogLimiter::new();
-        if self.lease.is_none()
-            && let Some(last_10s) = LIMITER.count()
-        {
+        if let Some(last_10s) = LIMITER.count() {
             tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message is kept for later; check its receiver");
         }
     }

@@ -52,7 +52,11 @@ pub(crate) struct Outbox {
     /// The removals and flags for the next save. A flag has its message.
     unsaved: BTreeMap<Bytes, Option<Arc<Unsent>>>,
     unsaved_since: Duration,
+    /// Whether no actor runs, so that the progress has no save to wait for.
+    pub(crate) is_unattended: bool,
     problems: BTreeMap<RefName, String>,
+    /// The loaded lanes that an earlier courier may have reported, until their first result.
+    suspects: BTreeSet<RefName>,
     count: usize,
     bytes: usize,
 }
@@ -128,6 +132,8 @@ impl Outbox {
             (lane.last, lane.is_releasable) = (Some(unsent), true);
         } else {
             lane.waiting.push_back(unsent);
+            self.suspects
+                .extend((age >= PROBLEM_AFTER).then(|| to.clone()));
         }
         self.schedule(PAUSE_MAX.min(age / 2).mul_f64(jitter), &to);
     }
@@ -195,6 +201,7 @@ impl Outbox {
         jitter: f64,
     ) {
         let to = &batch.to;
+        self.suspects.remove(to);
         let Some(lane) = self.lanes.get_mut(to) else {
             return;
         };
@@ -260,9 +267,19 @@ impl Outbox {
         self.problems.values().next().map(String::as_str)
     }
 
+    /// Returns whether a problem from before the load may still exist.
+    pub(super) fn has_suspects(&self) -> bool {
+        !self.suspects.is_empty()
+    }
+
     /// Returns the time at which the progress needs a write of its own.
     pub(super) fn write_at(&self) -> Option<Duration> {
-        (!self.unsaved.is_empty()).then_some(self.unsaved_since + WRITE_DELAY)
+        let delay = if self.is_unattended {
+            Duration::ZERO
+        } else {
+            WRITE_DELAY
+        };
+        (!self.unsaved.is_empty()).then_some(self.unsaved_since + delay)
     }
 
     /// Returns the changes for the save with this number. They go in the order of their keys, so a

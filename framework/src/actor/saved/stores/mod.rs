@@ -82,7 +82,10 @@ pub trait StateStore: Send + Sync + 'static {
         None
     }
 
-    /// Notes why a durable message of the actor does not arrive; `None` when that is over.
+    /// Notes why a durable message of the actor does not arrive; `None` when that is over. Returns
+    /// whether the store tells the operator. Otherwise the problem is logged.
     #[doc(hidden)]
-    fn note_undelivered(&self, _problem: Option<&str>) {}
+    fn note_undelivered(&self, _problem: Option<&str>) -> bool {
+        false
+    }
 }
