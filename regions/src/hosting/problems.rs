@@ -63,6 +63,12 @@ impl LeaseProblems {
         self.table().note_end(key);
     }
 
+    /// Notes why a durable message of a key does not arrive; `None` when that is over.
+    pub(crate) fn note_undelivered(&self, key: &str, problem: Option<&str>) {
+        self.table()
+            .set(ActorProblem::Undelivered, key, problem.map(str::to_owned));
+    }
+
     /// Notes the result of a start. An `#[init]` that does not want the actor has not failed.
     pub(crate) fn note_start(&self, key: &str, result: &Result<(), StartError>) {
         let why = match result {

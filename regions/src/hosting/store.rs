@@ -123,6 +123,11 @@ impl StateStore for LeaseStore {
         })
     }
 
+    fn note_undelivered(&self, problem: Option<&str>) -> bool {
+        self.problems.note_undelivered("", problem);
+        true
+    }
+
     fn bytes_max(&self) -> usize {
         STATE_BYTES_MAX
     }

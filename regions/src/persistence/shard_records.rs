@@ -284,6 +284,10 @@ impl ShardRecords {
         *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
     }
 
+    pub(crate) fn note_undelivered(&self, key: &str, problem: Option<&str>) {
+        self.backend.problems().note_undelivered(key, problem);
+    }
+
     pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
         self.backend.problems().note_reminders(key, state);
     }

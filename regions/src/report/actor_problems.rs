@@ -37,6 +37,8 @@ pub(crate) enum ActorProblem {
     Crashes,
     /// The store keeps failing the reads or the writes of rows. The key is empty.
     EntriesFail,
+    /// A durable message does not reach its receiver, or is refused there.
+    Undelivered,
     ReminderLate,
     ReminderFails,
     /// This program lacks the method of a reminder, or cannot read its arguments.
@@ -57,6 +59,7 @@ impl ActorProblem {
             Self::StartFails => "start_fails",
             Self::Crashes => "crashes",
             Self::EntriesFail => "entries_fail",
+            Self::Undelivered => "undelivered",
             Self::ReminderLate => "reminder_late",
             Self::ReminderFails => "reminder_fails",
             Self::ReminderUnreadable => "reminder_unreadable",
@@ -144,11 +147,13 @@ impl ProblemTable {
         self.unwatch(key);
     }
 
-    /// Forgets all problems of a key whose record was deleted.
+    /// Forgets the problems of a key whose record was deleted. Its outbox is never deleted (D8).
     pub(crate) fn note_deletion(&mut self, key: &str) {
         self.note_end(key);
-        self.noted.retain(|_, keys| {
-            keys.remove(key);
+        self.noted.retain(|kind, keys| {
+            if *kind != ActorProblem::Undelivered {
+                keys.remove(key);
+            }
             !keys.is_empty()
         });
     }

@@ -12,6 +12,9 @@ use super::metrics;
 const KEY_CHARS_MAX: usize = 80;
 const DETAIL_CHARS_MAX: usize = 130;
 
+/// The most characters about a durable message. They follow the remedy, so a note may cut them.
+const MESSAGE_CHARS_MAX: usize = 500;
+
 /// The name that a problem belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Subject {
@@ -99,6 +102,10 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         }
         ActorProblem::EntriesFail => format!(
             "the store keeps failing for the entries of {name}, so their reads and saves may fail: {detail}; check the disks of the regions, or the database"
+        ),
+        ActorProblem::Undelivered => format!(
+            "{actor} keeps a message until you mend its receiver or use `quorate drop-message`: {}",
+            printable(&shortened(&finding.detail, MESSAGE_CHARS_MAX))
         ),
         ActorProblem::ReminderLate => format!(
             "{actor} did not finish {detail} within a minute of its time, so a handler may hang{}",
