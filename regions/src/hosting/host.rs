@@ -4,26 +4,37 @@
 //! The manager decides when. The actor runs in the user's system, on the user's runtime, and no
 //! other code spawns it.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::StoredTypes;
+use quorate::__private::{RowStore, StoredTypes, drop_unsent};
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{
-    Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StoredState, System, Validity,
+    Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StateStore as _, StoredState,
+    System, Validity,
 };
 use tokio::runtime::Handle;
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
 use super::shapes::Shapes;
+use super::shown_entries::NOT_WAITING;
 use super::start_notes::StartNotes;
 use super::store::{LeaseStore, Task};
 
 /// Time limit for the start of an actor. After that, the node releases the lease for others.
 pub(crate) const START_MAX: Duration = Duration::from_mins(1);
+
+/// The longest time that an operator's command gives an actor to stop, whatever its policy.
+pub(crate) const KILL_AFTER: Duration = Duration::from_secs(10);
+
+/// The time within which a killed actor ends, unless its code does not yield.
+pub(crate) const KILL_WAIT: Duration = Duration::from_secs(1);
+
+const NOT_RUNNING: &str = "the singleton does not run, or is moving; see `quorate status`";
 
 impl Validity for ValidityCell {
     fn is_valid(&self) -> bool {
@@ -98,6 +109,19 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     fn address(&self) -> Option<ActorAddress>;
     /// Makes calls wait, because the holder is not known.
     fn clear_location(&self);
+
+    /// Returns the rows of a singleton that runs on this node.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        None
+    }
+
+    /// Stops the singleton on this node, and drops one of its unsent messages before the lease
+    /// ends. The next holder starts the actor again.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    fn drop_message(self: Arc<Self>, _number: u64) -> Task<Result<(), String>> {
+        Box::pin(async { Err(NOT_RUNNING.to_owned()) })
+    }
 }
 
 /// A singleton whose actor has the type `A`.
@@ -108,6 +132,10 @@ pub(crate) struct HostedSingleton<A: Actor> {
     redirector: Redirector<A>,
     followed: ActorRef<A>,
     local: Mutex<Option<ActorRef<A>>>,
+    /// The store of the last actor that has started.
+    store: Mutex<Weak<LeaseStore>>,
+    /// Held while an operator changes the saved data. The end of the actor is reported afterwards.
+    repair: Arc<tokio::sync::Mutex<()>>,
     /// The session to the present holder. Dropping it would close the session.
     remote_session: Mutex<Option<Arc<Peer>>>,
     /// Changes at each request to stop, which ends a pause before the start.
@@ -132,6 +160,8 @@ impl<A: Actor> HostedSingleton<A> {
             redirector,
             followed,
             local: Mutex::new(None),
+            store: Mutex::default(),
+            repair: Arc::default(),
             remote_session: Mutex::new(None),
             stops: watch::Sender::default(),
             runtime: Handle::current(),
@@ -152,6 +182,7 @@ impl<A: Actor> HostedSingleton<A> {
         let Some(mut spec) = self.spec.clone() else {
             return Err(StartError::Ignored);
         };
+        let used = store.as_ref().map(Arc::downgrade).unwrap_or_default();
         if let Some(store) = store {
             spec = spec.watched(store.starts.watch(self.name.as_str(), None));
             if !spec.has_store() {
@@ -166,8 +197,15 @@ impl<A: Actor> HostedSingleton<A> {
             .remote_session
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = None;
+        *self.store.lock().unwrap_or_else(PoisonError::into_inner) = used;
         self.redirector.set(&actor, epoch);
         Ok(())
+    }
+
+    /// Returns the store of the actor on this node, while its lease is valid.
+    fn store(&self) -> Option<Arc<LeaseStore>> {
+        let store = self.store.lock().unwrap_or_else(PoisonError::into_inner);
+        store.upgrade().filter(|it| it.cell.is_valid())
     }
 
     /// Returns the actor on this node, also while it is still starting.
@@ -230,12 +268,14 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn exited(&self) -> Task<()> {
+        let repair = Arc::clone(&self.repair);
         let (local, system) = (self.local(), self.system.clone());
         Box::pin(async move {
             if let Some(actor) = local {
                 ActorRef::gone(&actor).await;
                 // The supervisor answers this only when it no longer restarts the actor.
                 system.terminate(&actor).await;
+                drop(repair.lock().await);
             }
         })
     }
@@ -311,5 +351,28 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
 
     fn clear_location(&self) {
         self.redirector.clear();
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        self.store()?.rows()
+    }
+
+    fn drop_message(self: Arc<Self>, number: u64) -> Task<Result<(), String>> {
+        Box::pin(async move {
+            let _repair = self.repair.lock().await;
+            let (store, actor) = self.store().zip(self.local()).ok_or(NOT_RUNNING)?;
+            if timeout(KILL_AFTER, self.shut_down()).await.is_err() {
+                ActorRef::kill(&actor);
+                let why = "a handler or a hook of the singleton does not end; restart its node";
+                timeout(KILL_WAIT, ActorRef::gone(&actor))
+                    .await
+                    .map_err(|_| why)?;
+            }
+            let dropped = drop_unsent(store, number).await;
+            let is_dropped = dropped.map_err(|it| format!("{it}; check with `quorate state`"))?;
+            is_dropped
+                .then_some(())
+                .ok_or_else(|| NOT_WAITING.to_owned())
+        })
     }
 }

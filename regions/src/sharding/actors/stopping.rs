@@ -19,7 +19,7 @@ use quorate::prelude::*;
 use quorate::{ActorId, Shutdown, StartError};
 use tokio::time::{sleep, timeout};
 
-use crate::hosting::Obstacle;
+use crate::hosting::{KILL_AFTER, KILL_WAIT, Obstacle};
 use crate::report::ActorProblem;
 use crate::sharding::gate::{Caller, Gate, Phase};
 use crate::sharding::shard::{Opened, Refused};
@@ -29,11 +29,6 @@ use super::{Running, ShardActors};
 /// The time after which a request or a move no longer waits for an actor without a time limit. It
 /// is shorter than the 30 s for which callers of `forget` wait.
 const STOP_PATIENCE: Duration = Duration::from_secs(20);
-/// The longest time that an operator's command gives an actor to stop, whatever its policy.
-const KILL_AFTER: Duration = Duration::from_secs(10);
-/// The time within which a killed actor ends, unless its code does not yield.
-const KILL_WAIT: Duration = Duration::from_secs(1);
-
 /// The rounds of a move. Each lists the phases that follow `Holding` while the round lasts, with
 /// the milliseconds before each.
 ///

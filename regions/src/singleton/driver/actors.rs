@@ -230,6 +230,10 @@ impl HostedActors {
         self.singletons.get(resource)?.host.address()
     }
 
+    pub(super) fn host(&self, resource: &ResourceId) -> Option<Arc<dyn SingletonHost>> {
+        Some(Arc::clone(&self.singletons.get(resource)?.host))
+    }
+
     pub(super) fn note_address(
         &mut self,
         resource: &ResourceId,

@@ -1,12 +1,13 @@
 //! The events in the driver's queue: inputs of the manager, and questions to it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use quorate::remote::ActorAddress;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::HostPort;
-use crate::hosting::Shapes;
+use crate::hosting::{Shapes, SingletonHost};
 use crate::id::{Epoch, ResourceId};
 use crate::report::{HandOffTarget, Loss, Move, PlannedMove, Status};
 use crate::singleton::message::{HandOffResult, LeaseEvent, ManagerInput, Responder};
@@ -21,6 +22,8 @@ pub(crate) enum Event {
     Addressed(ResourceId, Epoch, ActorAddress),
     /// Asks for the shapes that this node reads, if it can take the singleton now.
     Ability(ResourceId, oneshot::Sender<Option<Shapes>>),
+    /// Asks for the code that runs a singleton on this node.
+    Host(ResourceId, oneshot::Sender<Option<Arc<dyn SingletonHost>>>),
     /// Asks for the names that this node can run and no other live node can.
     LastHomes(oneshot::Sender<Vec<String>>),
     /// Asks for the epoch and the address of a singleton's holder.

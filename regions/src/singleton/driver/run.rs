@@ -128,6 +128,7 @@ impl ManagerDriver {
             Event::Input(input) => manager.handle(now, input),
             Event::Addressed(of, epoch, actor) => self.actors.note_address(&of, epoch, actor),
             Event::Ability(resource, done) => drop(done.send(manager.ability(&resource))),
+            Event::Host(of, done) => drop(done.send(self.actors.host(&of))),
             Event::Locate(of, done) => drop(done.send(manager.answers(now).locate(&of))),
             Event::Names(done) => drop(done.send(manager.answers(now).names())),
             Event::Moves(name, done) => {

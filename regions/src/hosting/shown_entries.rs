@@ -1,0 +1,178 @@
+//! [`ShownEntries`]: the tables and the unsent messages of an actor as JSON, for operators.
+//!
+//! Nodes exchange these types, so their fields must stay as they are. The entries of a running
+//! actor are no snapshot.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use quorate::__private::{RowStore, SavedEntries};
+use quorate::{SaveError, StoredState, message};
+use serde::{Deserialize, Serialize};
+
+use crate::records::WallTime;
+
+/// The most entries of each table in an overview, and in a page of one table.
+const FIRST_ENTRIES: u16 = 10;
+const PAGE_ENTRIES: u16 = 500;
+
+/// The most messages in an overview.
+const MESSAGES_MAX: usize = 100;
+
+/// The longest JSON of one value, and the size from which an answer takes no further value.
+const JSON_BYTES_MAX: usize = 1 << 20;
+
+/// The answer to an operator who names an unknown message.
+pub(crate) const NOT_WAITING: &str =
+    "no message with this number waits; `quorate state` lists the unsent messages";
+
+/// The start of a page of one table.
+#[message]
+#[derive(Clone)]
+pub(crate) struct TablePosition {
+    pub(crate) table: String,
+    /// The `next` of the page before; empty for the first page.
+    pub(crate) after: Vec<u8>,
+}
+
+/// Some entries of one actor.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ShownEntries {
+    pub(crate) tables: Vec<ShownTable>,
+    /// The oldest messages.
+    pub(crate) unsent: Vec<ShownMessage>,
+    pub(crate) unsent_count: usize,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ShownTable {
+    pub(crate) name: String,
+    /// The keys and values as JSON. A value that cannot be shown is `None`.
+    pub(crate) entries: Vec<(String, Option<String>)>,
+    /// The position after which further entries follow, if there are any.
+    pub(crate) next: Option<Vec<u8>>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ShownMessage {
+    /// The number as text, because JavaScript would round it.
+    pub(crate) number: String,
+    pub(crate) saved_at: u64,
+    pub(crate) receiver: String,
+    pub(crate) key: String,
+    pub(crate) method: String,
+    pub(crate) arguments: Option<String>,
+}
+
+impl ShownEntries {
+    /// Reads a page of one table, or else the oldest messages and the first entries of each table.
+    pub(crate) async fn read(
+        state: Option<&StoredState>,
+        rows: Option<Arc<dyn RowStore>>,
+        page: Option<TablePosition>,
+    ) -> Result<Self, SaveError> {
+        let (mut shown, mut room) = (Self::default(), JSON_BYTES_MAX);
+        let Some(saved) = state.and_then(|it| SavedEntries::of(it, rows)) else {
+            return Ok(shown);
+        };
+        let tables = saved.tables().await?;
+        if let Some(page) = page {
+            if tables.contains(&page.table) {
+                shown
+                    .tables
+                    .push(ShownTable::read(&saved, page, PAGE_ENTRIES, &mut room).await?);
+            }
+            return Ok(shown);
+        }
+        let unsent = saved.unsent().await?;
+        shown.unsent_count = unsent.len();
+        for message in unsent.into_iter().take(MESSAGES_MAX) {
+            shown.unsent.push(ShownMessage {
+                number: message.number.to_string(),
+                saved_at: WallTime::from(message.saved_at).0,
+                receiver: message.receiver.0,
+                key: message.receiver.1,
+                method: message.method,
+                arguments: json(&message.arguments, &mut room),
+            });
+        }
+        for table in tables {
+            let start = TablePosition {
+                table,
+                after: Vec::new(),
+            };
+            shown
+                .tables
+                .push(ShownTable::read(&saved, start, FIRST_ENTRIES, &mut room).await?);
+        }
+        Ok(shown)
+    }
+}
+
+impl ShownTable {
+    async fn read(
+        saved: &SavedEntries,
+        start: TablePosition,
+        limit: u16,
+        room: &mut usize,
+    ) -> Result<Self, SaveError> {
+        let mut table = Self {
+            name: start.table,
+            entries: Vec::new(),
+            next: None,
+        };
+        let mut last = Bytes::from(start.after);
+        loop {
+            let after = Some(last.clone()).filter(|it| !it.is_empty());
+            let page = saved.page(&table.name, after, limit + 1).await?;
+            if page.is_empty() {
+                return Ok(table);
+            }
+            for entry in page {
+                if table.entries.len() >= limit.into() || *room == 0 {
+                    table.next = Some(last.into());
+                    return Ok(table);
+                }
+                table
+                    .entries
+                    .push((entry.key, entry.value.and_then(|it| json(&it, room))));
+                last = entry.position;
+            }
+        }
+    }
+}
+
+/// Refuses a message that cannot be dropped, so that a typing error stops no actor.
+pub(crate) async fn check_droppable(
+    state: Option<&StoredState>,
+    rows: Option<Arc<dyn RowStore>>,
+    number: u64,
+) -> Result<(), String> {
+    let saved = state
+        .and_then(|it| SavedEntries::of(it, rows))
+        .ok_or(NOT_WAITING)?;
+    let mut oldest = BTreeMap::new();
+    for message in saved.unsent().await.map_err(|it| it.to_string())? {
+        let first = *oldest.entry(message.receiver).or_insert(message.number);
+        if first == number {
+            return Ok(());
+        }
+        if message.number == number {
+            return Err(format!(
+                "only the oldest message for a receiver can be dropped, and that is {first}"
+            ));
+        }
+    }
+    Err(NOT_WAITING.to_owned())
+}
+
+/// Returns a value as JSON while the answer has room.
+fn json(value: &StoredState, room: &mut usize) -> Option<String> {
+    let json = (*room > 0)
+        .then(|| value.to_json())?
+        .filter(|it| it.len() <= JSON_BYTES_MAX)?;
+    *room = room.saturating_sub(json.len());
+    Some(json)
+}
