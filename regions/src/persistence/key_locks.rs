@@ -3,14 +3,18 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{Notify, OwnedMutexGuard};
 
 /// The lock of each key in use, with the number of its users.
 type Locks = HashMap<String, (Arc<tokio::sync::Mutex<()>>, usize)>;
 
 /// Lets one task at a time work on a key, in the order of arrival.
 #[derive(Default)]
-pub(crate) struct KeyLocks(Mutex<Locks>);
+pub(crate) struct KeyLocks {
+    locks: Mutex<Locks>,
+    /// Notified when a task asks for a key that is in use.
+    contention: Notify,
+}
 
 /// Releases the key when it is dropped.
 pub(crate) struct KeyGuard<'a> {
@@ -25,6 +29,9 @@ impl KeyLocks {
             let mut locks = self.locks();
             let (lock, users) = locks.entry(key.to_owned()).or_default();
             *users += 1;
+            if *users > 1 {
+                self.contention.notify_waiters();
+            }
             Arc::clone(lock)
         };
         // The guard exists before the wait, so a task that stops waiting is counted out too.
@@ -38,7 +45,20 @@ impl KeyLocks {
     }
 
     fn locks(&self) -> MutexGuard<'_, Locks> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.locks.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl KeyGuard<'_> {
+    /// Completes when another task waits for this key.
+    pub(crate) async fn contended(&self) {
+        loop {
+            let contention = self.locks.contention.notified();
+            if matches!(self.locks.locks().get(self.key), Some((_, 2..))) {
+                return;
+            }
+            contention.await;
+        }
     }
 }
 

@@ -1,0 +1,210 @@
+//! Delivers the outboxes of keys whose actors do not run (D2, D9). No actor starts for that.
+//!
+//! A courier has the turn of its key, so no other code writes the record. It drops its work as soon
+//! as another task asks for that turn, and loads the record again when it has the turn back.
+//!
+//! ```text
+//!   the sender ends --> recent slot --> backlog slot --> the outbox is empty, or an actor runs
+//!                           |              |    ^
+//!                     no slot is free, or others wait
+//!                           v              v    |  a search, in the order of the agenda
+//!                          the key is only in the agenda
+//! ```
+//! So the keys that wait for a slot take no memory.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::__private::deliver_unsent;
+use quorate::{Actor, SaveError};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::sleep;
+
+use crate::backoff::Backoff;
+use crate::records::Agenda;
+use crate::report::ActorProblem;
+use crate::sharding::gate::Caller;
+use crate::sharding::key_store::DueTimes;
+
+use super::ShardActors;
+
+/// The time for which a courier keeps a recent slot.
+const RECENT_SLICE: Duration = Duration::from_secs(10);
+
+/// The time for which a courier keeps a backlog slot while others wait. It covers the longest
+/// pause before an attempt (D5), and that attempt.
+const BACKLOG_SLICE: Duration = Duration::from_secs(100);
+
+/// The pause after the store has failed. It doubles up to the maximum.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
+
+/// The least time between two searches, and before a courier has its actor woken.
+const PAUSE: Duration = Duration::from_secs(1);
+
+/// The entries in one page of a search.
+const PAGE_KEYS: u16 = 64;
+
+impl<A: Actor> ShardActors<A> {
+    /// Has the outbox of a key delivered whose actor has just ended.
+    pub(super) fn deliver_outbox(self: &Arc<Self>, key: &str) {
+        match Arc::clone(&self.name.couriers.recent).try_acquire_owned() {
+            Ok(slot) => self.spawn_courier(key.to_owned(), slot, RECENT_SLICE),
+            Err(_) => self.find_outboxes(),
+        }
+    }
+
+    /// Has the agenda searched for outboxes that have neither an actor nor a courier.
+    pub(in crate::sharding) fn find_outboxes(&self) {
+        self.unattended.notify_one();
+    }
+
+    /// Returns whether a key has a courier, which also notes the times of that key.
+    pub(in crate::sharding) fn has_courier(&self, key: &str) -> bool {
+        self.known().couriers.contains(key)
+    }
+
+    pub(super) async fn search_on_request(self: Arc<Self>) {
+        loop {
+            self.unattended.notified().await;
+            let mut backoff = BACKOFF;
+            while !Box::pin(self.search()).await {
+                sleep(backoff.next_pause()).await;
+            }
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Gives a courier to each listed outbox. Returns false if some may have been missed.
+    async fn search(self: &Arc<Self>) -> bool {
+        let (mut after, mut is_complete) = (None, true);
+        loop {
+            let Ok(page) = self
+                .data
+                .records
+                .due(Agenda::Reminders, after, PAGE_KEYS)
+                .await
+            else {
+                return false;
+            };
+            after = page.entries.last().filter(|_| page.has_more).cloned();
+            for (time, key) in page.entries {
+                // The agenda of keyed actors asks again when a later entry is due.
+                if self.asleep.is_some() && time > self.data.store.clock.passed() {
+                    return is_complete;
+                }
+                if self.has(&key) || self.has_courier(&key) {
+                    continue;
+                }
+                let due = self.due_times(&key).await;
+                is_complete &= due.is_ok();
+                if due.is_ok_and(|it| it.has_outbox)
+                    && let Ok(slot) = Arc::clone(&self.name.couriers.backlog)
+                        .acquire_owned()
+                        .await
+                {
+                    self.spawn_courier(key, slot, BACKLOG_SLICE);
+                }
+            }
+            if after.is_none() {
+                return is_complete;
+            }
+        }
+    }
+
+    fn spawn_courier(self: &Arc<Self>, key: String, slot: OwnedSemaphorePermit, slice: Duration) {
+        if !self.known().couriers.insert(key.clone()) {
+            return;
+        }
+        let actors = Arc::clone(self);
+        self.data.records.spawn(async move {
+            tokio::select! {
+                biased;
+                () = actors.run_courier(&key) => {}
+                () = actors.keep_slot(slot, slice) => {
+                    actors.known().couriers.remove(&key);
+                    actors.find_outboxes();
+                }
+            }
+        });
+    }
+
+    /// Completes at the end of a slice after which no backlog slot is free.
+    async fn keep_slot(&self, first: OwnedSemaphorePermit, slice: Duration) {
+        sleep(slice).await;
+        drop(first);
+        // A released slot goes to the search that has waited longest.
+        while let Ok(_slot) = self.name.couriers.backlog.try_acquire() {
+            sleep(BACKLOG_SLICE).await;
+        }
+    }
+
+    /// Runs until the outbox is empty or has an actor, and then removes the courier.
+    async fn run_courier(&self, key: &str) {
+        let mut backoff = BACKOFF;
+        loop {
+            let turn = self.turns.lock(key).await;
+            {
+                // Under one lock, or the end of that actor could count on this courier.
+                let mut known = self.known();
+                if known.actors.contains_key(key) {
+                    known.couriers.remove(key);
+                    return;
+                }
+            }
+            let delivered = tokio::select! {
+                biased;
+                () = turn.contended() => continue,
+                delivered = self.deliver_all(key) => delivered,
+            };
+            if let Ok(due) = delivered {
+                self.known().couriers.remove(key);
+                return self.note_asleep(due);
+            }
+            drop(turn);
+            sleep(backoff.next_pause()).await;
+        }
+    }
+
+    /// Empties the outbox of a key, and returns its new times. The caller has the turn.
+    async fn deliver_all(&self, key: &str) -> Result<DueTimes, SaveError> {
+        // The senders that a move has stopped are left to the next holder, unless it is given up.
+        while !self.gate().is_open_for(Caller::Other) {
+            sleep(PAUSE).await;
+        }
+        let loaded = self.data.records.load(key).await?;
+        let record = loaded.record.unwrap_or_default();
+        let (store, (lease, _)) = (self.outbox_store(key, &record), self.lease.of_key(key));
+        let delivered = tokio::select! {
+            biased;
+            delivered = deliver_unsent(self.system.clone(), lease, store) => delivered,
+            never = self.wake_for_reminder(DueTimes::of(&record)) => match never {},
+        };
+        if let Err(error) = &delivered
+            && *error != SaveError::InDoubt
+            && self.lease.is_valid()
+        {
+            let why = format!("its outbox cannot be read or saved: {error}");
+            self.data
+                .store
+                .problems
+                .note_failure(ActorProblem::Undelivered, key, why);
+        }
+        delivered?;
+        self.due_times(key).await
+    }
+
+    /// Has the key listed again when its reminder is due. The agenda knows only the outbox's time.
+    async fn wake_for_reminder(&self, due: DueTimes) -> Infallible {
+        if let Some(time) = due.wake_at {
+            tokio::join!(self.data.store.clock.sleep_until(time), sleep(PAUSE));
+            self.note_asleep(due);
+        }
+        std::future::pending().await
+    }
+
+    pub(in crate::sharding) async fn due_times(&self, key: &str) -> Result<DueTimes, SaveError> {
+        let record = self.data.records.load(key).await?.record;
+        Ok(DueTimes::of(&record.unwrap_or_default()))
+    }
+}

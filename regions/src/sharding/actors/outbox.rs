@@ -1,0 +1,138 @@
+//! Changes the record of a key whose actor does not run, so that its outbox stays (D8).
+//!
+//! The caller of each method has the turn of the key.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::__private::drop_unsent;
+use quorate::{Actor, SaveError, StateStore, StoredState, Storing, WallClock};
+
+use crate::hosting::{NOT_WAITING, check_droppable};
+use crate::lease::{STATE_BYTES_MAX, State};
+use crate::persistence::{record_of, stored};
+use crate::records::Record;
+use crate::sharding::key_store::DueTimes;
+use crate::sharding::readers::ShardData;
+use crate::sharding::shard::Refused;
+
+use super::ShardActors;
+
+/// The store of a key without an actor. Its saves keep the lifetime and the arguments.
+struct OutboxStore {
+    data: Arc<ShardData>,
+    key: String,
+    lifetime: Option<Duration>,
+    arguments: Option<State>,
+    /// False for the state that a stopped child has left.
+    has_due_reminders: bool,
+}
+
+impl<A: Actor> ShardActors<A> {
+    /// Deletes all of a record but its outbox.
+    pub(in crate::sharding) async fn delete(self: &Arc<Self>, key: &str) -> Result<(), SaveError> {
+        let loaded = self.data.records.load(key).await?;
+        let state = loaded.record.and_then(|it| it.state).map(stored);
+        let Some(outbox) = state.and_then(StoredState::only_outbox) else {
+            return self.data.records.delete(key).await;
+        };
+        self.deliver_outbox(key);
+        self.data
+            .records
+            .save(key, record_of(Some(outbox), None), None)
+            .await?;
+        self.data.store.problems.table().note_deletion(key);
+        Ok(())
+    }
+
+    /// Deletes the arguments of a child, and keeps its state for the next child with this id.
+    pub(in crate::sharding) async fn delete_arguments(
+        self: &Arc<Self>,
+        id: &str,
+    ) -> Result<(), SaveError> {
+        let record = self.data.records.load(id).await?.record.unwrap_or_default();
+        let kept = without_child(record);
+        if kept.remind_at.is_some() {
+            self.deliver_outbox(id);
+        }
+        self.data.records.save(id, kept, None).await.map(drop)
+    }
+
+    /// Stops the actor of a key, and drops one of its unsent messages.
+    pub(in crate::sharding) async fn drop_message(
+        self: &Arc<Self>,
+        key: &str,
+        number: u64,
+    ) -> Result<(), Refused> {
+        let state = self.data.record(key).await?.state.map(stored);
+        check_droppable(state.as_ref(), None, number)
+            .await
+            .map_err(Refused::NotStarted)?;
+        self.force_stop(key).await?;
+        self.deliver_outbox(key);
+        let store = self.outbox_store(key, &self.data.record(key).await?);
+        store.note_undelivered(None);
+        let is_dropped = drop_unsent(store, number).await?;
+        is_dropped
+            .then_some(())
+            .ok_or_else(|| Refused::NotStarted(NOT_WAITING.to_owned()))
+    }
+
+    pub(super) fn outbox_store(&self, key: &str, record: &Record) -> Arc<dyn StateStore> {
+        // The record knows its lifetime, also if the function that makes the spec panics.
+        let lifetime = record
+            .expires_at
+            .map(|end| end.0.saturating_sub(record.saved_at.0));
+        let is_keyed = self.asleep.is_some();
+        Arc::new(OutboxStore {
+            data: Arc::clone(&self.data),
+            key: key.to_owned(),
+            lifetime: lifetime.map(Duration::from_millis),
+            arguments: record.arguments.clone(),
+            has_due_reminders: is_keyed || record.arguments.is_some(),
+        })
+    }
+}
+
+/// Returns the record of an id that has no child. No reminder is due then, but an outbox is.
+fn without_child(record: Record) -> Record {
+    Record {
+        arguments: None,
+        remind_at: record
+            .remind_at
+            .filter(|_| DueTimes::of(&record).has_outbox),
+        ..record
+    }
+}
+
+impl StateStore for OutboxStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        let (data, key) = (Arc::clone(&self.data), self.key.clone());
+        Box::pin(async move {
+            let record = data.records.load(&key).await?.record;
+            Ok(record.and_then(|it| it.state).map(stored))
+        })
+    }
+
+    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+        let mut record = record_of(state, self.arguments.clone());
+        if !self.has_due_reminders {
+            record = without_child(record);
+        }
+        let (data, key, lifetime) = (Arc::clone(&self.data), self.key.clone(), self.lifetime);
+        Box::pin(async move { data.records.save(&key, record, lifetime).await.map(drop) })
+    }
+
+    fn bytes_max(&self) -> usize {
+        STATE_BYTES_MAX.saturating_sub(self.arguments.as_ref().map_or(0, |it| it.bytes.len()))
+    }
+
+    fn clock(&self) -> Arc<dyn WallClock> {
+        self.data.store.clock()
+    }
+
+    fn note_undelivered(&self, problem: Option<&str>) -> bool {
+        self.data.records.note_undelivered(&self.key, problem);
+        true
+    }
+}
