@@ -1,11 +1,14 @@
 //! The actors of one shard that run on this node under one lease: at most one for each key.
 //!
 //! - `stopping`: stops one actor, or all of them for a planned move.
+//! - `couriers`: delivers the outboxes of keys without an actor; `outbox` changes their records.
 
+mod couriers;
+mod outbox;
 mod stopping;
 
-use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -13,9 +16,10 @@ use futures_util::FutureExt as _;
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use quorate::{ExitReason, StartError, StateStore as _, System};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::hosting::START_MAX;
+use crate::persistence::KeyLocks;
 use crate::records::WallTime;
 
 use self::stopping::StopState;
@@ -23,6 +27,7 @@ pub(super) use self::stopping::interrupted;
 use super::gate::{Caller, Phase, Started};
 use super::key_store::{DueTimes, KeyStore};
 use super::lease::ShardLease;
+use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{KeyAddress, Opened};
 
@@ -35,17 +40,24 @@ type Asleep = Arc<dyn Fn(DueTimes) + Send + Sync>;
 /// The actors of one shard.
 pub(super) struct ShardActors<A: Actor> {
     pub(super) system: System,
+    pub(super) name: Arc<HostedName>,
     lease: ShardLease,
     pub(super) data: Arc<ShardData>,
     /// `None` for children, which always run.
     asleep: Option<Asleep>,
     known: Mutex<Known<A>>,
+    /// Held to start an actor, and to write the record of a key that has none.
+    pub(super) turns: KeyLocks,
+    /// Notified when an outbox may have neither an actor nor a courier.
+    unattended: Notify,
 }
 
 struct Known<A: Actor> {
     /// Set when the shard is closed: then no actor starts any more.
     is_closed: bool,
     actors: HashMap<String, Running<A>>,
+    /// The keys whose courier runs, or waits for the turn.
+    couriers: HashSet<String>,
 }
 
 /// An actor that starts, runs or ends.
@@ -85,7 +97,7 @@ impl<A: Actor> Running<A> {
     /// Waits until no reminder is due by `now`. Returns false if the actor ends before.
     pub(super) async fn delivered(&self, now: WallTime) -> bool {
         let is_done =
-            |due: &Option<DueTimes>| due.is_some_and(|it| it.remind_at.is_none_or(|at| at > now));
+            |due: &Option<DueTimes>| due.is_some_and(|it| it.wake_at.is_none_or(|at| at > now));
         let mut due = self.due.clone();
         tokio::select! {
             _ = due.wait_for(is_done) => {}
@@ -114,20 +126,30 @@ impl<A: Actor> Clone for Running<A> {
 impl<A: Actor> ShardActors<A> {
     pub(super) fn new(
         system: System,
+        name: &Arc<HostedName>,
         lease: ShardLease,
         data: Arc<ShardData>,
         asleep: Option<Asleep>,
     ) -> Arc<Self> {
-        Arc::new(Self {
+        let actors = Arc::new(Self {
             system,
+            name: Arc::clone(name),
             lease,
             data,
             asleep,
             known: Mutex::new(Known {
                 is_closed: false,
                 actors: HashMap::new(),
+                couriers: HashSet::new(),
             }),
-        })
+            turns: KeyLocks::default(),
+            unattended: Notify::new(),
+        });
+        actors
+            .data
+            .records
+            .spawn(Arc::clone(&actors).search_on_request());
+        actors
     }
 
     fn known(&self) -> MutexGuard<'_, Known<A>> {
@@ -242,6 +264,9 @@ impl<A: Actor> ShardActors<A> {
             // A start that always fails must not cause the next one at once.
             if let Some(due) = store.due().borrow().filter(|_| has_started) {
                 actors.note_asleep(due);
+            }
+            if store.due().borrow().is_some_and(|it| it.has_outbox) {
+                actors.deliver_outbox(&key);
             }
         });
         Ok(begun)

@@ -21,7 +21,7 @@ pub(crate) enum KeyAction {
     Restart,
     /// Removes the reminder of this name.
     CancelReminder(String),
-    /// Deletes the record. A child leaves the list of its supervisor.
+    /// Deletes all of the record but its outbox. A child leaves the list of its supervisor.
     Forget,
 }
 
@@ -52,10 +52,8 @@ impl ShardData {
         let state = before.state.map(stored);
         let state = state.and_then(|it| it.without_reminder(name));
         let record = record_of(state.clone(), before.arguments);
-        let due = DueTimes {
-            remind_at: record.remind_at,
-            expires_at: self.records.save(key, record, lifetime).await?,
-        };
+        let mut due = DueTimes::of(&record);
+        due.expires_at = self.records.save(key, record, lifetime).await?;
         self.store.problems.note_asleep(key, state.as_ref());
         Ok(due)
     }

@@ -43,14 +43,24 @@ struct Loaded {
 /// The times at which the holder must act for a key whose actor does not run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct DueTimes {
+    /// The time under which the agenda lists the key. With an outbox, it is in the past (D2).
     pub(crate) remind_at: Option<WallTime>,
+    /// The time of the actor's first reminder.
+    pub(crate) wake_at: Option<WallTime>,
+    pub(crate) has_outbox: bool,
     pub(crate) expires_at: Option<WallTime>,
 }
 
 impl DueTimes {
     pub(crate) fn of(record: &Record) -> Self {
+        let listed = record.remind_at.and_then(|_| record.state.clone());
+        let sender = listed.map(stored).filter(StoredState::has_outbox);
         Self {
             remind_at: record.remind_at,
+            has_outbox: sender.is_some(),
+            wake_at: sender.map_or(record.remind_at, |it| {
+                it.next_own_reminder().map(WallTime::from)
+            }),
             expires_at: record.expires_at,
         }
     }
@@ -100,13 +110,11 @@ impl Shared {
         self.records.note_reminders(&self.key, state.as_ref());
         let facts = self.loaded().last.replace(state.as_ref());
         let record = record_of(state, self.loaded().arguments.clone());
-        let due = DueTimes {
-            remind_at: record.remind_at,
-            expires_at: self
-                .records
-                .save_in_order(&self.key, record, self.lifetime, facts, ordered)
-                .await?,
-        };
+        let mut due = DueTimes::of(&record);
+        due.expires_at = self
+            .records
+            .save_in_order(&self.key, record, self.lifetime, facts, ordered)
+            .await?;
         self.due.send_replace(Some(due));
         Ok(())
     }
@@ -167,6 +175,13 @@ impl StateStore for KeyStore {
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
         Some(self.shared.records.rows_of(&self.shared.key))
+    }
+
+    fn note_undelivered(&self, problem: Option<&str>) -> bool {
+        self.shared
+            .records
+            .note_undelivered(&self.shared.key, problem);
+        true
     }
 
     fn abandon(&self) {

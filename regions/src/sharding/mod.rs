@@ -44,3 +44,5 @@ pub(crate) use name::{HostedName, NodeStores};
 #[cfg(any(test, feature = "admin"))]
 pub(crate) use shard::Shard;
 pub(crate) use shard::ShardFactory;
+#[cfg(feature = "admin")]
+pub(crate) use shown_record::ShownRecord;

@@ -21,7 +21,7 @@ use crate::records::{Record, ShardUsage, WallTime};
 use crate::rpc::OwnReplica;
 
 use super::lease::ShardLease;
-use super::limits::BackgroundLimits;
+use super::limits::{BackgroundLimits, CourierSlots};
 use super::shard::ShardFactory;
 
 /// The pause between two looks at the marker of the first shard.
@@ -43,6 +43,7 @@ pub(crate) struct HostedName {
     section: &'static str,
     pub(super) shards: Vec<ResourceId>,
     pub(crate) limits: Arc<BackgroundLimits>,
+    pub(super) couriers: CourierSlots,
     /// Weak, so that a ref which outlives its node does not keep the data directory open.
     node: Weak<NodeStores>,
     /// The store that the node's file names.
@@ -71,6 +72,7 @@ impl HostedName {
             section,
             shards,
             limits: Arc::clone(&node.limits),
+            couriers: CourierSlots::default(),
             node: Arc::downgrade(node),
             named: node.stores.configured(section),
             reached,
@@ -87,6 +89,7 @@ impl HostedName {
             section: name,
             shards,
             limits: Arc::default(),
+            couriers: CourierSlots::default(),
             node: Weak::new(),
             named: None,
             reached: Vec::new(),

@@ -17,8 +17,8 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::format::{self, FormatVersion};
-use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::{ShapedBytes, ShardRecords};
+use crate::hosting::{Obstacle, RecordTypes, ShownEntries, TablePosition, Task};
+use crate::persistence::{ShapedBytes, ShardRecords, stored};
 use crate::records::Record;
 
 use super::children::ChildEntry;
@@ -143,6 +143,9 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
 
     /// Carries out an operator's action on a key.
     fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>>;
+
+    /// Stops the actor of a key, and drops its unsent message with this number.
+    fn drop_message(self: Arc<Self>, key: String, number: u64) -> Task<Result<(), Refused>>;
 
     /// Adds a child to the list, and starts it.
     fn start_child(
@@ -362,6 +365,30 @@ impl Shard {
         self.answer_encoded(reply, |records| async move {
             let viewed = records.viewed(&key).await?;
             Ok(viewed.map(|it| ShownRecord::new(it, Some(&types))))
+        });
+    }
+
+    /// See [`HeldShard::drop_message`].
+    pub(crate) fn drop_message(
+        &mut self,
+        key: String,
+        number: u64,
+        reply: ReplyPort<Result<(), Refused>>,
+    ) {
+        self.answer(Arc::clone(&self.held).drop_message(key, number), reply);
+    }
+
+    /// Returns the [`ShownEntries`] of a key.
+    pub(crate) fn shown_entries(
+        &mut self,
+        key: String,
+        page: Option<TablePosition>,
+        reply: ReplyPort<EncodedAnswer>,
+    ) {
+        self.answer_encoded(reply, |records| async move {
+            let record = records.load(&key).await?.record;
+            let state = record.and_then(|it| it.state).map(stored);
+            ShownEntries::read(state.as_ref(), None, page).await
         });
     }
 }

@@ -23,7 +23,7 @@ pub(crate) struct ShownRecord {
 
 impl ShownRecord {
     /// Adds the JSON. Without `types`, only values that were saved with their schema have any.
-    pub(super) fn new((record, view): ViewedRecord, types: Option<&RecordTypes>) -> Self {
+    pub(crate) fn new((record, view): ViewedRecord, types: Option<&RecordTypes>) -> Self {
         let states = types.map(|it| &it.states);
         let arguments = types.and_then(|it| it.arguments.as_ref());
         Self {

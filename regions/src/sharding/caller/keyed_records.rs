@@ -80,6 +80,9 @@ impl<A: Actor> KeyedActors<A> {
     /// While the key's shard moves, this tries again for up to 30 s. A state in a
     /// [`store`](quorate::ChildSpec::store) of the spec's own is not deleted.
     ///
+    /// Its tables are deleted too. Its [durable messages](quorate::Saving::send) are still
+    /// delivered, and a [`KeyCursor`] lists the key until then.
+    ///
     /// # Errors
     ///
     /// [`ForgetError`].

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 
 use crate::config::StoreKind;
 use crate::format;
+use crate::hosting::{ShownEntries, TablePosition};
 use crate::id::{ResourceId, shard_of};
 use crate::persistence::{KeyPage, ShardStorage, ViewedRecord};
 use crate::records::Record;
@@ -107,19 +108,34 @@ impl NamedRecords {
             return Err(too_long(key));
         }
         let holder = &self.holders[shard_of(key)];
-        let act = |timeout| holder.act(key.to_owned(), action.clone()).timeout(timeout);
-        let why = match ask(act).await {
-            (Ok(Ok(())), _) => return Ok(()),
-            (Ok(Err(refused)), false) => return Err(refused.reason()),
-            (Err(CallError::UnknownMessage { .. }), false) => {
-                return Err(ReadError::OldRelease.to_string());
-            }
-            (Ok(Err(refused)), true) => refused.reason(),
-            (Err(error), _) => error.to_string(),
-        };
-        Err(format!(
-            "the command may or may not have had its effect; check with `quorate state`: {why}"
-        ))
+        command(|timeout| holder.act(key.to_owned(), action.clone()).timeout(timeout)).await
+    }
+
+    /// Drops an unsent message of a key. The error is a sentence for the operator.
+    pub(crate) async fn drop_message(&self, key: &str, number: u64) -> Result<(), String> {
+        if key.len() > KEY_BYTES_MAX {
+            return Err(too_long(key));
+        }
+        let holder = &self.holders[shard_of(key)];
+        command(|timeout| holder.drop_message(key.to_owned(), number).timeout(timeout)).await
+    }
+
+    /// See [`ShownEntries::read`].
+    pub(crate) async fn shown_entries(
+        &self,
+        key: &str,
+        page: Option<TablePosition>,
+    ) -> Result<ShownEntries, ReadError> {
+        if key.len() > KEY_BYTES_MAX {
+            return Ok(ShownEntries::default());
+        }
+        let holder = &self.holders[shard_of(key)];
+        read(|timeout| {
+            holder
+                .shown_entries(key.to_owned(), page.clone())
+                .timeout(timeout)
+        })
+        .await
     }
 
     pub(super) async fn page(
@@ -154,6 +170,24 @@ impl NamedRecords {
         let begun = join_all(self.holders.iter().cloned().map(begin)).await;
         begun.into_iter().collect()
     }
+}
+
+async fn command<F>(act: impl Fn(Duration) -> F) -> Result<(), String>
+where
+    F: IntoFuture<Output = Result<Result<(), Refused>, CallError>>,
+{
+    let why = match ask(act).await {
+        (Ok(Ok(())), _) => return Ok(()),
+        (Ok(Err(refused)), false) => return Err(refused.reason()),
+        (Err(CallError::UnknownMessage { .. }), false) => {
+            return Err(ReadError::OldRelease.to_string());
+        }
+        (Ok(Err(refused)), true) => refused.reason(),
+        (Err(error), _) => error.to_string(),
+    };
+    Err(format!(
+        "the command may or may not have had its effect; check with `quorate state`: {why}"
+    ))
 }
 
 async fn read<T: DeserializeOwned, F>(request: impl Fn(Duration) -> F) -> Result<T, ReadError>

@@ -13,18 +13,14 @@ impl<A: Actor> ShardChildren<A> {
     /// Carries out an action. The child's own task starts it again when this releases the turn.
     pub(super) async fn carry_out(&self, id: &str, action: KeyAction) -> Result<(), Refused> {
         self.listed().await?;
-        let _turn = self.turns.lock(id).await;
+        let _turn = self.actors.turns.lock(id).await;
         let failure = self.children().get(id).map(|child| child.failure.clone());
         let failure = failure.ok_or(Refused::NotFound)?;
         if matches!(action, KeyAction::Forget) {
             return self.delete(id).await;
         }
         self.data().check_action(id, &action).await?;
-        let arguments = self.data().record(id).await?.arguments;
-        if arguments.is_some_and(|it| self.is_temporary(id, &stored(it).into())) {
-            let why = "the child is temporary, so it would not start again after a stop";
-            return Err(Refused::NotStarted(why.to_owned()));
-        }
+        self.check_restartable(id).await?;
         self.actors.force_stop(id).await?;
         match (action, failure) {
             (KeyAction::CancelReminder(name), _) => {
@@ -36,6 +32,23 @@ impl<A: Actor> ShardChildren<A> {
             ))),
             (_, None) => Ok(()),
         }
+    }
+
+    /// Drops an unsent message of a child, which may have ended.
+    pub(super) async fn drop_message(&self, id: &str, number: u64) -> Result<(), Refused> {
+        self.listed().await?;
+        let _turn = self.actors.turns.lock(id).await;
+        self.check_restartable(id).await?;
+        self.actors.drop_message(id, number).await
+    }
+
+    async fn check_restartable(&self, id: &str) -> Result<(), Refused> {
+        let arguments = self.data().record(id).await?.arguments;
+        if arguments.is_some_and(|it| self.is_temporary(id, &stored(it).into())) {
+            let why = "the child is temporary, so it would not start again after a stop";
+            return Err(Refused::NotStarted(why.to_owned()));
+        }
+        Ok(())
     }
 
     /// Ends a child for good, and deletes its record whatever its types. The caller has the turn.

@@ -49,6 +49,8 @@ impl<A: Actor> ShardChildren<A> {
         }
         self.data().arguments().is_complete = true;
         listed.send_replace(Some(Ok(())));
+        // Children that have ended, or cannot start, may have left messages.
+        self.actors.find_outboxes();
         loop {
             tokio::time::sleep(RELIST_INTERVAL).await;
             // The next round makes up for a failure.
@@ -69,7 +71,7 @@ impl<A: Actor> ShardChildren<A> {
 
     async fn adopt_all(self: &Arc<Self>) -> Result<(), SaveError> {
         let adopt = |(_, id): (_, String)| async move {
-            let _turn = self.turns.lock(&id).await;
+            let _turn = self.actors.turns.lock(&id).await;
             self.adopt(&id).await.map(drop)
         };
         let mut after = None;
@@ -104,13 +106,20 @@ impl<A: Actor> ShardChildren<A> {
         Ok(None)
     }
 
-    /// Saves a new child with the state that a stop has kept.
+    /// Saves a new child with the state or the outbox that an earlier one has left.
     pub(super) async fn add(
         &self,
         id: &str,
         arguments: ShapedBytes,
-        kept: Option<Record>,
+        has_record: bool,
     ) -> Result<(), SaveError> {
+        let _turn = self.actors.turns.lock(id).await;
+        // A courier may have changed the record since the caller has loaded it.
+        let kept = if has_record {
+            self.data().records.load(id).await?.record
+        } else {
+            None
+        };
         let state = kept.and_then(|it| it.state).map(stored);
         let record = record_of(state, Some(arguments.into()));
         self.data().records.save(id, record, None).await.map(drop)
@@ -118,7 +127,7 @@ impl<A: Actor> ShardChildren<A> {
 
     /// As [`remove`](Self::remove), after an operator's action that could write the record back.
     pub(super) async fn remove_in_turn(&self, id: &str, removal: Removal) -> bool {
-        let _turn = self.turns.lock(id).await;
+        let _turn = self.actors.turns.lock(id).await;
         self.remove(id, removal).await
     }
 
@@ -143,16 +152,18 @@ impl<A: Actor> ShardChildren<A> {
     }
 
     pub(super) async fn save_removal(&self, id: &str, removal: Removal) -> Result<(), SaveError> {
-        let records = &self.data().records;
-        if removal == Removal::WithState {
-            return records.delete(id).await;
+        match removal {
+            Removal::WithState => self.actors.delete(id).await,
+            Removal::KeepState => self.actors.delete_arguments(id).await,
         }
-        // No reminder is due while the id has no child.
-        let kept = Record {
-            arguments: None,
-            remind_at: None,
-            ..records.load(id).await?.record.unwrap_or_default()
-        };
-        records.save(id, kept, None).await.map(drop)
     }
+}
+
+/// Returns false if the record of an id without a child is only there for its outbox.
+pub(super) fn has_kept_state(record: &Record) -> bool {
+    record
+        .state
+        .clone()
+        .map(stored)
+        .is_some_and(|it| it.has_own_data() || !it.has_outbox())
 }

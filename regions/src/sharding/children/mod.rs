@@ -36,7 +36,7 @@ use tokio::time::Instant;
 
 use crate::backoff::Backoff;
 use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::{KeyLocks, ShapedBytes, stored};
+use crate::persistence::{ShapedBytes, stored};
 use crate::records::Record;
 
 use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
@@ -87,7 +87,7 @@ impl<A: Actor> ShardFactory for ChildrenFactory<A> {
 
     fn create(
         &self,
-        _: &Arc<HostedName>,
+        name: &Arc<HostedName>,
         lease: ShardLease,
         data: Arc<ShardData>,
     ) -> Arc<dyn HeldShard> {
@@ -96,8 +96,7 @@ impl<A: Actor> ShardFactory for ChildrenFactory<A> {
             log: self.log(),
             node: self.system.node().name.to_string(),
             spec: Arc::clone(&self.spec),
-            actors: ShardActors::new(self.system.clone(), lease, data, None),
-            turns: KeyLocks::default(),
+            actors: ShardActors::new(self.system.clone(), name, lease, data, None),
             children: Mutex::default(),
             next_number: AtomicU64::new(0),
             listed,
@@ -125,10 +124,9 @@ struct ShardChildren<A: Actor> {
     node: String,
     spec: MakeChild<A>,
     actors: Arc<ShardActors<A>>,
+    /// The turn of an id without a child is held from its load until it is here, or written.
     children: Mutex<BTreeMap<String, Child>>,
     next_number: AtomicU64,
-    /// Held from the load of an id without a child until the id is in `children`, or written.
-    turns: KeyLocks,
     listed: watch::Receiver<ListResult>,
 }
 
@@ -202,11 +200,11 @@ impl<A: Actor> ShardChildren<A> {
         let (mut backoff, mut starter, mut refusal) = (BACKOFF, None, Removal::WithState);
         if let Origin::Started(caller, kept) = origin {
             starter = Some(caller);
-            if kept.is_some() {
+            if kept.as_deref().is_some_and(list::has_kept_state) {
                 // A start that is refused must not delete the state that a stop has kept.
                 refusal = Removal::KeepState;
             }
-            if let Err(error) = self.add(&id, arguments.clone(), kept.map(|it| *it)).await {
+            if let Err(error) = self.add(&id, arguments.clone(), kept.is_some()).await {
                 return self
                     .refuse(&id, refusal, starter, Refused::NotSaved(error))
                     .await;
@@ -227,7 +225,7 @@ impl<A: Actor> ShardChildren<A> {
                 .map_or(Restart::Permanent, |it| it.policy().restart);
             let spec = spec.map(|spec| spec.watched(Arc::clone(&watch) as _));
             // An operator's action has the turn while it changes the record of a stopped child.
-            let turn = self.turns.lock(&id).await;
+            let turn = self.actors.turns.lock(&id).await;
             let started = spec.map(|spec| self.actors.start(&id, spec));
             drop(turn);
             if starter.is_some() {
@@ -351,7 +349,7 @@ impl<A: Actor> ShardChildren<A> {
             return Err(Refused::NotStarted(why));
         }
         let (starter, started) = oneshot::channel();
-        let turn = self.turns.lock(&id).await;
+        let turn = self.actors.turns.lock(&id).await;
         let free = self.adopt(&id).await.map_err(Refused::unread)?;
         let free = free.ok_or(Refused::AlreadyStarted)?;
         self.keep(
@@ -370,7 +368,7 @@ impl<A: Actor> ShardChildren<A> {
             return Err(Refused::NotFound);
         }
         self.listed().await?;
-        let turn = self.turns.lock(id).await;
+        let turn = self.actors.turns.lock(id).await;
         if let Some(_pinned) = self.adopt(id).await.map_err(Refused::unread)? {
             // Without this write, a start that an earlier holder left in doubt could appear later.
             self.save_removal(id, Removal::KeepState)
@@ -464,6 +462,10 @@ impl<A: Actor> HeldShard for ShardChildren<A> {
 
     fn act(self: Arc<Self>, id: String, action: KeyAction) -> Task<Result<(), Refused>> {
         Box::pin(async move { self.carry_out(&id, action).await })
+    }
+
+    fn drop_message(self: Arc<Self>, id: String, number: u64) -> Task<Result<(), Refused>> {
+        Box::pin(async move { Self::drop_message(&self, &id, number).await })
     }
 
     fn list(self: Arc<Self>) -> Task<Result<Vec<ChildEntry>, Refused>> {

@@ -15,7 +15,7 @@ use quorate::prelude::*;
 use quorate::{ActorId, StartError, System};
 
 use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::{KeyLocks, stored};
+use crate::persistence::stored;
 use crate::records::{Agenda, Record, WallTime};
 use crate::report::ActorProblem;
 
@@ -76,14 +76,18 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
         let drivers = [Agenda::Reminders, Agenda::Expiries].map(AgendaDriver::new);
         let [reminders, expiries] = drivers.clone();
         let asleep = Arc::new(move |due: DueTimes| {
-            reminders.note(due.remind_at);
+            reminders.note(due.wake_at.and(due.remind_at));
             expiries.note(due.expires_at.filter(|_| due.remind_at.is_none()));
         });
         let shard = Arc::new(KeyedShard {
-            name: Arc::clone(name),
             spec: Arc::clone(&self.spec),
-            actors: ShardActors::new(self.system.clone(), lease, Arc::clone(&data), Some(asleep)),
-            turns: KeyLocks::default(),
+            actors: ShardActors::new(
+                self.system.clone(),
+                name,
+                lease,
+                Arc::clone(&data),
+                Some(asleep),
+            ),
             woken: Mutex::default(),
         });
         let (waking, expiring) = (Arc::clone(&shard), Arc::clone(&shard));
@@ -101,11 +105,8 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
 
 /// The keyed actors of one shard.
 struct KeyedShard<A: Actor> {
-    name: Arc<HostedName>,
     spec: MakeSpec<A>,
     actors: Arc<ShardActors<A>>,
-    /// Held to start an actor, so that none starts while its key is being forgotten.
-    turns: KeyLocks,
     /// The actors that a reminder has started, and whose address no caller has asked for.
     woken: Mutex<HashMap<String, ActorId>>,
 }
@@ -142,13 +143,24 @@ impl<A: Actor> KeyedShard<A> {
         if !self.data().gate.is_open_for(Caller::Other) {
             return false;
         }
-        let turn = self.turns.lock(&key).await;
+        let is_early = |due: DueTimes| due.wake_at.is_none_or(|at| at > now);
+        // Asking for the turn would interrupt the courier.
+        if self.actors.has_courier(&key) && self.actors.due_times(&key).await.is_ok_and(is_early) {
+            return true;
+        }
+        let turn = self.actors.turns.lock(&key).await;
         let Ok(loaded) = self.data().records.load(&key).await else {
             return false;
         };
         let due = loaded.record.as_ref().map(DueTimes::of).unwrap_or_default();
-        if due.remind_at.is_none_or(|at| at > now) || self.actors.has(&key) {
-            self.actors.note_asleep(due);
+        if due.has_outbox {
+            self.actors.find_outboxes();
+        }
+        if is_early(due) || self.actors.has(&key) {
+            // The time of an outbox is in the past, so noting it would list the key in a loop.
+            if !due.has_outbox {
+                self.actors.note_asleep(due);
+            }
             return true;
         }
         // The last attempt never ended, and may have died in `#[init]`: no start before its pause.
@@ -169,7 +181,7 @@ impl<A: Actor> KeyedShard<A> {
         agenda.end_load();
         let is_delivered = running.delivered(now).await;
         let stop = Self::stop_woken(Arc::downgrade(&self), key.clone(), id);
-        self.name.limits.add_woken(Box::pin(stop));
+        self.actors.name.limits.add_woken(Box::pin(stop));
         if !is_delivered {
             self.data().move_if_unreadable(&key, None).await;
             return false;
@@ -182,7 +194,7 @@ impl<A: Actor> KeyedShard<A> {
         let Some(shard) = shard.upgrade() else {
             return;
         };
-        let _turn = shard.turns.lock(&key).await;
+        let _turn = shard.actors.turns.lock(&key).await;
         if shard.woken().get(&key) != Some(&id) {
             return;
         }
@@ -219,7 +231,7 @@ impl<A: Actor> KeyedShard<A> {
 impl<A: Actor> HeldShard for KeyedShard<A> {
     fn open(self: Arc<Self>, key: String) -> Task<Opened> {
         Box::pin(async move {
-            let turn = self.turns.lock(&key).await;
+            let turn = self.actors.turns.lock(&key).await;
             self.woken().remove(&key);
             let running: Result<_, StartError> = match self.actors.find(&key).await {
                 Some(running) => Ok(running),
@@ -235,15 +247,15 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
 
     fn forget(self: Arc<Self>, key: String) -> Task<Result<(), Refused>> {
         Box::pin(async move {
-            let _turn = self.turns.lock(&key).await;
+            let _turn = self.actors.turns.lock(&key).await;
             self.actors.stop(&key).await?;
-            Ok(self.data().records.delete(&key).await?)
+            Ok(self.actors.delete(&key).await?)
         })
     }
 
     fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>> {
         Box::pin(async move {
-            let turn = self.turns.lock(&key).await;
+            let turn = self.actors.turns.lock(&key).await;
             let records = &self.data().records;
             // A mistyped key must neither start an actor, nor look like one that was deleted.
             if !self.actors.has(&key)
@@ -272,8 +284,15 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
                     self.actors.note_asleep(due);
                     Ok(())
                 }
-                KeyAction::Forget => Ok(self.data().records.delete(&key).await?),
+                KeyAction::Forget => Ok(self.actors.delete(&key).await?),
             }
+        })
+    }
+
+    fn drop_message(self: Arc<Self>, key: String, number: u64) -> Task<Result<(), Refused>> {
+        Box::pin(async move {
+            let _turn = self.actors.turns.lock(&key).await;
+            self.actors.drop_message(&key, number).await
         })
     }
 
