@@ -12,6 +12,7 @@ use crate::config::AdminConfig;
 
 use super::inspector::{self, Inspector};
 use super::node::{ASK_TIMEOUT, AdminNode, AdminReply, DRAIN_TIMEOUT, metrics, no_answer};
+use super::state::StateRequest;
 
 /// The live page: its path, its type and its text.
 const PAGE: [(&str, &str, &str); 3] = [
@@ -65,7 +66,10 @@ pub(super) fn routes(config: &AdminConfig) -> (Router<AdminNode>, Router<AdminNo
 }
 
 async fn state(node: Asked, Query(NamedKey { name, key }): Query<NamedKey>) -> Response {
-    let answer = respond(JSON, node.state(&name, &key).await);
+    let answer = respond(
+        JSON,
+        node.state(&name, key.as_deref(), StateRequest::Show).await,
+    );
     ([(header::CACHE_CONTROL, "no-store")], answer).into_response()
 }
 
@@ -153,11 +157,11 @@ struct Named {
     name: Option<String>,
 }
 
-/// A keyed actor, or a child of a cluster supervisor.
+/// A keyed actor, a child of a cluster supervisor, or a singleton.
 #[derive(Deserialize)]
 struct NamedKey {
     name: String,
-    key: String,
+    key: Option<String>,
 }
 
 /// A region or a node that would be lost.

@@ -6,6 +6,7 @@ use crate::id::SingletonScope;
 use crate::sharding::KeyAction;
 
 use super::node::{AdminNode, AdminReply, json, metrics};
+use super::state::StateRequest;
 
 /// The name under which each node registers its inspector, in the system of the application.
 pub(crate) static INSPECTOR: Name<Inspector> = Name::new("quorate.inspector");
@@ -111,7 +112,9 @@ impl Inspector {
 
     /// Returns the record of a key, as JSON.
     pub(crate) fn state(&mut self, name: String, key: String, reply: ReplyPort<AdminReply>) {
-        self.answer(reply, |node| async move { node.state(&name, &key).await });
+        self.answer(reply, |node| async move {
+            node.state(&name, Some(&key), StateRequest::Show).await
+        });
     }
 
     /// As `retire`, on this node only.
@@ -162,6 +165,32 @@ impl Inspector {
         self.answer(reply, |node| async move {
             node.act_on_key(&name, &key, action).await
         });
+    }
+
+    /// Answers a request about a key, or about a singleton.
+    pub(crate) fn request_state(
+        &mut self,
+        name: String,
+        key: Option<String>,
+        request: StateRequest,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        self.answer(reply, |node| async move {
+            node.state(&name, key.as_deref(), request).await
+        });
+    }
+
+    /// As `request_state`, for a singleton that this node holds.
+    pub(crate) fn own_state(
+        &mut self,
+        name: String,
+        request: StateRequest,
+        reply: ReplyPort<AdminReply>,
+    ) {
+        self.answer(
+            reply,
+            |node| async move { node.own_state(name, request).await },
+        );
     }
 
     /// Answers from a task, so that no question waits for another one.

@@ -2,7 +2,8 @@
 //!
 //! - `node`: the answers of a node, as text; `survey` has those that need several nodes.
 //! - `names`: finds the name that an operator has typed.
-//! - `records`: amounts, disks, keys and states; `move_records` moves a name to another store.
+//! - `records`: amounts, disks and keys; `move_records` moves a name to another store.
+//! - `state`: the saved state, the tables and the unsent messages of one actor.
 //! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.
@@ -25,6 +26,7 @@ mod regions;
 mod scope_plan;
 mod scopes;
 mod server;
+mod state;
 mod survey;
 mod tree;
 
@@ -40,7 +42,9 @@ pub(crate) use self::node::{AdminNode, NodeParts};
 pub(crate) use self::node::{AdminReply, NOT_FOUND, no_answer};
 pub(crate) use self::recorder::install as record_metrics;
 #[cfg(feature = "cli")]
-pub(crate) use self::records::{JsonRecord, JsonRecords};
+pub(crate) use self::records::JsonRecords;
 #[cfg(feature = "cli")]
 pub(crate) use self::regions::{ChangeOrder, ChangeProgress, ChangeStage};
 pub(crate) use self::server::serve;
+#[cfg(feature = "cli")]
+pub(crate) use self::state::{JsonRecord, StateRequest};

@@ -32,6 +32,7 @@ pub(super) const DRAIN_TIMEOUT: Duration = Duration::from_mins(5);
 /// A status is given out for so long.
 const STATUS_AGE_MAX: Duration = Duration::from_millis(200);
 
+pub(super) const BAD_REQUEST: u16 = 400;
 pub(crate) const NOT_FOUND: u16 = 404;
 pub(super) const CONFLICT: u16 = 409;
 const NO_RECORDER: u16 = 501;

@@ -1,4 +1,4 @@
-//! Answers about records: the amounts of each name, the disks, the keys, and one key's record.
+//! Answers about records: the amounts of each name, the disks, and the keys.
 
 use std::time::{Duration, Instant};
 
@@ -6,8 +6,6 @@ use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::id::name_of;
-use crate::persistence::stored;
-use crate::records::WallTime;
 use crate::replica::DiskRoom;
 use crate::report::printable;
 use crate::sharding::{KeyAction, KeyCursor, NameUsage, NamedRecords, ReadError};
@@ -21,9 +19,6 @@ const USAGE_TIMEOUT: Duration = Duration::from_secs(1);
 const USAGE_AGE_MAX: Duration = Duration::from_secs(1);
 /// The most keys in one answer.
 const PAGE_KEYS: usize = 4_096;
-/// The longest answer about a key. A reply between nodes holds a little less than 8 MiB.
-const ANSWER_BYTES_MAX: usize = (8 << 20) - 1_024;
-
 /// The records of all names of a node.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct JsonRecords {
@@ -47,30 +42,6 @@ pub(crate) struct JsonDisk {
     pub(crate) used_bytes: u64,
     pub(crate) room_bytes: u64,
     pub(crate) percent: u64,
-}
-
-/// The record of one key. Times are milliseconds since 1970.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct JsonRecord {
-    /// `None` for a state that is still in the map of format 1.
-    pub(crate) saved_at: Option<u64>,
-    pub(crate) expires_at: Option<u64>,
-    /// The JSON that the spec's `view` makes of the state, or else all of the state as JSON.
-    pub(crate) view: Option<String>,
-    /// The arguments as JSON. Nodes of earlier releases leave this out.
-    #[serde(default)]
-    pub(crate) arguments_view: Option<String>,
-    pub(crate) state: Option<Vec<u8>>,
-    pub(crate) arguments: Option<Vec<u8>>,
-    pub(crate) reminders: Vec<JsonReminder>,
-}
-
-#[derive(Serialize, Deserialize)]
-pub(crate) struct JsonReminder {
-    pub(crate) name: String,
-    pub(crate) method: String,
-    pub(crate) due_at: u64,
-    pub(crate) failures: u32,
 }
 
 impl AdminNode {
@@ -141,41 +112,6 @@ impl AdminNode {
         json(&keys)
     }
 
-    /// Returns the record of a key, or `null`.
-    pub(super) async fn state(&self, name: &str, key: &str) -> AdminReply {
-        let found = self.records_of(name)?.shown_record(key).await;
-        let found = found.map_err(|it| unread(&it))?.map(|shown| {
-            let record = shown.record;
-            let state = record.state.map(stored);
-            let reminders = state.iter().flat_map(quorate::StoredState::reminders);
-            let reminders = reminders.map(|(name, method, due_at, failures)| JsonReminder {
-                name,
-                method,
-                due_at: WallTime::from(due_at).0,
-                failures,
-            });
-            JsonRecord {
-                saved_at: Some(record.saved_at.0).filter(|it| *it > 0),
-                expires_at: record.expires_at.map(|it| it.0),
-                view: shown.state,
-                arguments_view: shown.arguments,
-                reminders: reminders.collect(),
-                state: state.and_then(|it| Some(it.into_parts().0?.bytes)),
-                arguments: record.arguments.map(|it| it.bytes.into()),
-            }
-        });
-        let text = json(&found)?;
-        if text.len() <= ANSWER_BYTES_MAX {
-            return Ok(text);
-        }
-        // The stored bytes alone always fit.
-        json(&found.map(|it| JsonRecord {
-            view: None,
-            arguments_view: None,
-            ..it
-        }))
-    }
-
     /// Carries out an action on one key. Returns the name with its scope.
     pub(super) async fn act_on_key(&self, name: &str, key: &str, action: KeyAction) -> AdminReply {
         let records = self.records_of(name)?;
@@ -198,6 +134,6 @@ pub(super) fn full_name(records: &NamedRecords) -> String {
     name_of(&records.shards()[0])
 }
 
-fn unread(error: &ReadError) -> (u16, String) {
+pub(super) fn unread(error: &ReadError) -> (u16, String) {
     (NO_ANSWER, error.to_string())
 }

@@ -269,8 +269,10 @@ function size(bytes) {
 }
 
 function showRecords({ names, disks }) {
-  $("records-section").hidden = !names.length;
-  show("lookup-name", ...names.map((it) => el("option", { value: it.name }, it.name)));
+  const resources = state.status ? state.status.singletons.map((it) => it.name).map(shardParser()) : [];
+  const choices = [...names.map((it) => it.name), ...resources.filter(([, shard]) => !shard).map(([name]) => name)];
+  $("records-section").hidden = !choices.length;
+  show("lookup-name", ...choices.map((name) => el("option", { value: name }, name)));
   const count = (number) => [number.toLocaleString("en")];
   const rows = names.map((it) => [it.name, it.stores.join(" and "), count(it.records), [size(it.bytes)], count(it.reminded), count(it.due), count(it.late)]);
   const notes = names.flatMap((it) => [
@@ -307,12 +309,21 @@ function recordParts(record) {
     ? el("pre", { class: "name" }, indented(json))
     : el("p", { class: "soft" }, `${size(bytes.length)} that cannot be shown as JSON. The command quorate state prints the bytes.`)];
   const reminders = record.reminders.map((it) => [it.name, it.method, time(it.due_at), [it.failures]]);
+  const shown = (json) => json ?? "(cannot be shown as JSON)";
+  const tables = record.tables.flatMap((it) => [el("h3", null, `Table ${JSON.stringify(it.name)}`),
+    simpleTable(["Key", "Value"], it.entries.map(([key, json]) => [key, shown(json)]), it.next ? "" : "No entries."),
+    it.next ? el("p", { class: "soft" }, "More entries follow. The command quorate state --table prints all of them.") : null]);
+  const unsent = record.unsent.map((it) => [it.number, it.receiver, it.key, it.method, shown(it.arguments), time(it.saved_at)]);
   return [
     record.saved_at ? el("p", null, `Saved: ${time(record.saved_at)}`) : null,
     record.expires_at ? el("p", null, `Expires: ${time(record.expires_at)}`) : null,
     ...value("Arguments", record.arguments_view, record.arguments),
     ...value("State", record.view, record.state),
-    simpleTable(["Reminder", "Method", "Due", ["Failed attempts"]], reminders, "No reminders.")];
+    simpleTable(["Reminder", "Method", "Due", ["Failed attempts"]], reminders, "No reminders."),
+    ...tables,
+    unsent.length ? el("h3", null, `Unsent messages: ${record.unsent_count}`) : null,
+    unsent.length ? simpleTable(["Number", "Receiver", "Key", "Method", "Arguments", "Saved"], unsent) : null,
+    record.entries_error ? el("p", { class: "bad" }, `The tables and messages cannot be read: ${record.entries_error}`) : null];
 }
 
 /** Shows the record of the key in the form. A slow answer never replaces that of a later lookup. */
