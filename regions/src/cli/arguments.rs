@@ -96,12 +96,28 @@ pub(super) enum Question {
         #[arg(long, value_name = "KEY")]
         after: Option<String>,
     },
-    /// Show the saved state and the reminders of one key, without starting its actor
+    /// Show the state, reminders, tables and unsent messages of one actor, without starting it
     State {
-        /// The name of keyed actors or of a cluster supervisor
+        /// The singleton, or the name of keyed actors or of a cluster supervisor
         name: String,
         /// The key, or the id of a child
-        key: String,
+        key: Option<String>,
+        /// Print the entries of this table instead, one in each line
+        #[arg(long, value_name = "NAME")]
+        table: Option<String>,
+        /// Print at most so many entries
+        #[arg(long, requires = "table", value_name = "COUNT")]
+        limit: Option<usize>,
+    },
+    /// Drop a durable message that does not arrive; its running sender is stopped for that
+    #[command(allow_missing_positional = true)]
+    DropMessage {
+        /// The sender: a singleton, or the name of keyed actors or of a cluster supervisor
+        name: String,
+        /// The key, or the id of a child
+        key: Option<String>,
+        /// The number of the message, as `quorate status` and `quorate state` show it
+        number: u64,
     },
     /// Stop the actor of one key, and start it from its saved state
     Restart {
@@ -119,7 +135,7 @@ pub(super) enum Question {
         /// The name of the reminder, as `quorate state` shows it
         reminder: String,
     },
-    /// End the actor of one key, and delete all that it has saved; asks first
+    /// End the actor of one key, and delete all but its unsent messages; asks first
     Forget {
         /// The name of keyed actors or of a cluster supervisor
         name: String,

@@ -12,8 +12,8 @@ use super::print::Printer;
 use super::{Exit, keys, move_records, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
-    AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, drain, more_helpful,
-    no_answer,
+    AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, StateRequest, drain,
+    more_helpful, no_answer,
 };
 use crate::sharding::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
@@ -83,13 +83,29 @@ async fn answer(
             };
             records::keys(printer, after, page).await?
         }
-        Question::State { name, key } => {
-            let first = any_inspector(client, region).await?;
-            let record = ask_about_name(client, first, |node| {
-                let (name, key) = (name.clone(), key.clone());
-                async move { node.state(name, key).timeout(SLOW_ANSWER_TIMEOUT).await }
-            });
-            records::state(printer, read(&record.await?)?)
+        Question::State {
+            name,
+            key,
+            table,
+            limit,
+        } => {
+            let ask = |request| request_state(client, region, (&name, key.as_deref()), request);
+            match table {
+                None => records::state(printer, read(&ask(StateRequest::Show).await?)?),
+                Some(table) => {
+                    let page = |start| async move { read(&ask(StateRequest::Page(start)).await?) };
+                    records::table(printer, &table, limit, page).await?
+                }
+            }
+        }
+        Question::DropMessage { name, key, number } => {
+            let request = StateRequest::DropMessage(number);
+            let dropped = request_state(client, region, (&name, key.as_deref()), request);
+            let name = with_progress(printer, dropped).await?;
+            done(
+                printer,
+                format!("the message {number} of {name} was dropped"),
+            )
         }
         Question::Restart { name, key } => {
             act_on_key(client, region, printer, (&name, &key), KeyAction::Restart).await?
@@ -182,6 +198,32 @@ async fn answer(
             history(printer, &read::<Vec<_>>(&moves.await?)?)
         }
     })
+}
+
+async fn request_state(
+    client: &Client,
+    region: &str,
+    (name, key): (&str, Option<&str>),
+    request: StateRequest,
+) -> Result<String, String> {
+    let first = any_inspector(client, region).await?;
+    let answer = ask_about_name(client, first, |node| {
+        let (name, key, request) = (name.to_owned(), key.map(str::to_owned), request.clone());
+        async move {
+            match (key, request) {
+                // Nodes of earlier releases know only this message.
+                (Some(key), StateRequest::Show) => {
+                    node.state(name, key).timeout(SLOW_ANSWER_TIMEOUT).await
+                }
+                (key, request) => {
+                    node.request_state(name, key, request)
+                        .timeout(SLOW_ANSWER_TIMEOUT)
+                        .await
+                }
+            }
+        }
+    });
+    answer.await
 }
 
 async fn act_on_key(

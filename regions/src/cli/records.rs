@@ -6,6 +6,7 @@ use std::time::SystemTime;
 use super::Exit;
 use super::print::Printer;
 use crate::admin::{JsonRecord, JsonRecords};
+use crate::hosting::{ShownEntries, TablePosition};
 use crate::records::WallTime;
 use crate::report::printable;
 
@@ -108,7 +109,72 @@ pub(super) fn state(printer: &mut Printer<'_>, record: Option<JsonRecord>) -> Ex
             (None, None) => {}
         }
     }
-    Exit::Well
+    entries(printer, &record.entries);
+    match record.entries_error {
+        Some(why) => printer.fail(format_args!(
+            "its tables and messages cannot be read: {}",
+            printable(&why)
+        )),
+        None => Exit::Well,
+    }
+}
+
+/// Prints the entries of a table, one in each line. `page` returns those after a position.
+pub(super) async fn table<F>(
+    printer: &mut Printer<'_>,
+    name: &str,
+    limit: Option<usize>,
+    page: impl Fn(TablePosition) -> F,
+) -> Result<Exit, String>
+where
+    F: Future<Output = Result<ShownEntries, String>>,
+{
+    let (mut next, mut left) = (Some(Vec::new()), limit.unwrap_or(usize::MAX));
+    while let Some(after) = next.filter(|_| left > 0 && !printer.is_closed()) {
+        let table = name.to_owned();
+        let Some(table) = page(TablePosition { table, after }).await?.tables.pop() else {
+            return Err(format!(
+                "the actor has no table {name:?}; without --table, all its tables are shown"
+            ));
+        };
+        for entry in table.entries.iter().take(left) {
+            printer.line(entry_line(entry));
+        }
+        (next, left) = (table.next, left.saturating_sub(table.entries.len()));
+    }
+    Ok(Exit::Well)
+}
+
+fn entries(printer: &mut Printer<'_>, shown: &ShownEntries) {
+    for table in &shown.tables {
+        printer.line(format_args!("table {:?}:", table.name));
+        for entry in &table.entries {
+            printer.line(format_args!("  {}", entry_line(entry)));
+        }
+        if table.next.is_some() {
+            printer.line("  and more; --table prints all entries");
+        }
+    }
+    for it in &shown.unsent {
+        let to = match it.key.as_str() {
+            "" => it.receiver.clone(),
+            key => format!("{} {key:?}", it.receiver),
+        };
+        let (number, method, since) = (&it.number, &it.method, time(it.saved_at));
+        let head = printable(&format!("unsent {number}: {method} of {to} since {since}"));
+        printer.line(format_args!("{head}: {}", value(it.arguments.as_deref())));
+    }
+    if let more @ 1.. = shown.unsent_count.saturating_sub(shown.unsent.len()) {
+        printer.line(format_args!("and {more} more unsent messages"));
+    }
+}
+
+fn entry_line((key, json): &(String, Option<String>)) -> String {
+    format!("{}\t{}", printable_json(key), value(json.as_deref()))
+}
+
+fn value(json: Option<&str>) -> String {
+    printable_json(json.unwrap_or("(cannot be shown as JSON)"))
 }
 
 /// Returns the same JSON value in one line, without characters that steer a terminal or reorder
