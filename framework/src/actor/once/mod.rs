@@ -89,4 +89,10 @@ mod tests {
         ];
         assert_eq!([ID, Attempt::SHAPE, AttemptAnswer::SHAPE], pinned);
     }
+
+    #[test]
+    fn an_attempt_of_a_durable_message_keeps_its_shape() {
+        let pinned = [1, 2];
+        assert_eq!([DURABLE_ID, DurableAttempt::SHAPE], pinned);
+    }
 }
