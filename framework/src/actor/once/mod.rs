@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn an_attempt_of_a_durable_message_keeps_its_shape() {
-        let pinned = [1, 2];
+        let pinned = [9_297_253_094_844_602_962, 13_700_148_353_441_761_808];
         assert_eq!([DURABLE_ID, DurableAttempt::SHAPE], pinned);
     }
 }

@@ -283,8 +283,8 @@ mod tests {
             ("storage", 7_825_769_834_126_023_445),
             ("move_records", 9_831_214_848_143_419_178),
             ("shown_record", 9_831_214_848_143_419_178),
-            ("drop_message", 1),
-            ("shown_entries", 2),
+            ("drop_message", 4_140_188_842_798_108_345),
+            ("shown_entries", 15_563_537_658_179_696_141),
         ];
         let directory = [
             ("members", 565_925_862_983_932_129),
