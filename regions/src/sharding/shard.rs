@@ -388,7 +388,7 @@ impl Shard {
         self.answer_encoded(reply, |records| async move {
             let record = records.load(&key).await?.record;
             let state = record.and_then(|it| it.state).map(stored);
-            ShownEntries::read(state.as_ref(), None, page).await
+            ShownEntries::read(state.as_ref(), Some(records.rows_of(&key)), page).await
         });
     }
 }

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::drop_unsent;
+use quorate::__private::{RowStore, drop_unsent};
 use quorate::{Actor, SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::hosting::{NOT_WAITING, check_droppable};
@@ -65,7 +65,7 @@ impl<A: Actor> ShardActors<A> {
         number: u64,
     ) -> Result<(), Refused> {
         let state = self.data.record(key).await?.state.map(stored);
-        check_droppable(state.as_ref(), None, number)
+        check_droppable(state.as_ref(), Some(self.data.records.rows_of(key)), number)
             .await
             .map_err(Refused::NotStarted)?;
         self.force_stop(key).await?;
@@ -125,6 +125,10 @@ impl StateStore for OutboxStore {
 
     fn bytes_max(&self) -> usize {
         STATE_BYTES_MAX.saturating_sub(self.arguments.as_ref().map_or(0, |it| it.bytes.len()))
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        Some(self.data.records.rows_of(&self.key))
     }
 
     fn clock(&self) -> Arc<dyn WallClock> {

@@ -96,6 +96,29 @@ fn a_dropped_message_lets_the_next_one_pass_for_each_kind_of_sender() {
 }
 
 #[test]
+fn an_outbox_in_rows_outlives_its_forgotten_sender_and_leaves_no_row() {
+    simulate(async || {
+        let world = World::alone().await;
+        let (ann, bob) = (world.get("ann"), world.get("bob"));
+        let rows = async || world.cluster.row_counts("accounts").await["east"];
+        world.probe.faults.add("bob refuses 0");
+        ann.write(500).await.unwrap().unwrap();
+        for number in 0..200 {
+            pay(&ann, &bob, number, Stay).await;
+        }
+        assert!(rows().await > 600);
+        world.run("forget accounts ann --yes").await.unwrap();
+        let first = unsent(&world, "accounts ann", 100).await[0];
+        world
+            .run(&format!("drop-message accounts ann {first}"))
+            .await
+            .unwrap();
+        assert_eq!(received(&bob, 199).await, (1..200).collect::<Vec<_>>());
+        eventually("no rows", async || (rows().await == 0).then_some(())).await;
+    });
+}
+
+#[test]
 fn the_state_shows_the_first_entries_of_a_table_or_all_of_them() {
     simulate(async || {
         let world = World::apart().await;

@@ -131,7 +131,7 @@ fn a_full_outbox_refuses_the_send_together_with_its_state() {
             sent += 1;
             assert!(sent * 60_000 <= 16 << 20);
         }
-        assert!(sent > 0);
+        assert_eq!(sent, (16 << 20) / 60_100);
         assert_eq!(relays.saved::<(u32, u32)>("ann").await, Ok(Some((sent, 0))));
     });
 }
