@@ -5,5 +5,6 @@ mod durable_sends;
 pub mod failures;
 pub mod places;
 pub mod planned_moves;
+pub mod rows;
 pub mod supervisor;
 pub mod upgrade;

@@ -1,0 +1,131 @@
+//! An actor with a table, for the tests of rows in both stores.
+
+use std::ops::Range;
+
+use quorate::prelude::*;
+use quorate::{ReadError, Table};
+use quorate_regions::testing::TestNode;
+use quorate_regions::{ClusterBuilder, ClusterSupervisor};
+use tests::three_regions::until;
+use tokio::task::JoinSet;
+
+pub(crate) static HALL: Name<Room> = Name::new("hall");
+pub(crate) static ROOMS: Name<Room> = Name::new("rooms");
+pub(crate) static BOOTHS: Name<ClusterSupervisor<Room, u8>> = Name::new("booths");
+static LINES: Table<u32, String> = Table::new("lines");
+pub(crate) const HOUR: Duration = Duration::from_hours(1);
+
+/// A chat room that counts its visits.
+#[actor]
+pub struct Room(u32);
+
+#[actor]
+impl Room {
+    #[init]
+    fn open(#[saved] visits: Option<u32>) -> Self {
+        Self(visits.unwrap_or_default())
+    }
+
+    /// Saves lines that have their numbers as text. The width 0 removes them.
+    pub async fn write(
+        &mut self,
+        numbers: Vec<u32>,
+        width: u16,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        let mut saving = cx.save(&self.0);
+        for number in numbers {
+            saving = match usize::from(width) {
+                0 => saving.remove(LINES, &number),
+                width => saving.put(LINES, &number, &(" ".repeat(width) + &number.to_string())),
+            };
+        }
+        saving.await
+    }
+
+    /// Returns the numbers of all lines, which it reads in each way.
+    pub async fn numbers(&mut self, cx: &mut Context<Self>) -> Result<Vec<u32>, ReadError> {
+        let lines = cx.range(LINES, ..).limit(100_000).collect().await?;
+        let reversed = cx.range(LINES, ..).rev().collect().await?;
+        assert!(reversed.iter().rev().eq(&lines));
+        assert!(
+            lines
+                .iter()
+                .all(|(number, it)| it.ends_with(&format!(" {number}")))
+        );
+        if let Some((number, line)) = lines.first() {
+            assert_eq!(cx.get(LINES, number).await?.as_ref(), Some(line));
+        }
+        Ok(lines.into_iter().map(|it| it.0).collect())
+    }
+
+    /// Returns the number of this visit.
+    #[pipelined]
+    pub async fn visit(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+        self.0 += 1;
+        cx.save(&self.0).await?;
+        Ok(self.0)
+    }
+
+    /// Forgets the lines and the visits.
+    pub async fn clear(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.0 = 0;
+        cx.forget().await
+    }
+}
+
+pub(crate) fn only_hall(node: ClusterBuilder) -> ClusterBuilder {
+    node.singleton(HALL, Room::spec())
+}
+
+pub(crate) fn only_rooms(node: ClusterBuilder) -> ClusterBuilder {
+    node.keyed(ROOMS, |key| match key {
+        "brief" => Room::spec().forget_after(HOUR),
+        _ => Room::spec(),
+    })
+}
+
+pub(crate) fn all_kinds(node: ClusterBuilder) -> ClusterBuilder {
+    only_rooms(only_hall(node)).supervisor(BOOTHS, |_, _| Room::spec())
+}
+
+/// Returns a singleton, a keyed actor and a child.
+pub(crate) async fn each_kind(node: &TestNode) -> [ActorRef<Room>; 3] {
+    let booths = node.supervisor(BOOTHS);
+    let booth = until("a child", async || booths.start_or_get("a", 0).await.ok()).await;
+    [node.singleton(HALL), node.keyed(ROOMS).get("a"), booth]
+}
+
+pub(crate) async fn write(room: &ActorRef<Room>, numbers: Range<u32>, width: u16) {
+    for part in Vec::from_iter(numbers).chunks(100_000 / (100 + usize::from(width))) {
+        until("a save", async || {
+            room.write(part.to_vec(), width).await.ok()?.ok()
+        })
+        .await;
+    }
+}
+
+pub(crate) async fn assert_lines(room: &ActorRef<Room>, numbers: Range<u32>) {
+    let read = until("the lines", async || room.numbers().await.ok()?.ok()).await;
+    assert_eq!(read, Vec::from_iter(numbers));
+}
+
+/// Visits once for each idempotency key. Returns the highest number of these visits.
+pub(crate) async fn visit(room: &ActorRef<Room>, keys: Range<u32>) -> u32 {
+    let mut visits = Vec::new();
+    for part in Vec::from_iter(keys).chunks(250) {
+        let mut calls = JoinSet::new();
+        for key in part {
+            let (room, key) = (room.clone(), key.to_string());
+            calls.spawn(async move {
+                room.visit()
+                    .once(key)
+                    .await
+                    .expect("a reply")
+                    .expect("a save")
+            });
+        }
+        visits.extend(calls.join_all().await);
+    }
+    visits.into_iter().max().expect("a visit")
+}
