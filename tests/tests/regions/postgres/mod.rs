@@ -8,6 +8,7 @@ mod outages;
 mod poolers;
 mod proxy;
 mod records;
+mod rows;
 mod server;
 mod standbys;
 
