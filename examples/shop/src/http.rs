@@ -9,7 +9,7 @@ use axum::{Json, Router};
 use quorate_regions::prelude::*;
 
 use crate::TIMEOUT;
-use crate::cart::{CARTS, Cart, Contents};
+use crate::cart::{CARTS, Cart, Contents, Order};
 use crate::importer::IMPORTERS;
 use crate::product::PRODUCTS;
 
@@ -20,7 +20,7 @@ type Answer<T> = Result<Json<T>, HandlerError>;
 struct CartPath {
     place: Option<String>,
     customer: String,
-    /// The id of a change.
+    /// The id of a change, or the number of an order.
     #[serde(default)]
     id: String,
 }
@@ -30,7 +30,8 @@ pub fn routes(cluster: &Cluster) -> Router {
     let cart = Router::new()
         .route("/", get(show))
         .route("/items/{id}", put(add))
-        .route("/orders/{id}", put(check_out));
+        .route("/orders/{id}", put(check_out))
+        .route("/archive/{id}", get(archived));
     Router::new()
         .nest("/carts/{place}/{customer}", cart.clone())
         .nest("/carts/{customer}", cart)
@@ -42,6 +43,16 @@ pub fn routes(cluster: &Cluster) -> Router {
 async fn show(shop: State<System>, path: Path<CartPath>) -> Answer<Contents> {
     let cart = cart_of(&shop, &path)?;
     Ok(Json(cart.contents().timeout(TIMEOUT).await?))
+}
+
+async fn archived(shop: State<System>, path: Path<CartPath>) -> Answer<Order> {
+    let missing = || HandlerError::new(404, "no such order");
+    let (cart, order) = (
+        cart_of(&shop, &path)?,
+        path.id.parse().map_err(|_| missing())?,
+    );
+    let order = cart.archived(order).timeout(TIMEOUT).await??;
+    Ok(Json(order.ok_or_else(missing)?))
 }
 
 async fn add(shop: State<System>, path: Path<CartPath>, Json(item): Json<String>) -> Answer<u64> {
@@ -83,7 +94,6 @@ fn cart_of(shop: &System, path: &CartPath) -> Result<ActorRef<Cart>, HandlerErro
         Some(_) => return Err(HandlerError::new(404, "no such place")),
         None => carts.clone(),
     };
-    // The name becomes a part of the key of each invoice, which has at most 256 bytes.
     if path.customer.len() > 200 {
         return Err(HandlerError::new(404, "no such customer"));
     }

@@ -2,6 +2,8 @@
 
 use quorate_regions::prelude::*;
 
+use crate::cart::Cart;
+
 pub static INVOICES: Name<Invoices> = Name::new("invoices");
 
 /// The saved state: the last number that was given out.
@@ -22,8 +24,19 @@ impl Invoices {
         Self(saved.unwrap_or_default())
     }
 
-    /// Returns the next number. Called with `once`, it returns the same one for the same key.
-    /// Orders that come at the same time share a write.
+    /// Sends a cart the number for one of its orders. Orders that come together share a write.
+    #[pipelined]
+    pub async fn bill(
+        &mut self,
+        cart: ActorRef<Cart>,
+        order: u64,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        self.0.last += 1;
+        cx.save(&self.0).send(cart.billed(order, self.0.last)).await
+    }
+
+    /// Returns the next number to a cart of an earlier version. A new service does not need this.
     #[pipelined]
     pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0.last += 1;

@@ -2,7 +2,7 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
-use shop::cart::{ABANDONED_AFTER, CARTS};
+use shop::cart::{ABANDONED_AFTER, ARCHIVE, CARTS, Cart};
 use shop::importer::IMPORTERS;
 use shop::product::PRODUCTS;
 
@@ -21,7 +21,9 @@ async fn start() -> Result<TestCluster, MainError> {
 
 #[test]
 fn the_types_are_compatible_with_earlier_versions() {
-    quorate_regions::testing::schema_check(shop::actors).run("quorate.schema");
+    quorate_regions::testing::schema_check(shop::actors)
+        .table::<Cart>(ARCHIVE)
+        .run("quorate.schema");
 }
 
 #[tokio::test]
@@ -40,6 +42,21 @@ async fn an_order_is_billed_once_although_it_is_repeated_and_a_region_dies() -> 
             .await
             .is_ok_and(|it| it.orders[0].invoice == Some(1))
     };
+    Ok(cluster.until(is_done).await?)
+}
+
+#[tokio::test]
+async fn old_orders_move_to_the_archive_with_their_invoices() -> Outcome {
+    let cluster = start().await?;
+    let cart = cluster.node("east", 0).keyed(CARTS).at("east").get("eve");
+    for order in 0..25 {
+        let added = cart.add(format!("tea {order}")).once(format!("a{order}"));
+        added.timeout(PATIENCE).await??;
+        let ordered = cart.check_out().once(format!("b{order}"));
+        assert_eq!(ordered.timeout(PATIENCE).await??, Some(order));
+    }
+    let is_done =
+        async || matches!(cart.archived(4).await, Ok(Ok(Some(it))) if it.invoice == Some(5));
     Ok(cluster.until(is_done).await?)
 }
 
