@@ -4,6 +4,7 @@
 //! - `workload`: calls the `journal` actors in all the ways that users have.
 //! - `history`, `observer`: check the replies, and the instances that have acted.
 //! - `planted`: deliberate faults, which the sweeps must find.
+//! - `bank`: the same for tables and durable sends.
 //! - `moves`, `settling`: directed scenarios for planned moves and for new regions.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
@@ -11,6 +12,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::large_futures, reason = "the world boxes its test")]
 
+mod bank;
 mod history;
 mod journal;
 mod moves;

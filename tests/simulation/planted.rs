@@ -7,11 +7,21 @@ use crate::{Outcome, sweeps};
 
 /// Asserts that some seed of the scenario fails with the fault, and for this reason.
 pub(crate) fn is_found(fault: Mutation, scenario: impl AsyncFn() -> Outcome + Sync, reason: &str) {
+    is_found_by(fault, || fault.plant(), scenario, reason);
+}
+
+/// As [`is_found`], for a fault of any type.
+pub(crate) fn is_found_by(
+    fault: impl std::fmt::Debug,
+    plant: impl Fn() + Sync,
+    scenario: impl AsyncFn() -> Outcome + Sync,
+    reason: &str,
+) {
     let failure = Simulation::new()
         .seeds(200)
         .replays(0)
         .find_failure(async || {
-            fault.plant();
+            plant();
             scenario().await
         });
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use crate::workload::{Program, Workload};
 use crate::{Outcome, one_of};
 
-const REGIONS: [&str; 3] = ["east", "south", "west"];
+pub(crate) const REGIONS: [&str; 3] = ["east", "south", "west"];
 
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
@@ -157,7 +157,7 @@ pub(crate) async fn start(
     Ok(cluster)
 }
 
-fn set_distances(cluster: &TestCluster, regions: &[&str]) {
+pub(crate) fn set_distances(cluster: &TestCluster, regions: &[&str]) {
     let millis_max = one_of(&[0, 40, 150]);
     for (index, a) in regions.iter().enumerate() {
         for b in &regions[..index] {
@@ -170,7 +170,7 @@ fn set_distances(cluster: &TestCluster, regions: &[&str]) {
     }
 }
 
-fn some_faults() -> Faults {
+pub(crate) fn some_faults() -> Faults {
     let kinds = [
         Faults::KILLS,
         Faults::POWER_LOSSES,
@@ -220,6 +220,6 @@ pub(crate) async fn operate(node: &TestNode, command: &str) -> Outcome {
     Ok(ended.map_err(|_| format!("`{command}` does not succeed"))?)
 }
 
-async fn pause(seconds_max: u64) {
+pub(crate) async fn pause(seconds_max: u64) {
     sleep(Duration::from_millis(random_below(seconds_max * 1_000))).await;
 }

@@ -1,0 +1,93 @@
+//! The bank finds a deliberate fault for each rule of durable sends, and of cleaning.
+//!
+//! The model test of tables among the framework's tests has the faults of the other rules.
+
+use quorate::__private::EntryFault;
+use quorate::testing::Simulation;
+use quorate_regions::lease::Mutation;
+use quorate_regions::prelude::*;
+use tokio::time::sleep;
+
+use super::{Bank, LEAP, transfers};
+use crate::Outcome;
+use crate::planted::is_found_by;
+
+macro_rules! planted {
+    ($($name:ident: $fault:expr, $scenario:ident, $reason:literal;)*) => {$(
+        #[test]
+        #[ignore = "needs an optimised build; .ci/run runs it"]
+        fn $name() {
+            is_found_by($fault, || $fault.plant(), $scenario, $reason);
+        }
+    )*};
+}
+
+planted! {
+    a_repeated_number: EntryFault::RepeatsNumbers, transfers, "the transfer";
+    a_send_before_its_save: EntryFault::SendsEarly, transfers, "the transfer";
+    a_sender_that_is_not_woken: EntryFault::WakesNoSender, restart, "does not arrive";
+    an_ignored_mark: EntryFault::IgnoresMark, transfers, "arrives twice";
+    an_ignored_order: EntryFault::IgnoresOrder, transfers, "overtakes";
+    a_dropped_message: EntryFault::DropsFailed, transfers, "overtakes";
+    an_early_release: EntryFault::ReleasesEarly, transfers, "arrives twice";
+    a_late_attempt: EntryFault::TakesLateAttempts, late_attempt, "arrives twice";
+    forgotten_marks: EntryFault::ForgetsMarks, transfers, "arrives twice";
+    a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "";
+    an_early_end_of_a_cleaning: Mutation::DropsSpaceRowEarly, transfers, "rows of forgotten";
+    rows_without_their_space: EntryFault::CreatesNoSpace, transfers, "rows of forgotten";
+}
+
+#[test]
+fn a_message_arrives_after_a_restart_although_nobody_calls_its_sender() {
+    Simulation::new().replays(0).run(restart);
+}
+
+#[test]
+fn an_attempt_that_outlives_its_mark_does_not_run() {
+    Simulation::new().replays(0).run(late_attempt);
+}
+
+async fn restart() -> Outcome {
+    let bank = Bank::start(&[1], false).await?;
+    let node = bank.cluster.node("east", 0);
+    let transfer = bank.transfer(1, 2);
+    bank.account(node, 1)
+        .pay(bank.account(node, 2), transfer)
+        .await??;
+    node.kill().await;
+    node.restart().await?;
+    bank.eventually(
+        "the message does not arrive",
+        async |node| matches!(bank.account(node, 2).audit().await, Ok(Ok(it)) if it.cents == 1),
+    )
+    .await
+}
+
+/// The network holds an attempt back, while the next instance of its sender delivers the message.
+async fn late_attempt() -> Outcome {
+    let bank = Bank::start_with(&[1, 1, 1], false, |it| {
+        it.set("singletons.accounts.home", ["west"])
+    })
+    .await?;
+    let [east, west] = ["east", "west"].map(|it| bank.cluster.node(it, 0));
+    let (payer, payee) = (bank.account(east, 0), bank.account(east, 1));
+    payee.audit().await??;
+    east.cut_towards(west);
+    payer.pay(payee, bank.transfer(0, 1)).await??;
+    let payee = bank.account(west, 1);
+    let keep_running = async {
+        for _ in 0..20 {
+            sleep(Duration::from_millis(100)).await;
+            drop(payee.audit().await);
+        }
+    };
+    let sender = east.cluster();
+    tokio::join!(sender.drain(), keep_running);
+    bank.cluster.pass(LEAP).await;
+    east.heal();
+    bank.eventually(
+        "the message does not arrive",
+        async |_| matches!(payee.audit().await, Ok(Ok(it)) if it.cents == 1),
+    )
+    .await
+}
