@@ -142,16 +142,9 @@ impl AdminNode {
     pub(super) async fn status(&self) -> AdminReply {
         let status = self.shared_status().await?;
         let mut answer = JsonStatus::from(&*status);
-        // A region that recovers grants no membership.
-        let is_empty = |region| status.members.iter().all(|it| &it.region != region);
-        let answering = status
-            .regions
-            .iter()
-            .filter(|it| it.answers)
-            .map(|it| &it.region);
-        let asked: Vec<_> = answering
-            .filter(|it| status.config > ConfigVersion::FIRST || is_empty(*it))
-            .collect();
+        let may_import = status.config > ConfigVersion::FIRST || status.regions.len() > 1;
+        let answering = status.regions.iter().filter(|it| it.answers && may_import);
+        let asked: Vec<_> = answering.map(|it| &it.region).collect();
         let reports = join_all(asked.iter().map(|it| self.report_of(it))).await;
         for (region, report) in asked.into_iter().zip(reports) {
             if let Some(report) = report {
