@@ -1,5 +1,6 @@
 //! Records while regions are added and removed: a region imports them while it serves holders.
 
+use quorate_regions::controller::RegionSettling;
 use quorate_regions::id::{RaftGroupId, RegionName};
 use quorate_regions::lease::Mutation;
 use quorate_regions::records::{ImportAnswer, ImportRequest};
@@ -64,6 +65,16 @@ impl World {
             }
         }
         panic!("the region {region} does not settle");
+    }
+
+    /// Ends the imports of the regions that were added, for which the repairs wait.
+    pub(super) fn settle_new_regions(&mut self) {
+        for region in self.voting() {
+            if self.regions[region].name.as_str().starts_with("new-") {
+                self.regions[region].settling = RegionSettling::default();
+                self.settle_region(region, &[]);
+            }
+        }
     }
 
     /// Lets a new holder start the key by these regions.
@@ -159,6 +170,40 @@ fn a_holder_does_not_start_from_a_copy_that_its_source_has_imported() {
     });
 }
 
+#[test]
+fn only_the_first_region_of_a_cluster_proves_a_row_alone() {
+    play(3, &[Mutation::TrustsOneRegion], |world| {
+        world.begin(A, ALL);
+        world.save_in(K, &[A]);
+        world.start_from(&[B, C]);
+        world.add_region();
+        world.settle_region(D, &[]);
+        world.settle_region(C, &[]);
+        world.save_in(K, &[B]);
+        world.start_by(&[A, C, D]);
+        world.start_by(&[B, C, D]);
+    });
+}
+
+#[test]
+fn a_holder_saves_nothing_again_while_one_region_grows_to_three() {
+    let mut world = World::new(1, None);
+    world.begin(A, &[A]);
+    for region in [B, C] {
+        world.add_region();
+        world.delivered.clear();
+        world.take_over(A);
+        world.run(ALL);
+        world.settle_region(region, &[]);
+        world.settle();
+        assert_eq!(
+            (world.saved_in_pages(), world.summary(region).totals.records),
+            (0, 1)
+        );
+    }
+    assert_eq!(world.violation, None);
+}
+
 /// Takes random steps. The set changes whenever the regions allow it. Returns the changes.
 fn walk(seed: u64, mutation: Option<Mutation>) -> (World, usize) {
     let (mut dice, keys) = (
@@ -171,7 +216,7 @@ fn walk(seed: u64, mutation: Option<Mutation>) -> (World, usize) {
     for _ in 0..STEPS {
         let (key, voting) = (&keys[dice.below(keys.len())], world.voting());
         let region = voting[dice.below(voting.len())];
-        match dice.below(24) {
+        match dice.below(25) {
             0 if dice.percent(40) => drop(world.take_over(region)),
             1 | 2 => world.start(key),
             3 | 4 => world.save(key),
@@ -208,6 +253,7 @@ fn walk(seed: u64, mutation: Option<Mutation>) -> (World, usize) {
                     }
                 }
             }
+            24 => world.use_pages(&mut dice, &keys),
             _ => {}
         }
     }

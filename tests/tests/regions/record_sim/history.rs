@@ -44,6 +44,11 @@ impl KeyHistory {
         self.add(true, (0..self.states.len()).collect())
     }
 
+    /// Adds a save of a page. It needs no load either.
+    pub(super) fn add_overwritten(&mut self) -> StateId {
+        self.add(false, (0..self.states.len()).collect())
+    }
+
     fn add(&mut self, is_deleted: bool, mut ancestors: States) -> StateId {
         ancestors.insert(self.states.len());
         self.states.push(State {
@@ -86,6 +91,15 @@ impl KeyHistory {
             return Ok(());
         }
         Err(format!("a list after {known:?} has the key: {has_record}"))
+    }
+
+    /// Checks the result of a read of many keys that began after `known`. It may still be lost.
+    pub(super) fn read(&self, known: &States, state: Option<StateId>) -> Result<(), String> {
+        match state {
+            Some(state) if self.successors(known).any(|it| it == state) => Ok(()),
+            Some(state) => Err(format!("{state} was read after {known:?}")),
+            None => self.listed(known, false),
+        }
     }
 
     fn successors(&self, of: &States) -> impl Iterator<Item = StateId> {

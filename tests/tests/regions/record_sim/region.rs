@@ -12,7 +12,8 @@ use quorate_regions::controller::{
 use quorate_regions::id::{Ballot, ProcessId, RaftGroupId, RegionName, StartId, StoreGeneration};
 use quorate_regions::lease::{Acceptor, Binding, ChangeOp, Mutations, Op, OpKind, RegionSet, Time};
 use quorate_regions::records::{
-    ImportAnswer, ImportRequest, ImportTag, MemoryTable, RecordAnswer, RecordRegion, RecordRequest,
+    ImportAnswer, ImportRequest, ImportTag, MemoryTable, OpAnswer, RecordAnswer, RecordRegion,
+    RecordReply, RecordRequest,
 };
 
 use super::world::TICK;
@@ -39,7 +40,7 @@ pub(super) struct Region {
     /// A replica that believes that it leads, and answers all reads.
     pub(super) lagging: Option<Replica>,
     pub(super) recovery: RegionRecovery,
-    settling: RegionSettling,
+    pub(super) settling: RegionSettling,
     /// The end of the recovery, which the controller has proposed and the log does not have yet.
     proposed_end: Option<OpKind>,
     /// The highest ballot that the other regions have noted for this region.
@@ -49,6 +50,8 @@ pub(super) struct Region {
     /// Whether the region has lost its memory, and has not recovered yet.
     pub(super) is_lost: bool,
     pub(super) lacks_room: bool,
+    /// Whether the region gets the operations of format 4 in their older form.
+    pub(super) is_old: bool,
     recovery_began: Time,
 }
 
@@ -96,6 +99,7 @@ impl Region {
             skipped: Duration::ZERO,
             is_lost: false,
             lacks_room: false,
+            is_old: false,
             recovery_began: Time(0),
         };
         region.apply(OpKind::Form {
@@ -113,6 +117,23 @@ impl Region {
     }
 
     pub(super) fn answer(&mut self, request: &RecordRequest) -> RecordAnswer {
+        let parts = match &request.ops[..] {
+            [op] if self.is_old => op.clone().in_format_2(),
+            _ => return self.answer_as_it_is(request),
+        };
+        let is_divided = parts != request.ops;
+        let mut answer = self.answer_as_it_is(&RecordRequest {
+            binding: request.binding,
+            ops: parts,
+        });
+        if is_divided && let Ok(parts) = answer.clone().split() {
+            let joined = OpAnswer::joined(parts.collect());
+            answer.replies = Ok(vec![joined.map_or(RecordReply::Refused, |it| it.reply)]);
+        }
+        answer
+    }
+
+    fn answer_as_it_is(&mut self, request: &RecordRequest) -> RecordAnswer {
         let answer = if request.is_write() {
             let leader = &mut self.leader;
             leader.index += 1;

@@ -63,7 +63,7 @@ impl World {
     }
 
     /// Lets the requests of a holder arrive in these regions. Their answers are lost.
-    fn arrive(&mut self, holder: usize, regions: &[usize]) {
+    pub(super) fn arrive(&mut self, holder: usize, regions: &[usize]) {
         for packet in self.take(|it| it.holder == holder && regions.contains(&it.region)) {
             self.deliver(packet.region, &packet.request);
         }
@@ -86,13 +86,13 @@ impl World {
     }
 
     /// Starts the actor at a new holder, which reaches only these regions. Returns the holder.
-    fn start_from(&mut self, regions: &[usize]) -> usize {
+    pub(super) fn start_from(&mut self, regions: &[usize]) -> usize {
         let holder = self.take_over(regions[0]);
         self.restart_from(regions);
         holder
     }
 
-    fn restart_from(&mut self, regions: &[usize]) {
+    pub(super) fn restart_from(&mut self, regions: &[usize]) {
         self.stop(K);
         self.start(K);
         self.run(regions);
@@ -104,7 +104,7 @@ impl World {
     }
 }
 
-fn op(request: &RecordRequest) -> Option<&ShardOp> {
+pub(super) fn op(request: &RecordRequest) -> Option<&ShardOp> {
     match &request.ops[0] {
         RecordOp::Write(_, _, op) => Some(op),
         _ => None,

@@ -47,8 +47,12 @@ impl Walk {
             world,
         };
         walk.world.take_over(0);
+        walk.world.regions[0].is_old = seed.is_multiple_of(5);
         for _ in 0..STEPS {
             walk.step();
+            if !seed.is_multiple_of(3) && walk.dice.percent(10) {
+                walk.world.use_pages(&mut walk.dice, &walk.keys);
+            }
         }
         for (packet, answer) in std::mem::take(&mut walk.answers) {
             walk.world.answer(&packet, Some(answer));
@@ -248,6 +252,10 @@ fn walks_find_deliberate_faults() {
         Mutation::ImportsNothing,
         Mutation::EndsRecoveryEarly,
         Mutation::ConfirmsLaterSaves,
+        Mutation::ReadsPastSaves,
+        Mutation::ReadsAnyRegion,
+        Mutation::LoadsPastPages,
+        Mutation::RangePassesEnd,
     ];
     let is_found = |fault| {
         let mut seeds = 0..FAULT_SEEDS;

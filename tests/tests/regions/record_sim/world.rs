@@ -9,15 +9,16 @@ use quorate_regions::id::{
     ConfigVersion, Epoch, RaftGroupId, RegionName, ResourceId, ResourceName,
 };
 use quorate_regions::lease::{
-    Drift, Mutation, Mutations, Refusal, RegionSet, State, Time, Timing, majority,
+    Drift, Mutation, Mutations, Refusal, RegionSet, Time, Timing, majority,
 };
 use quorate_regions::records::{
-    Agenda, ImportAnswer, ImportRequest, ListedKey, OpTag, Record, RecordAnswer, RecordFailure,
-    RecordOp, RecordOutcome, RecordReply, RecordRequest, RecordTicket, ShardCommand, ShardHolder,
-    ShardRead, ShardSummary, WallTime,
+    Agenda, ImportAnswer, ImportRequest, ListedKey, OpTag, RecordAnswer, RecordFailure, RecordOp,
+    RecordOutcome, RecordPage, RecordReply, RecordRequest, RecordTicket, ShardCommand, ShardHolder,
+    ShardRead, ShardSummary,
 };
 
 use super::history::{KeyHistory, StateId, States};
+use super::page_calls::{PageCall, record_of};
 use super::region::Region;
 
 pub(super) const TERM: Duration = Timing::DEFAULT.term;
@@ -41,6 +42,8 @@ pub(super) struct World {
     pub(super) actors: BTreeMap<String, States>,
     pub(super) histories: BTreeMap<String, KeyHistory>,
     calls: BTreeMap<RecordTicket, Call>,
+    /// The result of the last range.
+    pub(super) page: RecordPage,
     last_number: u64,
     pub(super) successes: usize,
     pub(super) violation: Option<String>,
@@ -56,7 +59,8 @@ pub(super) struct Packet {
     tag: OpTag,
 }
 
-enum Call {
+pub(super) enum Call {
+    Page(PageCall),
     /// Starts an actor, or only reads.
     Load {
         key: String,
@@ -89,6 +93,7 @@ impl World {
             actors: BTreeMap::new(),
             histories: BTreeMap::new(),
             calls: BTreeMap::new(),
+            page: RecordPage::default(),
             last_number: 100,
             successes: 0,
             violation: None,
@@ -134,17 +139,9 @@ impl World {
             .or_default()
             .add_saved(memory);
         *memory = [state].into();
-        let record = Record {
-            state: Some(State {
-                shape: state as u64,
-                bytes: vec![7].into(),
-            }),
-            remind_at: Some(WallTime(state as u64)),
-            ..Record::default()
-        };
         let call = Call::Save(key.to_owned(), state);
         self.call(call, |it, now, ticket| {
-            it.save(now, ticket, key, Some(record));
+            it.save(now, ticket, key, Some(record_of(state)));
         });
     }
 
@@ -294,6 +291,7 @@ impl World {
             region.recovery.reset_import();
         }
         (0..self.regions.len()).for_each(|region| self.recover(region));
+        self.settle_new_regions();
         let (now, config) = (self.now, self.config.clone());
         self.newest().adopt_config(now, &config);
         self.poll(self.holders.len() - 1);
@@ -364,7 +362,11 @@ impl World {
         }
     }
 
-    fn call(&mut self, call: Call, begin: impl FnOnce(&mut ShardHolder, Time, RecordTicket)) {
+    pub(super) fn call(
+        &mut self,
+        call: Call,
+        begin: impl FnOnce(&mut ShardHolder, Time, RecordTicket),
+    ) {
         let (now, ticket) = (self.now, self.next_number());
         self.calls.insert(ticket, call);
         begin(self.newest(), now, ticket);
@@ -405,6 +407,7 @@ impl World {
         result: Result<RecordOutcome, RecordFailure>,
     ) -> Result<(), String> {
         match (call, result) {
+            (Call::Page(call), Ok(outcome)) => self.complete_page(call, outcome)?,
             (Call::Load { key, starts }, Ok(RecordOutcome::Loaded(record))) => {
                 let state = record.and_then(|it| it.state).map(|it| it.shape as StateId);
                 self.history(&key).loaded(state)?;
@@ -440,15 +443,15 @@ impl World {
         Ok(())
     }
 
-    fn check(&mut self, result: Result<(), String>) {
+    pub(super) fn check(&mut self, result: Result<(), String>) {
         self.violation = self.violation.take().or(result.err());
     }
 
-    fn newest(&mut self) -> &mut ShardHolder {
+    pub(super) fn newest(&mut self) -> &mut ShardHolder {
         self.holders.last_mut().expect("a holder")
     }
 
-    fn history(&mut self, key: &str) -> &mut KeyHistory {
+    pub(super) fn history(&mut self, key: &str) -> &mut KeyHistory {
         self.histories.entry(key.to_owned()).or_default()
     }
 
