@@ -26,7 +26,7 @@ use std::time::Duration;
 
 pub use self::hooks::{elapsed, is_simulated, random_below};
 pub use self::host::{SimulatedHost, SimulatedProcess};
-pub use self::network::LinkQuality;
+pub use self::network::{LinkQuality, delayed_bytes};
 pub(crate) use self::stepper::has_started_thread;
 
 use self::host::HostState;

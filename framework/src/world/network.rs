@@ -41,6 +41,8 @@ pub(super) struct Network {
     /// The ends towards which packets travel.
     busy: BTreeSet<usize>,
     woken: Vec<Waker>,
+    /// The bytes that were written to links with a delay.
+    delayed_bytes: usize,
 }
 
 /// An address that a machine has listened on.
@@ -74,6 +76,11 @@ enum Packet {
     Finish,
     /// The other end is gone.
     Close,
+}
+
+/// Returns the bytes that machines have sent over links with a delay, such as between regions.
+pub fn delayed_bytes() -> usize {
+    super::with(|world| world.network.delayed_bytes)
 }
 
 impl Network {
@@ -215,6 +222,7 @@ impl Network {
         }
         let count = bytes.len().min(WINDOW_BYTES - other.unread);
         other.unread += count;
+        self.delayed_bytes += count * usize::from(!self.link_to(end ^ 1).delay.is_zero());
         if count > 0 {
             self.send(
                 end,

@@ -1,6 +1,7 @@
 //! The command `quorate` and the HTTP port, with which operators ask and change a running cluster.
 
 pub mod admin;
+mod catching_up;
 mod certificates;
 mod changes;
 mod keys;

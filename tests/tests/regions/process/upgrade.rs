@@ -123,7 +123,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     let mut nodes = [0, 1, 2].map(|node| Some(Node::start(&config(node), false)));
     for node in nodes.iter_mut().flatten() {
         // A new group begins with version 1, until its voters have answered.
-        while node.next_format().await != "3" {}
+        while node.next_format().await != "4" {}
     }
     let own = Config::parse(&config(0), "test.toml").expect("the configuration is good");
     let client = Client::connect(own).await.expect("a node answers");
@@ -136,19 +136,19 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
         assert_eq!(
             old.leave().await,
             Vec::<String>::new(),
-            "it reads only up to version 3"
+            "it reads only up to version 4"
         );
         let mut new = Node::start(&config(node), true);
         let is_last = node == 2;
         if !is_last {
-            assert_eq!(new.next_format().await, "3");
+            assert_eq!(new.next_format().await, "4");
         }
         call().await.expect("the singleton runs on");
         nodes[node] = Some(new);
     }
     for node in nodes.iter_mut().flatten() {
         // The last node may start before or after the change.
-        while node.next_format().await != "5" {}
+        while node.next_format().await != "6" {}
     }
     call().await.expect("the singleton runs on");
 
@@ -158,7 +158,7 @@ async fn a_region_is_upgraded_node_by_node_and_writes_the_new_format_last() {
     let (status, errors) = old.0.ended().await;
     assert!(!status.success());
     assert!(
-        errors.contains("has values of format version 5, and this release reads 1 to 3"),
+        errors.contains("has values of format version 6, and this release reads 1 to 4"),
         "{errors}"
     );
     call().await.expect("two nodes are a majority");
