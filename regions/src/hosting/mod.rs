@@ -19,4 +19,4 @@ pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub use shapes::Shapes;
 pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_droppable};
 pub(crate) use start_notes::StartNotes;
-pub(crate) use store::{LeaseStore, StoreRequest, Task};
+pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task};

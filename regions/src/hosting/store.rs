@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use crate::cluster_time::ClusterTime;
 use crate::lease::STATE_BYTES_MAX;
 use crate::os::clock::ValidityCell;
-use crate::persistence::SingletonRows;
+use crate::rpc::OwnReplica;
 
 use super::problems::LeaseProblems;
 use super::shapes::Shapes;
@@ -30,6 +30,20 @@ pub(crate) enum StoreRequest {
     StartsFail,
 }
 
+/// The rows beside the state of a singleton. Their cleaner must know each firm state (T8).
+pub(crate) trait StateRows: Send + Sync {
+    fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore>;
+
+    /// Notes a loaded state. The actor gets it when the result has completed.
+    fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()>;
+
+    /// Returns the function that notes the confirmation of a save, before the actor learns of it.
+    fn begin_save(self: Arc<Self>, state: Option<&StoredState>) -> Box<dyn FnOnce() + Send>;
+
+    /// Cleans the rows, if there are any. Dropping the future closes their store.
+    fn run(self: Arc<Self>, replica: OwnReplica) -> Task<()>;
+}
+
 /// The store of one actor under one lease.
 pub(crate) struct LeaseStore {
     pub(crate) cell: Arc<ValidityCell>,
@@ -39,7 +53,7 @@ pub(crate) struct LeaseStore {
     began: SystemTime,
     pub(crate) problems: Arc<LeaseProblems>,
     /// `None` for a shard, whose state is its marker.
-    pub(crate) rows: Option<Arc<SingletonRows>>,
+    pub(crate) rows: Option<Arc<dyn StateRows>>,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -49,7 +63,7 @@ impl LeaseStore {
         clock: ClusterTime,
         starts: Arc<StartNotes>,
         problems: Arc<LeaseProblems>,
-        rows: Option<Arc<SingletonRows>>,
+        rows: Option<Arc<dyn StateRows>>,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -109,7 +123,7 @@ impl StateStore for LeaseStore {
     fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
         self.problems.note_singleton(state.as_ref());
         let (done, answer) = oneshot::channel();
-        let confirm = self.rows.as_ref().map(|it| it.begin_save(state.as_ref()));
+        let confirm = self.rows.clone().map(|it| it.begin_save(state.as_ref()));
         let queued = (self.send)(StoreRequest::Save(state, done));
         Box::pin(async move {
             queued.await;
@@ -137,7 +151,7 @@ impl StateStore for LeaseStore {
     }
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
-        self.rows.as_ref().map(SingletonRows::of_actor)
+        self.rows.clone().map(StateRows::of_actor)
     }
 
     fn abandon(&self) {

@@ -14,6 +14,7 @@ use quorate::{SaveError, StoredState};
 use tokio::sync::watch;
 
 use crate::config::StoreKind;
+use crate::hosting::{StateRows, Task};
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 use crate::persistence::StoreIdentity;
@@ -73,36 +74,7 @@ impl SingletonRows {
         }
     }
 
-    pub(crate) fn of_actor(self: &Arc<Self>) -> Arc<dyn RowStore> {
-        // This begins the question for the format, before the actor's entries have grown.
-        self.rows.is_ready();
-        let (host, owner) = (Arc::clone(self) as _, Arc::default());
-        Arc::new(ActorRows { host, owner })
-    }
-
-    /// Notes a loaded state, before the actor gets it.
-    pub(crate) async fn note_load(&self, state: Option<&StoredState>) {
-        let packed = state.filter(|it| it.shape == StoredState::PACKED_SHAPE);
-        self.confirm(self.next_state(packed));
-        if state.is_none() && self.is_stateful {
-            self.rows.await_format().await;
-        }
-    }
-
-    /// Returns the function that notes the confirmation of a save, before the actor learns of it.
-    pub(crate) fn begin_save(
-        self: &Arc<Self>,
-        state: Option<&StoredState>,
-    ) -> impl FnOnce() + use<> {
-        let (own, next) = (
-            Arc::clone(self),
-            self.next_state(state.filter(|it| it.has_entries())),
-        );
-        move || own.confirm(next)
-    }
-
-    /// Cleans the rows, if there are any. Dropping the future closes their store.
-    pub(crate) async fn run(self: Arc<Self>, replica: OwnReplica) {
+    async fn clean(self: Arc<Self>, replica: OwnReplica) {
         let _close = CloseRows(&self);
         drop(self.firm.subscribe().wait_for(Option::is_some).await);
         tokio::select! {
@@ -112,7 +84,7 @@ impl SingletonRows {
         }
         self.open();
         self.rows.review("");
-        Box::pin(RowCleaner::run(Arc::clone(&self) as _)).await;
+        RowCleaner::run(Arc::clone(&self) as _).await;
     }
 
     /// Completes if an earlier holder has had rows. A singleton that has never saved asks nobody.
@@ -168,6 +140,35 @@ impl SingletonRows {
             Some(Arc::new(RowLayout::new(store.ok()?, None)))
         };
         self.layout.get_or_init(open).as_ref()
+    }
+}
+
+impl StateRows for SingletonRows {
+    fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore> {
+        // This begins the question for the format, before the actor's entries have grown.
+        self.rows.is_ready();
+        let (host, owner) = (self as _, Arc::default());
+        Arc::new(ActorRows { host, owner })
+    }
+
+    fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()> {
+        let packed = state.filter(|it| it.shape == StoredState::PACKED_SHAPE);
+        self.confirm(self.next_state(packed));
+        let is_new = state.is_none() && self.is_stateful;
+        Box::pin(async move {
+            if is_new {
+                self.rows.await_format().await;
+            }
+        })
+    }
+
+    fn begin_save(self: Arc<Self>, state: Option<&StoredState>) -> Box<dyn FnOnce() + Send> {
+        let next = self.next_state(state.filter(|it| it.has_entries()));
+        Box::new(move || self.confirm(next))
+    }
+
+    fn run(self: Arc<Self>, replica: OwnReplica) -> Task<()> {
+        Box::pin(self.clean(replica))
     }
 }
 

@@ -165,7 +165,7 @@ impl HostedActors {
                         epoch,
                         Arc::clone(&cell),
                         host.needs_store(),
-                    ))
+                    )) as _
                 });
                 let replica = self.replica.clone();
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
