@@ -173,6 +173,6 @@ fn regional_names_and_places_have_rows_from_their_first_save_on() {
         }
         until_rows(&cluster, "rooms@eu", 3, 10 + OTHER_ROWS).await;
         let counts = cluster.row_counts("hall").await.into_values();
-        assert_eq!(Vec::from_iter(counts), [10 + OTHER_ROWS, 0, 0]);
+        assert_eq!(counts.collect::<Vec<_>>(), [10 + OTHER_ROWS, 0, 0]);
     });
 }

@@ -97,7 +97,10 @@ pub(crate) async fn each_kind(node: &TestNode) -> [ActorRef<Room>; 3] {
 }
 
 pub(crate) async fn write(room: &ActorRef<Room>, numbers: Range<u32>, width: u16) {
-    for part in Vec::from_iter(numbers).chunks(100_000 / (100 + usize::from(width))) {
+    for part in numbers
+        .collect::<Vec<_>>()
+        .chunks(100_000 / (100 + usize::from(width)))
+    {
         until("a save", async || {
             room.write(part.to_vec(), width).await.ok()?.ok()
         })
@@ -107,13 +110,13 @@ pub(crate) async fn write(room: &ActorRef<Room>, numbers: Range<u32>, width: u16
 
 pub(crate) async fn assert_lines(room: &ActorRef<Room>, numbers: Range<u32>) {
     let read = until("the lines", async || room.numbers().await.ok()?.ok()).await;
-    assert_eq!(read, Vec::from_iter(numbers));
+    assert_eq!(read, numbers.collect::<Vec<_>>());
 }
 
 /// Visits once for each idempotency key. Returns the highest number of these visits.
 pub(crate) async fn visit(room: &ActorRef<Room>, keys: Range<u32>) -> u32 {
     let mut visits = Vec::new();
-    for part in Vec::from_iter(keys).chunks(250) {
+    for part in keys.collect::<Vec<_>>().chunks(250) {
         let mut calls = JoinSet::new();
         for key in part {
             let (room, key) = (room.clone(), key.to_string());
