@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 pub use self::error::{RegisterError, UpdateError};
 pub use self::listener::{LISTENER_MAX, RegistryEvent, RegistryListener};
-use self::table::Table;
+use self::table::RegistryTable;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::IncarnationId;
@@ -114,7 +114,7 @@ pub struct Entry<A: Actor, V> {
 /// Keys are spread over partitions by their hash. Operations on different partitions do not wait
 /// for each other.
 pub struct Registry<A: Actor, K, V = (), U: Keys = Unique> {
-    table: Arc<Table<A, K, V>>,
+    table: Arc<RegistryTable<A, K, V>>,
     keys: PhantomData<fn() -> U>,
 }
 
@@ -214,7 +214,7 @@ where
     /// Creates a registry with this number of partitions.
     pub fn with_partitions(partitions: NonZeroUsize) -> Self {
         Self {
-            table: Table::new(partitions),
+            table: RegistryTable::new(partitions),
             keys: PhantomData,
         }
     }

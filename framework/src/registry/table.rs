@@ -40,7 +40,7 @@ struct Partition<A: Actor, K, V> {
 /// The keys of incarnations, with the numbers of their registrations.
 type OwnerKeys<K> = HashMap<IncarnationId, HashMap<K, Vec<u64>>>;
 
-pub(super) struct Table<A: Actor, K, V> {
+pub(super) struct RegistryTable<A: Actor, K, V> {
     hasher: RandomState,
     partitions: Box<[RwLock<Partition<A, K, V>>]>,
     owners: Box<[RwLock<OwnerKeys<K>>]>,
@@ -48,7 +48,7 @@ pub(super) struct Table<A: Actor, K, V> {
     listeners: Listeners<A, K, V>,
 }
 
-impl<A, K, V> Table<A, K, V>
+impl<A, K, V> RegistryTable<A, K, V>
 where
     A: Actor,
     K: Eq + Hash + Clone + Send + Sync + 'static,
@@ -249,7 +249,7 @@ impl<A: Actor, V: Clone> Registration<A, V> {
     }
 }
 
-impl<A, K, V> ExitHook for Table<A, K, V>
+impl<A, K, V> ExitHook for RegistryTable<A, K, V>
 where
     A: Actor,
     K: Eq + Hash + Clone + Send + Sync + 'static,

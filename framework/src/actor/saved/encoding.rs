@@ -22,9 +22,9 @@ pub(super) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// The bytes that are not read yet.
-pub(super) struct Input<'a>(pub(super) &'a [u8]);
+pub(super) struct PackedInput<'a>(pub(super) &'a [u8]);
 
-impl<'a> Input<'a> {
+impl<'a> PackedInput<'a> {
     pub(super) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
         self.0.split_off(..N)?.try_into().ok()
     }

@@ -29,7 +29,7 @@ use std::time::SystemTime;
 use super::StoredState;
 use super::attempts::Risk;
 use super::clock::time_of;
-use super::encoding::{BorrowedState, Input, owned, put_bytes, put_state};
+use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::entries::Spaces;
 use super::period::Period;
 use super::repetition::SavedSignature;
@@ -183,7 +183,7 @@ impl Extras {
         let [version @ (VERSION | VERSION_WITH_SPACES), tagged @ ..] = bytes else {
             return None;
         };
-        let (mut input, mut extras) = (Input(tagged), Self::default());
+        let (mut input, mut extras) = (PackedInput(tagged), Self::default());
         while let Some([tag]) = input.array() {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
@@ -206,7 +206,7 @@ impl Extras {
 
     /// Adds an entry to its reminder. Every release writes the reminders before such entries.
     fn decode_unfinished(&mut self, bytes: &[u8]) -> Option<()> {
-        let mut input = Input(bytes);
+        let mut input = PackedInput(bytes);
         let number = u64::from_le_bytes(input.array()?);
         let due = u64::from_le_bytes(input.array()?);
         let unfinished = Unfinished {
@@ -255,7 +255,7 @@ impl Reminder {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut input = Input(bytes);
+        let mut input = PackedInput(bytes);
         let mut reminder = Self {
             number: u64::from_le_bytes(input.array()?),
             due: u64::from_le_bytes(input.array()?),
@@ -288,7 +288,7 @@ impl SavedRequest {
     }
 
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut input = Input(bytes);
+        let mut input = PackedInput(bytes);
         let mut request = Self {
             expires: u64::from_le_bytes(input.array()?),
             digest: u64::from_le_bytes(input.array()?),
@@ -311,7 +311,7 @@ impl SavedSignature {
     }
 
     fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut input = Input(bytes);
+        let mut input = PackedInput(bytes);
         let signature = Self {
             expires: u64::from_le_bytes(input.array()?),
             shape: u64::from_le_bytes(input.array()?),
@@ -409,7 +409,7 @@ impl StoredState {
 
     /// Returns the state and the extras. `None` if this is not packed, or damaged.
     pub(super) fn split(&self) -> Option<(Option<BorrowedState<'_>>, &[u8])> {
-        let mut input = self.is_packed().then_some(Input(&self.bytes))?;
+        let mut input = self.is_packed().then_some(PackedInput(&self.bytes))?;
         let state = match input.array()? {
             [0] => None,
             [1] => Some(input.state()?),

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::change::Change;
 use super::clock::{millis, millis_of};
-use super::encoding::Input;
+use super::encoding::PackedInput;
 use super::entries::EntryChange;
 use super::repetition::ReceivedRequest;
 use super::requests::{REQUESTS_MAX, SavedRequest};
@@ -161,7 +161,7 @@ impl Storage {
         attempt: &DurableAttempt,
         receipts: &[Option<Bytes>],
     ) -> Result<Receipt, AttemptAnswer> {
-        let highest = decode(receipts, |it| Input(it).number())?
+        let highest = decode(receipts, |it| PackedInput(it).number())?
             .into_iter()
             .max()
             .unwrap_or(0);

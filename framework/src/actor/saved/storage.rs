@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::change::Change;
 use super::clock::{ClockFuture, millis_of, time_of};
-use super::entries::{Draft, Entries, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
+use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::packed::{Contents, Reminder};
 use super::pauses::backoff;
 use super::receipts::OpenRequest;
@@ -38,7 +38,7 @@ pub(crate) struct Storage {
     /// Set for an actor with a pipelined method.
     pub(crate) writer: Option<GateWriter>,
     /// Made at the first need, with the task that files and sends.
-    entries: Option<(Arc<Entries>, ScopedTask)>,
+    entries: Option<(Arc<ActorEntries>, ScopedTask)>,
     /// `None` if the outbox must not be delivered.
     courier: Option<Courier>,
     /// Whether the entries in memory may differ from those of `saved`, after a failure (T1).
@@ -83,7 +83,7 @@ impl Storage {
         if !saved.extras.spaces.is_empty() {
             let (tail, spaces) = (std::mem::take(&mut saved.extras.tail), &saved.extras.spaces);
             let tail = Tail::decode(&tail, spaces).ok_or_else(|| damaged("entries"))?;
-            let entries = Entries::new(self.store.rows(), tail);
+            let entries = ActorEntries::new(self.store.rows(), tail);
             let unsent = entries
                 .read_outbox(spaces)
                 .await
@@ -153,7 +153,7 @@ impl Storage {
         if self.entries.is_none()
             && (moves_requests || changes.iter().any(|it| matches!(it, Change::Entry(_))))
         {
-            self.start(Entries::new(self.store.rows(), Tail::default()));
+            self.start(ActorEntries::new(self.store.rows(), Tail::default()));
         }
         let needs_time = self.entries.is_some()
             || !next.extras.requests.is_empty()
@@ -220,7 +220,7 @@ impl Storage {
         }
     }
 
-    fn start(&mut self, entries: Entries) {
+    fn start(&mut self, entries: ActorEntries) {
         let entries = Arc::new(entries);
         let (shared, store, courier) = (
             Arc::clone(&entries),
@@ -236,12 +236,12 @@ impl Storage {
         self.entries = Some((entries, task));
     }
 
-    pub(super) fn entries(&self) -> Option<&Arc<Entries>> {
+    pub(super) fn entries(&self) -> Option<&Arc<ActorEntries>> {
         self.entries.as_ref().map(|(entries, _)| entries)
     }
 
     /// Returns the entries, if the record has an outbox.
-    pub(super) fn sending(&self) -> Option<&Arc<Entries>> {
+    pub(super) fn sending(&self) -> Option<&Arc<ActorEntries>> {
         self.saved.extras.spaces.outbox().and(self.entries())
     }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::change::Change;
 use super::clock::time_of;
-use super::entries::{Entries, EntryChange, PAGE_ROWS_MAX, Spaces, Tail};
+use super::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, Spaces, Tail};
 use super::sends::{Courier, saved_at};
 use super::tables::StoredTable;
 use super::{RowRange, RowStore, SaveError, StateStore, Storage, StoredState};
@@ -75,7 +75,7 @@ async fn save_deliveries(storage: &mut Storage) -> Result<(), SaveError> {
 }
 
 /// The entries of a record, for display. If the actor runs, rows may be newer than the record.
-pub struct SavedEntries(Entries, Spaces);
+pub struct SavedEntries(ActorEntries, Spaces);
 
 /// One entry of a table.
 #[derive(Debug)]
@@ -109,7 +109,7 @@ impl SavedEntries {
     pub fn of(record: &StoredState, rows: Option<Arc<dyn RowStore>>) -> Option<Self> {
         let extras = record.extras().filter(|it| !it.spaces.is_empty())?;
         let tail = Tail::decode(&extras.tail, &extras.spaces)?;
-        Some(Self(Entries::new(rows, tail), extras.spaces))
+        Some(Self(ActorEntries::new(rows, tail), extras.spaces))
     }
 
     /// Returns the names of the tables that have had an entry.

@@ -55,7 +55,7 @@ impl ShardHolder {
 
     pub(super) fn sweep(&mut self, now: Time) {
         // Sweeps that overtake each other would drop other tombstones than were counted for them.
-        if self.awaits_sweeps() && now < self.sweeps.deadline {
+        if self.expects_sweeps() && now < self.sweeps.deadline {
             return self.tick_soon(now);
         }
         self.sweeps.permit = None;
@@ -99,12 +99,12 @@ impl ShardHolder {
         if !is_done {
             region.lost_sweep = Some(self.last_round);
             self.tick_soon(now);
-        } else if self.sweeps.permit.is_some() && !self.awaits_sweeps() {
+        } else if self.sweeps.permit.is_some() && !self.expects_sweeps() {
             self.sweep(now);
         }
     }
 
-    fn awaits_sweeps(&self) -> bool {
+    fn expects_sweeps(&self) -> bool {
         self.regions
             .iter()
             .any(|it| it.sweeps > 0 && it.lost_sweep.is_none())

@@ -5,10 +5,10 @@ use std::sync::MutexGuard;
 use bytes::Bytes;
 
 use super::spaces::{Space, SpaceKind};
-use super::{Entries, KnownEntries};
+use super::{ActorEntries, KnownEntries};
 use crate::actor::saved::change::Change;
 use crate::actor::saved::packed::Contents;
-use crate::actor::saved::sends::{Mark, RELEASED_MARK_LASTS, Unsent, next_number};
+use crate::actor::saved::sends::{Mark, RELEASED_MARK_LASTS, UnsentMessage, next_number};
 use crate::actor::saved::tables::EncodedEntry;
 use crate::actor::saved::{EntryFault, SaveError, SpaceId};
 use crate::id::random;
@@ -21,7 +21,7 @@ pub(crate) enum EntryChange {
     Put(EncodedEntry),
     Remove(Bytes),
     /// Adds a message, which has no number yet, to the outbox.
-    Send(Unsent),
+    Send(UnsentMessage),
     /// Raises the mark of a sender. The first mark of a life is counted.
     Mark {
         mark: Mark,
@@ -35,7 +35,7 @@ pub(crate) enum EntryChange {
 
 /// One save while its changes are applied.
 pub(crate) struct Draft<'a> {
-    entries: &'a Entries,
+    entries: &'a ActorEntries,
     known: MutexGuard<'a, KnownEntries>,
     next: &'a mut Contents,
     now: u64,
@@ -56,7 +56,7 @@ impl EntryChange {
 
 impl<'a> Draft<'a> {
     pub(in crate::actor::saved) fn new(
-        entries: &'a Entries,
+        entries: &'a ActorEntries,
         next: &'a mut Contents,
         now: u64,
     ) -> Self {
@@ -167,7 +167,7 @@ impl<'a> Draft<'a> {
         self.add(space, (entry.key, entry.value));
     }
 
-    fn send(&mut self, mut unsent: Unsent) -> Result<(), SaveError> {
+    fn send(&mut self, mut unsent: UnsentMessage) -> Result<(), SaveError> {
         let (now, present) = (self.now, self.next.extras.spaces.outbox());
         let space = self.space(present, || SpaceKind::Outbox {
             life: random_id(),

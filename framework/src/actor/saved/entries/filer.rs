@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime};
 use tokio::time::{sleep, timeout};
 
 use super::tail::EntryVersion;
-use super::{Entries, UnwrittenRecord};
+use super::{ActorEntries, UnwrittenRecord};
 use crate::actor::pipeline;
 use crate::actor::saved::pauses::with_jitter;
 use crate::actor::saved::{EntryFault, RowKey, RowStore, SaveError, SpaceId, Storing, WallClock};
@@ -29,7 +29,7 @@ enum Filing {
     Rows(Vec<(RowKey, EntryVersion)>),
 }
 
-impl Entries {
+impl ActorEntries {
     /// Files changes until the future is dropped. One write is under way at a time.
     pub(crate) async fn file(&self, clock: &dyn WallClock) {
         let Some(rows) = self.rows.as_deref() else {

@@ -35,7 +35,7 @@ use super::sends::SharedOutbox;
 use super::{RowKey, RowStore, StoredState};
 
 /// The entries of one actor, from one load of its record on. The actor shares them with its tasks.
-pub(crate) struct Entries {
+pub(crate) struct ActorEntries {
     rows: Option<Arc<dyn RowStore>>,
     known: Mutex<KnownEntries>,
     /// Wakes the filer.
@@ -61,9 +61,9 @@ pub(crate) struct UnwrittenRecord {
 }
 
 /// A save with its number and its spaces, if the actor has entries.
-pub(crate) struct UnconfirmedSave(Option<(Arc<Entries>, u64, Spaces)>);
+pub(crate) struct UnconfirmedSave(Option<(Arc<ActorEntries>, u64, Spaces)>);
 
-impl Entries {
+impl ActorEntries {
     pub(super) fn new(rows: Option<Arc<dyn RowStore>>, tail: Tail) -> Self {
         Self {
             rows,
@@ -92,7 +92,7 @@ impl Entries {
 }
 
 impl UnwrittenRecord {
-    pub(super) fn new(contents: &Contents, entries: Option<Arc<Entries>>) -> Self {
+    pub(super) fn new(contents: &Contents, entries: Option<Arc<ActorEntries>>) -> Self {
         let save = entries.map(|it| (it, contents.number, contents.extras.spaces.clone()));
         Self {
             without_tail: contents.pack(),

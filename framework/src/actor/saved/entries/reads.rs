@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 
 use bytes::Bytes;
 
-use super::Entries;
+use super::ActorEntries;
 use crate::actor::saved::{EntryFault, RowKey, RowPage, RowRange, RowStore, SaveError, SpaceId};
 
 /// The most rows that one request asks for.
 pub(crate) const PAGE_ROWS_MAX: u16 = 1_024;
 
-impl Entries {
+impl ActorEntries {
     /// Returns the value of an entry.
     pub(crate) async fn get(&self, key: RowKey) -> Result<Option<Bytes>, SaveError> {
         Ok(self.get_all(&[key]).await?.pop().flatten())

@@ -10,7 +10,7 @@
 //! These bytes are stored for ever. Times are milliseconds since 1970.
 
 use crate::actor::saved::clock::time_of;
-use crate::actor::saved::encoding::Input;
+use crate::actor::saved::encoding::PackedInput;
 use crate::actor::saved::sends::saved_at;
 use crate::actor::saved::{EntryFault, RowSpace, SpaceId};
 
@@ -125,7 +125,7 @@ impl Spaces {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
-        let (mut input, mut spaces) = (Input(bytes), Vec::new());
+        let (mut input, mut spaces) = (PackedInput(bytes), Vec::new());
         while let Some([kind]) = input.array() {
             let (id, has_rows) = (SpaceId(input.id()?), input.flag()?);
             let kind = match kind {

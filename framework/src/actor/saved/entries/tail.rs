@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::spaces::Spaces;
-use crate::actor::saved::encoding::{Input, put_bytes};
+use crate::actor::saved::encoding::{PackedInput, put_bytes};
 use crate::actor::saved::{EntryFault, RowKey, RowRange, RowSpace, SpaceId};
 
 /// The encoded bytes of a space and of a change, without keys and values.
@@ -219,11 +219,11 @@ impl Tail {
 
     /// Reads the tail of a firm record.
     pub(crate) fn decode(bytes: &[u8], named: &Spaces) -> Option<Self> {
-        let (mut input, mut tail) = (Input(bytes), Self::default());
+        let (mut input, mut tail) = (PackedInput(bytes), Self::default());
         while !input.0.is_empty() {
             let space = SpaceId(input.id()?);
             tail.spaces.entry(space).or_default().is_created = input.flag()?;
-            let mut changes = Input(input.bytes()?);
+            let mut changes = PackedInput(input.bytes()?);
             while !changes.0.is_empty() {
                 let key = Bytes::copy_from_slice(changes.bytes()?);
                 let value = if changes.flag()? {

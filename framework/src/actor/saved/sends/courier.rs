@@ -9,10 +9,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::outbox::{BatchFailure, BatchResult, Outbox, SendBatch};
-use super::unsent::{ATTEMPT_LASTS, Unsent, saved_at};
+use super::unsent::{ATTEMPT_LASTS, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
-use crate::actor::saved::entries::{Entries, SpaceKind, Spaces};
+use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
 use crate::actor::saved::pauses::random_share;
 use crate::actor::saved::{EntryFault, SaveError, StateStore};
 use crate::actor::system::System;
@@ -54,7 +54,7 @@ impl Default for SharedOutbox {
 
 impl SharedOutbox {
     /// Takes the messages of a loaded record. `now` is the time by the clock of the store.
-    pub(crate) fn load(&self, all: Vec<(Unsent, bool)>, now: u64) {
+    pub(crate) fn load(&self, all: Vec<(UnsentMessage, bool)>, now: u64) {
         for (unsent, is_confirmed) in all {
             let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
             self.lock().load(unsent, is_confirmed, age, random_share());
@@ -62,7 +62,7 @@ impl SharedOutbox {
     }
 
     /// See [`Outbox::add`].
-    pub(crate) fn add(&self, save: u64, unsent: Unsent) -> Result<(), SaveError> {
+    pub(crate) fn add(&self, save: u64, unsent: UnsentMessage) -> Result<(), SaveError> {
         self.lock().add(save, unsent)?;
         if EntryFault::SendsEarly.is_planted() {
             self.confirm(save);
@@ -101,17 +101,17 @@ impl SharedOutbox {
     }
 }
 
-impl Entries {
+impl ActorEntries {
     /// Returns the messages in the outbox of a record, and whether each is confirmed.
     pub(crate) async fn read_outbox(
         &self,
         spaces: &Spaces,
-    ) -> Result<Vec<(Unsent, bool)>, SaveError> {
+    ) -> Result<Vec<(UnsentMessage, bool)>, SaveError> {
         for space in &spaces.0 {
             if let SpaceKind::Outbox { life, .. } = space.kind {
                 let entries = self.all_below(space.id, &[0xff; 10]).await?;
                 let damaged = || SaveError::Failed("its unsent messages are damaged".to_owned());
-                return Unsent::decode_all(life, &entries).ok_or_else(damaged);
+                return UnsentMessage::decode_all(life, &entries).ok_or_else(damaged);
             }
         }
         Ok(Vec::new())
@@ -178,7 +178,7 @@ impl Courier {
             );
         };
         let mut previous = 0;
-        let attempt = |unsent: &Arc<Unsent>| DurableAttempt {
+        let attempt = |unsent: &Arc<UnsentMessage>| DurableAttempt {
             life: unsent.mark.life,
             number: unsent.mark.number,
             previous: std::mem::replace(&mut previous, unsent.mark.number),

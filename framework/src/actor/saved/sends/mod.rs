@@ -16,7 +16,7 @@ pub(crate) use self::courier::Courier;
 pub(super) use self::courier::SharedOutbox;
 pub(crate) use self::outbox::{BatchFailure, BatchResult};
 pub(crate) use self::unsent::Mark;
-pub(super) use self::unsent::{RELEASED_MARK_LASTS, Unsent, next_number, saved_at};
+pub(super) use self::unsent::{RELEASED_MARK_LASTS, UnsentMessage, next_number, saved_at};
 use super::entries::EntryChange;
 use super::packed::SavedMessage;
 use super::{SaveError, Saving};
@@ -83,7 +83,7 @@ impl<A: Actor> Saving<'_, A> {
         };
         let unsent = Named::of(to).ok_or_else(no_name).and_then(|(to, _)| {
             let message = SavedMessage::of(&method, Form::Saved).map_err(|it| it.to_string())?;
-            Ok(Unsent {
+            Ok(UnsentMessage {
                 mark: Mark::default(),
                 to: to.name,
                 message,

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::unsent::Unsent;
+use super::unsent::UnsentMessage;
 use crate::actor::saved::{EntryFault, SaveError};
 use crate::header::ref_name::RefName;
 
@@ -50,7 +50,7 @@ pub(crate) struct Outbox {
     /// The messages and flags of unconfirmed saves, with the numbers of those saves.
     unconfirmed: VecDeque<(u64, OutboxEntry)>,
     /// The removals and flags for the next save. A flag has its message.
-    unsaved: BTreeMap<Bytes, Option<Arc<Unsent>>>,
+    unsaved: BTreeMap<Bytes, Option<Arc<UnsentMessage>>>,
     unsaved_since: Duration,
     /// Whether no actor runs, so that the progress has no save to wait for.
     pub(crate) is_unattended: bool,
@@ -62,15 +62,15 @@ pub(crate) struct Outbox {
 }
 
 enum OutboxEntry {
-    Message(Arc<Unsent>),
-    Flag(Arc<Unsent>),
+    Message(Arc<UnsentMessage>),
+    Flag(Arc<UnsentMessage>),
 }
 
 #[derive(Default)]
 struct Lane {
-    waiting: VecDeque<Arc<Unsent>>,
+    waiting: VecDeque<Arc<UnsentMessage>>,
     /// The last confirmed message.
-    last: Option<Arc<Unsent>>,
+    last: Option<Arc<UnsentMessage>>,
     is_releasable: bool,
     /// Whether the lane is in `due`, or has a batch under way.
     is_scheduled: bool,
@@ -85,7 +85,7 @@ struct Lane {
 /// Messages for one receiver that are sent together, or one release.
 pub(super) struct SendBatch {
     pub(super) to: RefName,
-    pub(super) messages: Vec<Arc<Unsent>>,
+    pub(super) messages: Vec<Arc<UnsentMessage>>,
     pub(super) is_release: bool,
     began: Duration,
 }
@@ -105,7 +105,7 @@ impl Outbox {
     }
 
     /// Adds a message of the save with this number.
-    pub(super) fn add(&mut self, save: u64, unsent: Unsent) -> Result<(), SaveError> {
+    pub(super) fn add(&mut self, save: u64, unsent: UnsentMessage) -> Result<(), SaveError> {
         if self.count >= UNSENT_MAX || self.bytes + unsent.size() > UNSENT_BYTES_MAX {
             let cause = self
                 .problem()
@@ -122,7 +122,13 @@ impl Outbox {
 
     /// Adds the next message of a loaded record, at the time zero. It may have taken the last
     /// process down, so it waits like one that has failed. `jitter` is between 0 and 1.
-    pub(super) fn load(&mut self, unsent: Unsent, is_confirmed: bool, age: Duration, jitter: f64) {
+    pub(super) fn load(
+        &mut self,
+        unsent: UnsentMessage,
+        is_confirmed: bool,
+        age: Duration,
+        jitter: f64,
+    ) {
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
         let lane = self.lanes.entry(to.clone()).or_default();
         if lane.waiting.is_empty() {
@@ -314,7 +320,7 @@ impl Outbox {
         self.note_unsaved(now, delivered.flag_key(), Some(delivered));
     }
 
-    fn remove(&mut self, now: Duration, unsent: &Unsent) {
+    fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
         (self.count, self.bytes) = (self.count - 1, self.bytes - unsent.size());
         self.note_unsaved(now, unsent.key(), None);
         if self.unsaved.remove(&unsent.flag_key()).is_none() {
@@ -322,14 +328,14 @@ impl Outbox {
         }
     }
 
-    fn note_unsaved(&mut self, now: Duration, key: Bytes, flagged: Option<Arc<Unsent>>) {
+    fn note_unsaved(&mut self, now: Duration, key: Bytes, flagged: Option<Arc<UnsentMessage>>) {
         if self.unsaved.is_empty() {
             self.unsaved_since = now;
         }
         self.unsaved.insert(key, flagged);
     }
 
-    fn counted(&mut self, unsent: Unsent) -> Arc<Unsent> {
+    fn counted(&mut self, unsent: UnsentMessage) -> Arc<UnsentMessage> {
         (self.count, self.bytes) = (self.count + 1, self.bytes + unsent.size());
         Arc::new(unsent)
     }

@@ -13,7 +13,7 @@ use std::fmt;
 use bytes::Bytes;
 
 use crate::actor::saved::EntryFault;
-use crate::actor::saved::encoding::{Input, owned, put_bytes, put_state};
+use crate::actor::saved::encoding::{PackedInput, owned, put_bytes, put_state};
 use crate::actor::saved::packed::SavedMessage;
 use crate::header::ref_name::RefName;
 
@@ -32,7 +32,7 @@ pub(crate) struct Mark {
 }
 
 /// A message in an outbox.
-pub(crate) struct Unsent {
+pub(crate) struct UnsentMessage {
     pub(crate) mark: Mark,
     pub(crate) to: RefName,
     pub(crate) message: SavedMessage,
@@ -60,7 +60,7 @@ impl Mark {
     }
 }
 
-impl Unsent {
+impl UnsentMessage {
     pub(crate) fn size(&self) -> usize {
         let ((name, key), message) = (self.to.parts(), &self.message);
         name.len() + key.len() + message.method.len() + message.arguments.bytes.len()
@@ -88,7 +88,7 @@ impl Unsent {
         let mut all: Vec<(Self, bool)> = Vec::new();
         for (key, value) in entries {
             if let Ok(number) = key[..].try_into().map(u64::from_be_bytes) {
-                let mut input = Input(value);
+                let mut input = PackedInput(value);
                 let to = RefName::new(&input.text()?, &input.text()?);
                 let message = SavedMessage {
                     method: input.text()?,
@@ -110,7 +110,7 @@ impl Unsent {
     }
 }
 
-impl fmt::Display for Unsent {
+impl fmt::Display for UnsentMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (number, method) = (self.mark.number, &self.message.method);
         write!(f, "the message {number} for the method `{method}` of ")?;

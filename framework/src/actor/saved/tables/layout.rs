@@ -12,8 +12,8 @@ use std::ops::Bound;
 use bytes::Bytes;
 
 use super::key::{self, sealed::Encode};
-use crate::actor::saved::encoding::Input;
-use crate::actor::saved::entries::{Entries, PAGE_ROWS_MAX};
+use crate::actor::saved::encoding::PackedInput;
+use crate::actor::saved::entries::{ActorEntries, PAGE_ROWS_MAX};
 use crate::actor::saved::stored::{archive_of, prefixed};
 use crate::actor::saved::{ROW_KEY_BYTES_MAX, RowRange, SaveError, SpaceId, StoredState};
 use crate::message::schema::OwnSchema;
@@ -39,7 +39,10 @@ pub(crate) struct EncodedEntry {
 
 impl StoredTable<'_> {
     /// Returns the names of the tables that have had a value.
-    pub(crate) async fn names(entries: &Entries, space: SpaceId) -> Result<Vec<String>, SaveError> {
+    pub(crate) async fn names(
+        entries: &ActorEntries,
+        space: SpaceId,
+    ) -> Result<Vec<String>, SaveError> {
         let schemas = entries.all_below(space, &[VALUE]).await?;
         let names = schemas
             .iter()
@@ -123,11 +126,11 @@ impl StoredTable<'_> {
     /// Returns a value in the form of a state, with its schema; `None` if it is damaged.
     pub(crate) async fn with_schema(
         self,
-        entries: &Entries,
+        entries: &ActorEntries,
         space: SpaceId,
         value: &[u8],
     ) -> Result<Option<StoredState>, SaveError> {
-        let mut input = Input(value);
+        let mut input = PackedInput(value);
         let (Some(shape), Some(hash)) = (input.number(), input.array::<8>()) else {
             return Ok(None);
         };

@@ -12,7 +12,7 @@ use super::layout::value_head;
 use super::{Table, TableKey};
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::entries::{Entries, PAGE_ROWS_MAX};
+use crate::actor::saved::entries::{ActorEntries, PAGE_ROWS_MAX};
 use crate::actor::saved::saving::no_store;
 use crate::actor::saved::{RowRange, SaveError, SpaceId, StoredState};
 use crate::actor::system::System;
@@ -49,7 +49,7 @@ pub struct TableCursor<'c, K, V> {
 /// One table of one actor.
 struct TableReader<'c, K, V> {
     table: Table<K, V>,
-    entries: &'c Entries,
+    entries: &'c ActorEntries,
     space: SpaceId,
     system: &'c System,
     actor: &'static str,
