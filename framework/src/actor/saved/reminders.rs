@@ -11,7 +11,7 @@ use rkyv::util::AlignedVec;
 use tokio::time::Instant;
 
 use super::change::Change;
-use super::entries::EntryChange;
+
 use super::packed::{Reminder, SavedMessage};
 use super::{Saving, StoredState, StoredTypes, attempts, pauses};
 use crate::actor::Actor;
@@ -196,7 +196,7 @@ pub(crate) async fn deliver<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
         .and_then(|it| it.sending())
         .is_some_and(|it| it.outbox.take_write_request())
     {
-        return drop(Saving::new(cx, vec![Change::Entry(EntryChange::Deliveries)]).await);
+        return drop(cx.save_deliveries().await);
     }
     let Some(reminder) = cx.storage().and_then(|it| it.saved.extras.next().cloned()) else {
         return;

@@ -371,6 +371,9 @@ async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, exit: Exit) -> Exit {
     }
     drop_state::<A>(actor);
     cx.end_tasks().await;
+    if *exit.reason() == ExitReason::Normal && cx.storage().is_some() {
+        drop(Box::pin(runner.run(cx.catch_up_sends(), Signal::LeaseExpired)).await);
+    }
     exit
 }
 

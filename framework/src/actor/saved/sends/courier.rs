@@ -1,14 +1,15 @@
 //! [`Courier`]: drives an [`Outbox`], outside of its sender's turn.
 
+use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::outbox::{BatchFailure, BatchResult, Outbox, SendBatch};
+use super::outbox::{BatchFailure, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
 use super::unsent::{ATTEMPT_LASTS, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
@@ -16,6 +17,7 @@ use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
 use crate::actor::saved::pauses::random_share;
 use crate::actor::saved::{EntryFault, SaveError, StateStore};
 use crate::actor::system::System;
+use crate::header::panics;
 use crate::lease::Lease;
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -89,6 +91,18 @@ impl SharedOutbox {
             }
         }
         self.has_asked_for_write.store(true, Ordering::Relaxed);
+    }
+
+    /// Waits for the batches of the next moment. Returns whether there is progress to save.
+    pub(super) async fn catch_up(&self) -> bool {
+        let end = self.origin.elapsed() + CATCH_UP_TIME;
+        loop {
+            let progress = self.progress.notified();
+            let has_batch = self.lock().has_batch_before(end);
+            if !has_batch || timeout_at(self.origin + end, progress).await.is_err() {
+                return self.lock().write_at().is_some();
+            }
+        }
     }
 
     /// Returns true once after [`needs_write`](Self::needs_write) has completed.
@@ -189,7 +203,10 @@ impl Courier {
             arguments: unsent.message.arguments.bytes.clone(),
         };
         let attempts: Vec<_> = batch.messages.iter().map(attempt).collect();
-        receiver.deliver(&attempts).await
+        // A receiver in this process decodes on this task, perhaps with a `From` of the user.
+        let mut delivering = receiver.deliver(&attempts);
+        let delivered = poll_fn(|task| panics::poll_caught(delivering.as_mut(), task)).await;
+        delivered.unwrap_or_else(|panic| failed(&format!("reading it {panic}"), true))
     }
 
     /// Logs the problem of a sender whose store has no status.

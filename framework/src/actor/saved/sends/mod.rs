@@ -31,6 +31,24 @@ impl<A: Actor> Context<A> {
     pub fn send<M: Method>(&mut self, message: Request<'_, M>) -> Saving<'_, A> {
         Saving::new(self, Vec::new()).send(message)
     }
+
+    /// Gives the courier of an actor that has stopped itself a moment, if it is behind (D5). An
+    /// actor that stops after each of many calls would otherwise never deliver anything.
+    pub(crate) async fn catch_up_sends(&mut self) {
+        let is_sound = !self.starts_anew();
+        let storage = self.storage().filter(|it| is_sound && it.request.is_none());
+        if let Some(entries) = storage.and_then(|it| it.sending().cloned())
+            && entries.outbox.lock().was_behind
+            && entries.outbox.catch_up().await
+        {
+            drop(self.save_deliveries().await);
+        }
+    }
+
+    /// Saves the progress of the courier.
+    pub(super) fn save_deliveries(&mut self) -> Saving<'_, A> {
+        Saving::new(self, Vec::new()).with_entry(Ok(EntryChange::Deliveries))
+    }
 }
 
 impl<A: Actor> Saving<'_, A> {

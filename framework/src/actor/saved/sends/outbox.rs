@@ -29,6 +29,8 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const BATCH_TIME: Duration = Duration::from_millis(500);
 /// The time for which progress waits for a save of the actor, before it gets a write of its own.
 const WRITE_DELAY: Duration = Duration::from_millis(500);
+/// The age from which a loaded message is behind, and the time for which it delays an end.
+pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(1);
 /// The most changes that one save takes along.
 const CHANGES_MAX: usize = 4_096;
 /// The bounds of the pause after a failed batch.
@@ -57,6 +59,9 @@ pub(crate) struct Outbox {
     problems: BTreeMap<RefName, String>,
     /// The loaded lanes that an earlier courier may have reported, until their first result.
     suspects: BTreeSet<RefName>,
+    /// Whether the record had a message that the incarnation before has failed to deliver.
+    pub(super) was_behind: bool,
+    batches_under_way: usize,
     count: usize,
     bytes: usize,
 }
@@ -134,6 +139,7 @@ impl Outbox {
         if lane.waiting.is_empty() {
             lane.stalled_before = age;
         }
+        self.was_behind |= age >= CATCH_UP_TIME;
         if is_confirmed {
             (lane.last, lane.is_releasable) = (Some(unsent), true);
         } else {
@@ -173,11 +179,16 @@ impl Outbox {
         self.due.first().map(|(at, _)| *at)
     }
 
+    pub(super) fn has_batch_before(&self, time: Duration) -> bool {
+        self.batches_under_way > 0 || self.next_deadline().is_some_and(|at| at < time)
+    }
+
     /// Returns a batch to send now. [`handle_result`](Self::handle_result) must follow.
     pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
         self.next_deadline().filter(|at| *at <= now)?;
         let (_, to) = self.due.pop_first()?;
         let (lane, mut bytes) = (self.lanes.get(&to)?, 0);
+        self.batches_under_way += 1;
         let is_release = lane.waiting.is_empty();
         let waiting = lane
             .waiting
@@ -206,6 +217,7 @@ impl Outbox {
         (mut confirmed, failure): BatchResult,
         jitter: f64,
     ) {
+        self.batches_under_way -= 1;
         let to = &batch.to;
         self.suspects.remove(to);
         let Some(lane) = self.lanes.get_mut(to) else {

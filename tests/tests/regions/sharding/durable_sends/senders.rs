@@ -266,3 +266,17 @@ fn more_stuck_senders_than_couriers_starve_nobody() {
         assert_eq!(received(&bob, 3).await, [1, 200, 2]);
     });
 }
+
+#[test]
+fn a_sender_that_stops_after_each_of_many_calls_keeps_up() {
+    simulate(async || {
+        let world = World::apart().await;
+        let (ann, bob) = (world.get("ann"), world.get("bob"));
+        for number in 0..100 {
+            pay(&ann, &bob, number, Stop).await;
+        }
+        let arrived = world.probe.count("bob adds");
+        assert!(arrived > 50, "{arrived}");
+        assert_eq!(received(&bob, 100).await, Vec::from_iter(0..100));
+    });
+}
