@@ -76,7 +76,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
         .await
         .expect("it runs");
     let refusal = String::from_utf8_lossy(&refusal.stderr);
-    assert!(refusal.contains("format version 3"), "{refusal}");
+    assert!(refusal.contains("format version 4"), "{refusal}");
     let restarted = files.iter().zip(items);
     let restarted = restarted.map(|(file, items)| Node::start(NEW, file, false, items));
     let mut nodes: Vec<_> = restarted.collect();
