@@ -29,10 +29,10 @@ planted! {
     an_ignored_mark: EntryFault::IgnoresMark, transfers, "arrives twice";
     an_ignored_order: EntryFault::IgnoresOrder, transfers, "overtakes";
     a_dropped_message: EntryFault::DropsFailed, transfers, "overtakes";
-    an_early_release: EntryFault::ReleasesEarly, transfers, "arrives twice";
+    an_early_release: EntryFault::ReleasesEarly, long_outage, "arrives twice";
     a_late_attempt: EntryFault::TakesLateAttempts, late_attempt, "arrives twice";
     forgotten_marks: EntryFault::ForgetsMarks, transfers, "arrives twice";
-    a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "";
+    a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "differs from its map";
     an_early_end_of_a_cleaning: Mutation::DropsSpaceRowEarly, transfers, "rows of forgotten";
     rows_without_their_space: EntryFault::CreatesNoSpace, transfers, "rows of forgotten";
 }
@@ -45,6 +45,34 @@ fn a_message_arrives_after_a_restart_although_nobody_calls_its_sender() {
 #[test]
 fn an_attempt_that_outlives_its_mark_does_not_run() {
     Simulation::new().replays(0).run(late_attempt);
+}
+
+#[test]
+fn a_mark_stays_until_its_sender_has_saved_the_delivery() {
+    Simulation::new().replays(0).run(long_outage);
+}
+
+/// The sender dies between a delivery and the save of that progress, and is away for long.
+async fn long_outage() -> Outcome {
+    let bank = Bank::start(&[1], false).await?;
+    let node = bank.cluster.node("east", 0);
+    let pay = async || {
+        bank.account(node, 0)
+            .pay(bank.account(node, 1), bank.transfer(0, 1))
+            .await
+    };
+    pay().await??;
+    sleep(Duration::from_millis(250)).await;
+    node.kill().await;
+    bank.cluster.pass(LEAP).await;
+    node.restart().await?;
+    bank.cluster.settle().await?;
+    pay().await??;
+    bank.eventually(
+        "the second message does not arrive",
+        async |node| matches!(bank.account(node, 1).audit().await, Ok(Ok(it)) if it.cents == 3),
+    )
+    .await
 }
 
 async fn restart() -> Outcome {
