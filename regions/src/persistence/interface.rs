@@ -52,6 +52,11 @@ pub(crate) trait ShardStore: Send + Sync + 'static {
         no_pages()
     }
 
+    /// Returns the record that the store keeps trying to save for a key, which loads wait for (K9).
+    fn unconfirmed(&self, _key: &str) -> Option<Record> {
+        None
+    }
+
     /// Returns whether a save of a key may begin while earlier ones are under way. A load must then
     /// return the last of them.
     fn overlaps_saves(&self) -> bool {

@@ -4,8 +4,8 @@
 //! of its state. Then the state has an earlier end, which is packed with it: a holder of an earlier
 //! release deletes all at `expires_at`, and must not drop those keys early.
 //!
-//! Earlier releases never hold a record with entries. Its `expires_at` is the end of its state, and
-//! afterwards that of its keys, so that its tables are deleted in time.
+//! Entries are for clusters without such holders. The `expires_at` of a record with entries is the
+//! end of its state, and afterwards that of its keys, so that its tables are deleted in time.
 
 use std::time::Duration;
 

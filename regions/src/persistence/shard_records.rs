@@ -128,6 +128,16 @@ impl ShardRecords {
         self.if_valid(self.load_from(&layout, key).await?)
     }
 
+    /// Returns the record that a save is about to replace. It need not be confirmed, so that a key
+    /// whose last save finds no room can still be deleted.
+    pub(crate) async fn last(&self, key: &str) -> Result<Option<Record>, SaveError> {
+        let unconfirmed = self.enter().await?.1.store.unconfirmed(key);
+        match unconfirmed {
+            None => Ok(self.load(key).await?.record),
+            last => Ok(last),
+        }
+    }
+
     /// Loads the record from which an actor starts. It does not expire while the actor runs.
     pub(crate) async fn load_for_start(
         &self,

@@ -22,7 +22,7 @@ pub struct KeyRange {
 
 impl KeyRange {
     /// Compares two keys in the order of the range.
-    pub(super) fn order(&self, a: &str, b: &str) -> Ordering {
+    pub(crate) fn order(&self, a: &str, b: &str) -> Ordering {
         if self.is_reversed { b.cmp(a) } else { a.cmp(b) }
     }
 }

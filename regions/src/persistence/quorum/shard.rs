@@ -295,6 +295,10 @@ impl ShardStore for QuorumShard {
         })
     }
 
+    fn unconfirmed(&self, key: &str) -> Option<Record> {
+        self.0.lock().as_ref()?.holder.saving(key)?.clone()
+    }
+
     fn shapes(&self) -> SavedShapes {
         let shapes = self.0.lock().as_ref().map(|it| it.holder.shapes().clone());
         shapes.unwrap_or_default()

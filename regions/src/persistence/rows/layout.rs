@@ -169,13 +169,7 @@ pub(super) fn deletes(records: Vec<(String, Record)>) -> RowChanges {
 
 /// Lays a page of the store over that of the source, as far as both cover the range.
 fn merged(range: &KeyRange, own: RecordPage, older: RecordPage) -> RecordPage {
-    let order = |a: &String, b: &String| {
-        if range.is_reversed {
-            b.cmp(a)
-        } else {
-            a.cmp(b)
-        }
-    };
+    let order = |a: &String, b: &String| range.order(a, b);
     let mut last = own.last.into_iter().chain(older.last).min_by(order);
     let mut latest = BTreeMap::from_iter(older.records);
     latest.extend(own.records);

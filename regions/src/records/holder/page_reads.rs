@@ -66,7 +66,7 @@ impl ShardHolder {
     }
 
     /// Returns the last record of a key, if a source may still lack it.
-    pub(super) fn saving(&self, key: &str) -> Option<&Option<Record>> {
+    pub(crate) fn saving(&self, key: &str) -> Option<&Option<Record>> {
         let in_page = self.pages.latest.get(key).map(|(_, record)| record);
         in_page.or_else(|| self.keys.get(key)?.written())
     }

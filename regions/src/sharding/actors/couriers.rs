@@ -90,7 +90,7 @@ impl<A: Actor> ShardActors<A> {
             after = page.entries.last().filter(|_| page.has_more).cloned();
             for (time, key) in page.entries {
                 // The agenda of keyed actors asks again when a later entry is due.
-                if self.asleep.is_some() && time > self.data.store.clock.passed() {
+                if self.asleep.is_some() && time > self.data.store.clock.now().await {
                     return is_complete;
                 }
                 if self.has(&key) || self.has_courier(&key) {

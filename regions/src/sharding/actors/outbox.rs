@@ -31,8 +31,8 @@ struct OutboxStore {
 impl<A: Actor> ShardActors<A> {
     /// Deletes all of a record but its outbox.
     pub(in crate::sharding) async fn delete(self: &Arc<Self>, key: &str) -> Result<(), SaveError> {
-        let loaded = self.data.records.load(key).await?;
-        let state = loaded.record.and_then(|it| it.state).map(stored);
+        let last = self.data.records.last(key).await?;
+        let state = last.and_then(|it| it.state).map(stored);
         let Some(outbox) = state.and_then(StoredState::only_outbox) else {
             return self.data.records.delete(key).await;
         };

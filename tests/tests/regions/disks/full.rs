@@ -9,6 +9,7 @@ use tests::test_process::TestProcess;
 use tests::three_regions::until;
 
 static FILES: Name<File> = Name::new("files");
+static LINES: quorate::Table<u8, String> = quorate::Table::new("lines");
 /// Set in the process that has the small volume.
 const INSIDE: &str = "TEST_SMALL_VOLUME";
 const FILE_BYTES: usize = 100_000;
@@ -35,6 +36,16 @@ impl File {
 
     pub async fn write(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
         cx.save(&"x".repeat(FILE_BYTES)).await
+    }
+
+    pub async fn put(&mut self, line: u8, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.put(LINES, &line, &"x".repeat(5_000)).await
+    }
+
+    pub async fn remove_all(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        (1..=u8::MAX)
+            .fold(cx.remove(LINES, &0), |all, it| all.remove(LINES, &it))
+            .await
     }
 }
 
@@ -91,4 +102,49 @@ async fn a_full_disk_refuses_saves_after_a_warning_loses_none_and_deletes_make_r
     }
     let file = files.get("new");
     until("a save", async || file.write().await.ok()?.ok()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_full_disk_takes_removals_and_the_delete_of_a_key_whose_save_is_stuck() {
+    if std::env::var_os(INSIDE).is_none() {
+        let test = a_full_disk_takes_removals_and_the_delete_of_a_key_whose_save_is_stuck;
+        return run_on_small_volume(test).await;
+    }
+    let site = TestCluster::start(&[("solo", 1)], |node| node.keyed(FILES, |_| File::spec()));
+    let site = site.await.expect("it starts");
+    let files = site.node("solo", 0).keyed(FILES);
+    let file = files.get("a");
+    // The rows are the line, its schema and its space.
+    let has_rows =
+        async |count| (site.row_counts("files").await.get("solo") == Some(&count)).then_some(());
+    until("rows", async || {
+        file.put(0).await.ok()?.ok()?;
+        has_rows(3).await
+    })
+    .await;
+    until("a save", async || file.write().await.ok()?.ok()).await;
+
+    leave_free(36);
+    until("a refusal", async || {
+        file.write().await.ok()?.ok()?;
+        (file.put(0).await == Ok(Err(SaveError::Full))).then_some(())
+    })
+    .await;
+    until("removals", async || file.remove_all().await.ok()?.ok()).await;
+    until("fewer rows", async || has_rows(2).await).await;
+
+    leave_free(16);
+    until("a stuck save", async || {
+        file.write().timeout(PATIENCE).await.ok()?.err()
+    })
+    .await;
+    until("a delete", async || files.forget("a").await.ok()).await;
+}
+
+/// Fills the volume, whose reserve is 48 MiB.
+fn leave_free(mebibytes: u64) {
+    let volume = rustix::fs::statvfs(std::env::temp_dir()).expect("the volume");
+    let bytes = volume.f_bavail * volume.f_frsize - (mebibytes << 20);
+    let path = std::env::temp_dir().join(format!("filler-{mebibytes}"));
+    std::fs::write(path, vec![1; bytes as usize]).expect("it fits");
 }

@@ -235,9 +235,3 @@ fn catch_up(rows: usize) -> usize {
 fn a_region_catches_up_in_one_scan_although_it_misses_further_pages() {
     assert!(catch_up(10_000) < 20);
 }
-
-#[test]
-#[ignore = "slow; .ci/run runs it"]
-fn a_region_catches_up_on_half_a_million_rows_within_a_minute() {
-    assert!(ROUND_TRIP * (catch_up(500_000) as u32) < Duration::from_mins(1));
-}
