@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{SharedLog, StoredTypes};
+use quorate::__private::{NO_SUCH_CHILD, SharedLog, StoredTypes};
 use quorate::prelude::*;
 use quorate::{ExitReason, System};
 use tokio::sync::{oneshot, watch};
@@ -315,7 +315,7 @@ impl<A: Actor> ShardChildren<A> {
             return refused.into();
         }
         match self.children().get(id) {
-            None => return Opened::Failed("there is no child with this id".to_owned()),
+            None => return Opened::Failed(NO_SUCH_CHILD.to_owned()),
             Some(Child {
                 failure: Some(why), ..
             }) => {

@@ -40,8 +40,11 @@ const PAUSE_MAX: Duration = Duration::from_mins(1);
 const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
 /// The time without progress from which a lane is a problem. It outlasts a fail-over.
 const PROBLEM_AFTER: Duration = Duration::from_secs(20);
-/// The time after which a refused release is given up.
+/// The time after which a release is given up, by so many refusals in a row, so far apart. One
+/// refusal proves nothing, because the time may have passed in an outage.
 const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+const LAST_REFUSALS: u8 = 3;
+const LAST_PAUSE: Duration = Duration::from_secs(15);
 
 /// The messages of one sender.
 #[derive(Default)]
@@ -77,6 +80,8 @@ struct Lane {
     /// The last confirmed message.
     last: Option<Arc<UnsentMessage>>,
     is_releasable: bool,
+    /// The refusals in a row of a release whose time is over.
+    last_refusals: u8,
     /// Whether the lane is in `due`, or has a batch under way.
     is_scheduled: bool,
     /// The size of the next batch, once a batch has ended.
@@ -239,9 +244,15 @@ impl Outbox {
             confirmed / 2
         };
         (lane.batch, lane.is_scheduled) = (Some(size.clamp(1, BATCH_MAX)), false);
+        let is_overdue = batch.is_release && is_refused && stalled >= RELEASE_TIMEOUT;
+        lane.last_refusals = if is_overdue {
+            lane.last_refusals + 1
+        } else {
+            0
+        };
         if !batch.is_release {
             (0..confirmed).for_each(|_| self.note_delivered(now, to));
-        } else if confirmed > 0 || (is_refused && stalled >= RELEASE_TIMEOUT) {
+        } else if confirmed > 0 || lane.last_refusals == LAST_REFUSALS {
             lane.is_releasable = false;
             if let Some(released) = lane.last.take() {
                 self.remove(now, &released);
@@ -264,7 +275,7 @@ impl Outbox {
             } else {
                 PAUSE_MIN
             },
-            PAUSE_MAX,
+            if is_overdue { LAST_PAUSE } else { PAUSE_MAX },
         );
         self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
     }

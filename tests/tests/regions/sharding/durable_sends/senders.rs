@@ -280,3 +280,16 @@ fn a_sender_that_stops_after_each_of_many_calls_keeps_up() {
         assert_eq!(received(&bob, 100).await, Vec::from_iter(0..100));
     });
 }
+
+#[test]
+fn a_child_that_ends_after_its_message_leaves_no_work_with_the_sender() {
+    simulate(async || {
+        let world = World::alone().await;
+        let job = world.child("job").await;
+        pay(&world.get("ann"), &job, 1, Stay).await;
+        world.probe.until("job adds").await;
+        assert_eq!(job.end(Stop).await, Ok(Ok(())));
+        assert_eq!(world.get("ann").end(Forget).await, Ok(Ok(())));
+        world.until_no_keys("accounts").await;
+    });
+}
