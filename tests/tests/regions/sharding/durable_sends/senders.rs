@@ -277,7 +277,7 @@ fn a_sender_that_stops_after_each_of_many_calls_keeps_up() {
         }
         let arrived = world.probe.count("bob adds");
         assert!(arrived > 50, "{arrived}");
-        assert_eq!(received(&bob, 100).await, Vec::from_iter(0..100));
+        assert_eq!(received(&bob, 100).await, (0..100).collect::<Vec<_>>());
     });
 }
 
