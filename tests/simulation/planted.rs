@@ -42,7 +42,12 @@ fn a_reply_before_its_save() {
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn a_missing_sync() {
-    is_found(Mutation::SkipsSync, sweeps::faults, "was lost");
+    // A region that has lost log entries may not come back. The search must go on to a lost save.
+    let scenario = async || match sweeps::faults().await {
+        Err(error) if error.to_string().contains("has not joined") => Ok(()),
+        outcome => outcome,
+    };
+    is_found(Mutation::SkipsSync, scenario, "was lost");
 }
 
 #[test]

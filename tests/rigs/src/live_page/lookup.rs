@@ -10,6 +10,7 @@ pub(super) const TOKEN: &str = "token-of-the-live-page";
 const IS_VERBATIM: &str = r#"
     const markup = '<b>a, {"b": 1}</b>', text = JSON.stringify(markup), large = "18446744073709551615";
     const card = el("div", null, recordParts({state: [0], view: `{"id":${large},"text":${text}}`,
+        tables: [{name: markup, entries: [[text, text]]}], unsent: [],
         reminders: [{name: markup, method: "ring", due_at: 1e19, failures: 0}]}));
     return !card.querySelector("b") && [markup, text, large].every((it) => card.textContent.includes(it));
 "#;
