@@ -44,7 +44,7 @@ fn a_reply_before_its_save() {
 fn a_missing_sync() {
     // A region that has lost log entries may not come back. The search must go on to a lost save.
     let scenario = async || match sweeps::faults().await {
-        Err(error) if error.to_string().contains("has not joined") => Ok(()),
+        Err(error) if format!("{error:?}").contains("has not joined") => Ok(()),
         outcome => outcome,
     };
     is_found(Mutation::SkipsSync, scenario, "was lost");
