@@ -23,7 +23,7 @@ pub use self::values::{
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
-pub use crate::actor::once::NO_SUCH_CHILD;
+
 pub use crate::actor::raw_ref::RawRef;
 pub use crate::actor::request::held_casts::CastLimits;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
@@ -33,9 +33,9 @@ pub use crate::actor::request::{
 #[cfg(feature = "test-util")]
 pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
-    EntryFacts, ROW_KEY_BYTES_MAX, ReminderFacts, RowKey, RowPage, RowRange, RowSpace, RowStore,
-    SavedEntries, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts, deliver_unsent,
-    drop_unsent, pause_after_death, read_state,
+    EntryFacts, MarkQuery, ROW_KEY_BYTES_MAX, ReminderFacts, RowKey, RowPage, RowRange, RowSpace,
+    RowStore, SavedEntries, SavedMark, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
+    deliver_unsent, drop_unsent, pause_after_death, read_state,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;

@@ -10,6 +10,7 @@
 use std::any::Any;
 use std::collections::HashMap;
 use std::fmt;
+use std::pin::Pin;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use rkyv::rancor::{Fallible, Source};
@@ -25,6 +26,7 @@ use crate::actor::once::DurableReceiver;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
+use crate::actor::saved::MarkQuery;
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
@@ -180,9 +182,15 @@ impl<A: Actor> AnyResolver for Resolver<A> {
     }
 }
 
-/// The [`Resolver`] of each name that a system follows.
+type MarkAnswer = Pin<Box<dyn Future<Output = Option<u64>> + Send>>;
+type MarkFinder = Arc<dyn Fn(&str, MarkQuery) -> Option<MarkAnswer> + Send + Sync>;
+
+/// The [`Resolver`] of each name that a system follows, and the way to the marks of its keys.
 #[derive(Default)]
-pub(super) struct Resolvers(RwLock<HashMap<String, Arc<dyn AnyResolver>>>);
+pub(super) struct Resolvers(
+    RwLock<HashMap<String, Arc<dyn AnyResolver>>>,
+    RwLock<HashMap<String, MarkFinder>>,
+);
 
 impl Resolvers {
     fn get(&self, name: &str) -> Option<Arc<dyn AnyResolver>> {
@@ -207,6 +215,22 @@ impl System {
     pub(crate) fn receiver_named(&self, name: &RefName) -> Option<Box<dyn DurableReceiver>> {
         let (name, key) = name.parts();
         self.nodes().resolvers.get(name)?.receiver(key)
+    }
+
+    /// Asks the holder of a receiver for the number up to which a batch is done.
+    pub(crate) fn ask_for_mark(&self, name: &RefName, query: MarkQuery) -> Option<MarkAnswer> {
+        let ((name, key), finders) = (name.parts(), self.nodes().resolvers.1.read());
+        finders.unwrap_or_else(PoisonError::into_inner).get(name)?(key, query)
+    }
+
+    /// Lets couriers ask for the marks of the keys of this name. `find` must not block, nor keep
+    /// this system alive.
+    #[doc(hidden)]
+    pub fn find_marks_by(&self, name: &str, find: MarkFinder) {
+        let finders = self.nodes().resolvers.1.write();
+        finders
+            .unwrap_or_else(PoisonError::into_inner)
+            .insert(name.to_owned(), find);
     }
 
     /// Makes refs with this [name](RefName) follow their actors when they are read here. `resolve`

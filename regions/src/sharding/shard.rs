@@ -9,7 +9,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{KeyAnswer, SharedLog};
+use quorate::__private::{KeyAnswer, MarkQuery, SharedLog};
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use quorate::{CallError, ExitReason, SaveError};
@@ -146,6 +146,11 @@ pub(crate) trait HeldShard: Send + Sync + 'static {
 
     /// Stops the actor of a key, and drops its unsent message with this number.
     fn drop_message(self: Arc<Self>, key: String, number: u64) -> Task<Result<(), Refused>>;
+
+    /// Answers a courier for a child that has ended (D8). `None` leaves the answer to the actor.
+    fn mark(self: Arc<Self>, _id: String, _query: MarkQuery) -> Task<Result<Option<u64>, Refused>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
 
     /// Adds a child to the list, and starts it.
     fn start_child(
@@ -390,6 +395,16 @@ impl Shard {
             let state = record.and_then(|it| it.state).map(stored);
             ShownEntries::read(state.as_ref(), Some(records.rows_of(&key)), page).await
         });
+    }
+
+    /// See [`HeldShard::mark`].
+    pub(crate) fn mark(
+        &mut self,
+        id: String,
+        query: MarkQuery,
+        reply: ReplyPort<Result<Option<u64>, Refused>>,
+    ) {
+        self.answer(Arc::clone(&self.held).mark(id, query), reply);
     }
 }
 

@@ -8,15 +8,13 @@ use tokio::time::{Instant, timeout_at};
 use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::request::{CallError, Failure};
 use crate::actor::saved::{BatchFailure, BatchResult, Mark, SaveError, SavedMessage, StoredState};
-use crate::header::exit::ExitReason;
 use crate::message::shape;
 
 /// The id of an attempt. No method can have this name.
 pub(crate) const DURABLE_ID: u64 = shape::message_id("quorate", "durable message");
-/// The reason with which a lookup says that its actor is gone, together with its marks.
-pub const NO_SUCH_CHILD: &str = "there is no child with this id";
+
 /// The time for one batch, with the search for its receiver.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before a batch follows its receiver to another location.
@@ -89,11 +87,7 @@ async fn follow<A: Actor>(
     let mut outdated = 0;
     loop {
         let located = locate(to, outdated).await;
-        let has_ended = matches!(&located, Err(Failure::Refused(Refusal::Exited(it))) if *it == ExitReason::error(NO_SUCH_CHILD));
-        if has_ended && rest.iter().all(|it| it.is_release) {
-            *rest = &[];
-            return Ok(());
-        }
+
         let (at, version) = located.map_err(|it| BatchFailure {
             is_refusal: true,
             ..explain(it, A::NAME)

@@ -19,7 +19,6 @@ use std::time::Duration;
 
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
-pub use self::durable::NO_SUCH_CHILD;
 pub(crate) use self::durable::{DURABLE_ID, DurableAttempt, DurableReceiver};
 use crate::actor::request::CallError;
 use crate::actor::saved::SaveError;

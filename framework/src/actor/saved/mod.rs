@@ -65,6 +65,7 @@ pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
+pub use self::sends::MarkQuery;
 pub(crate) use self::sends::{BatchFailure, BatchResult, Courier, Mark};
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
@@ -75,7 +76,9 @@ pub use self::stores::{
 };
 pub use self::tables::{ReadError, Table, TableCursor, TableKey};
 pub use self::types::StoredTypes;
-pub use self::unattended::{EntryFacts, SavedEntries, UnsentFacts, deliver_unsent, drop_unsent};
+pub use self::unattended::{
+    EntryFacts, SavedEntries, SavedMark, UnsentFacts, deliver_unsent, drop_unsent,
+};
 pub use self::view::StateView;
 pub use self::watch::StartWatch;
 use crate::actor::Actor;

@@ -1,5 +1,7 @@
 //! Work on the entries of an actor without that actor: for its cluster, and for operators.
 
+use super::encoding::PackedInput;
+use super::sends::{Mark, MarkQuery};
 use std::fmt;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -56,6 +58,53 @@ pub async fn drop_unsent(store: Arc<dyn StateStore>, number: u64) -> Result<bool
         save_deliveries(&mut storage).await?;
     }
     Ok(is_dropped)
+}
+
+/// The mark of one sender that its receiver has saved, and that is not released.
+pub struct SavedMark {
+    storage: Storage,
+    mark: Mark,
+    released: Option<u64>,
+}
+
+#[allow(clippy::missing_errors_doc)]
+impl SavedMark {
+    /// Reads the mark. Other code may use the store meanwhile.
+    pub async fn read(store: Arc<dyn StateStore>, query: MarkQuery) -> Result<Self, SaveError> {
+        let (storage, MarkQuery { life, released }) = (load(store, None).await?, query);
+        let mut mark = Mark { life, number: 0 };
+        if let Some((entries, space)) = storage.entries().zip(storage.saved.extras.spaces.marks())
+            && let Some(value) = entries.get((space, mark.key())).await?
+        {
+            mark.number = PackedInput(&value).number().unwrap_or(0);
+        }
+        Ok(Self {
+            storage,
+            mark,
+            released,
+        })
+    }
+
+    /// Returns the number up to which the batch of the query is done; `None` if a release is due.
+    pub fn answer(&self) -> Option<u64> {
+        match self.released {
+            Some(released) if (1..=released).contains(&self.mark.number) => None,
+            released => released.or(Some(self.mark.number)),
+        }
+    }
+
+    /// Releases the mark if that is due, and returns the answer. No other code may have used the
+    /// store since the read.
+    pub async fn release(mut self) -> Result<Option<u64>, SaveError> {
+        if self.answer().is_none() {
+            let change = match self.storage.saved.state {
+                Some(_) => EntryChange::Release(self.mark),
+                None => EntryChange::RemoveMark(self.mark),
+            };
+            self.storage.write(vec![Change::Entry(change)]).await?;
+        }
+        Ok(self.answer().or(self.released))
+    }
 }
 
 async fn load(store: Arc<dyn StateStore>, courier: Option<Courier>) -> Result<Storage, SaveError> {

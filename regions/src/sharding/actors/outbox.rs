@@ -29,17 +29,23 @@ struct OutboxStore {
 }
 
 impl<A: Actor> ShardActors<A> {
-    /// Deletes all of a record but its outbox.
-    pub(in crate::sharding) async fn delete(self: &Arc<Self>, key: &str) -> Result<(), SaveError> {
+    /// Deletes a record, except for the `rest` that durable sends need.
+    pub(in crate::sharding) async fn delete(
+        self: &Arc<Self>,
+        key: &str,
+        rest: fn(StoredState) -> Option<StoredState>,
+    ) -> Result<(), SaveError> {
         let last = self.data.records.last(key).await?;
         let state = last.and_then(|it| it.state).map(stored);
-        let Some(outbox) = state.and_then(StoredState::only_outbox) else {
+        let Some(rest) = state.and_then(rest) else {
             return self.data.records.delete(key).await;
         };
-        self.deliver_outbox(key);
+        if rest.has_outbox() {
+            self.deliver_outbox(key);
+        }
         self.data
             .records
-            .save(key, record_of(Some(outbox), None), None)
+            .save(key, record_of(Some(rest), None), None)
             .await?;
         self.data.store.problems.table().note_deletion(key);
         Ok(())
@@ -78,7 +84,11 @@ impl<A: Actor> ShardActors<A> {
             .ok_or_else(|| Refused::NotStarted(NOT_WAITING.to_owned()))
     }
 
-    pub(super) fn outbox_store(&self, key: &str, record: &Record) -> Arc<dyn StateStore> {
+    pub(in crate::sharding) fn outbox_store(
+        &self,
+        key: &str,
+        record: &Record,
+    ) -> Arc<dyn StateStore> {
         // The record knows its lifetime, also if the function that makes the spec panics.
         let lifetime = record
             .expires_at

@@ -164,6 +164,7 @@ impl<A: Actor> KeyedName<A> {
         });
         let get = |keyed: Arc<Self>, key: &str| Some(keyed.find(key).actor());
         keyed.names.follow(&keyed.system, &keyed, get);
+        keyed.names.follow_marks(&keyed);
         keyed
     }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use quorate::remote::RefName;
 use quorate::{Actor, ActorRef, ChildSpec, Context, System};
 
+use super::KeyedName;
 use crate::config::Config;
 use crate::hosting::HostedSingleton;
 use crate::id::Scope;
@@ -54,6 +55,20 @@ impl RefNames {
         self.follow(system, host, |host, key| {
             key.is_empty().then(|| host.actor())
         });
+    }
+
+    /// Lets couriers ask the holders for the marks of children that have ended (D8).
+    pub(super) fn follow_marks<A: Actor>(&self, keyed: &Arc<KeyedName<A>>) {
+        let owner = Arc::downgrade(keyed);
+        keyed.system.find_marks_by(
+            &self.0,
+            Arc::new(move |key, query| {
+                let (shard, key) = (owner.upgrade()?.shard(key).clone(), key.to_owned());
+                Some(Box::pin(
+                    async move { shard.mark(key, query).await.ok()?.ok()? },
+                ))
+            }),
+        );
     }
 
     /// Lets the system read refs with this name, for as long as `owner` exists.

@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::{Actor, SaveError};
+use quorate::__private::{MarkQuery, SavedMark};
+use quorate::{Actor, SaveError, StoredState};
 use tokio::sync::watch;
 
 use crate::backoff::Backoff;
@@ -151,19 +152,40 @@ impl<A: Actor> ShardChildren<A> {
         true
     }
 
+    /// Confirms or releases durable messages by the marks that an ended child has left (D8).
+    pub(super) async fn answer_for_ended(
+        &self,
+        id: &str,
+        query: MarkQuery,
+    ) -> Result<Option<u64>, Refused> {
+        let read = async || {
+            let record = self.data().record(id).await?;
+            if record.arguments.is_some() {
+                return Err(Refused::AlreadyStarted);
+            }
+            Ok(SavedMark::read(self.actors.outbox_store(id, &record), query).await?)
+        };
+        // Asking for the turn interrupts the courier of this id, which may be the one that asks.
+        if let Some(done) = read().await?.answer() {
+            return Ok(Some(done));
+        }
+        let _turn = self.actors.turns.lock(id).await;
+        Ok(read().await?.release().await?)
+    }
+
     pub(super) async fn save_removal(&self, id: &str, removal: Removal) -> Result<(), SaveError> {
         match removal {
-            Removal::WithState => self.actors.delete(id).await,
+            Removal::WithState => self.actors.delete(id, StoredState::only_sends).await,
             Removal::KeepState => self.actors.delete_arguments(id).await,
         }
     }
 }
 
-/// Returns false if the record of an id without a child is only there for its outbox.
+/// Returns false if the record of an id without a child is only there for its outbox or marks.
 pub(super) fn has_kept_state(record: &Record) -> bool {
     record
         .state
         .clone()
         .map(stored)
-        .is_some_and(|it| it.has_own_data() || !it.has_outbox())
+        .is_some_and(|it| it.has_own_data() || !it.has_entries())
 }

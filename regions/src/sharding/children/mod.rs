@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{NO_SUCH_CHILD, SharedLog, StoredTypes};
+use quorate::__private::{MarkQuery, SharedLog, StoredTypes};
 use quorate::prelude::*;
 use quorate::{ExitReason, System};
 use tokio::sync::{oneshot, watch};
@@ -315,7 +315,7 @@ impl<A: Actor> ShardChildren<A> {
             return refused.into();
         }
         match self.children().get(id) {
-            None => return Opened::Failed(NO_SUCH_CHILD.to_owned()),
+            None => return Refused::NotFound.into(),
             Some(Child {
                 failure: Some(why), ..
             }) => {
@@ -466,6 +466,10 @@ impl<A: Actor> HeldShard for ShardChildren<A> {
 
     fn drop_message(self: Arc<Self>, id: String, number: u64) -> Task<Result<(), Refused>> {
         Box::pin(async move { Self::drop_message(&self, &id, number).await })
+    }
+
+    fn mark(self: Arc<Self>, id: String, query: MarkQuery) -> Task<Result<Option<u64>, Refused>> {
+        Box::pin(async move { self.answer_for_ended(&id, query).await })
     }
 
     fn list(self: Arc<Self>) -> Task<Result<Vec<ChildEntry>, Refused>> {

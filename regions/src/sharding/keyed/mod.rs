@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use quorate::__private::{SharedLog, StoredTypes};
 use quorate::prelude::*;
-use quorate::{ActorId, StartError, System};
+use quorate::{ActorId, StartError, StoredState, System};
 
 use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::persistence::stored;
@@ -249,7 +249,7 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
         Box::pin(async move {
             let _turn = self.actors.turns.lock(&key).await;
             self.actors.stop(&key).await?;
-            Ok(self.actors.delete(&key).await?)
+            Ok(self.actors.delete(&key, StoredState::only_outbox).await?)
         })
     }
 
@@ -284,7 +284,7 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
                     self.actors.note_asleep(due);
                     Ok(())
                 }
-                KeyAction::Forget => Ok(self.actors.delete(&key).await?),
+                KeyAction::Forget => Ok(self.actors.delete(&key, StoredState::only_outbox).await?),
             }
         })
     }

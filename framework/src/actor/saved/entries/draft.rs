@@ -29,6 +29,8 @@ pub(crate) enum EntryChange {
     },
     /// Lets a counted mark expire.
     Release(Mark),
+    /// Removes a counted mark whose receiver has ended.
+    RemoveMark(Mark),
     /// Writes only the courier's progress, which every other write has too.
     Deliveries,
 }
@@ -49,7 +51,7 @@ impl EntryChange {
             Self::Put(entry) => entry.key.len() + entry.value.len(),
             Self::Remove(key) => key.len(),
             Self::Send(unsent) => unsent.size(),
-            Self::Mark { .. } | Self::Release(_) | Self::Deliveries => 0,
+            Self::Mark { .. } | Self::Release(_) | Self::RemoveMark(_) | Self::Deliveries => 0,
         }
     }
 }
@@ -108,11 +110,12 @@ impl<'a> Draft<'a> {
                 self.add(space, mark.entry());
             }
             EntryChange::Release(mark) => {
-                let (space, (key, value)) = (self.count_marks(-1), mark.entry());
-                self.set(space, key.clone(), None);
+                self.remove_mark(mark);
+                let (key, value) = mark.entry();
                 let space = self.expiring_space(self.now + RELEASED_MARK_LASTS).id;
                 self.set(space, key, Some(value));
             }
+            EntryChange::RemoveMark(mark) => self.remove_mark(mark),
             EntryChange::Deliveries => {}
         }
         Ok(())
@@ -183,6 +186,11 @@ impl<'a> Draft<'a> {
         let space = space.id;
         self.add(space, unsent.entry());
         self.entries.outbox.add(self.next.number, unsent)
+    }
+
+    fn remove_mark(&mut self, mark: Mark) {
+        let space = self.count_marks(-1);
+        self.set(space, mark.key(), None);
     }
 
     /// Changes the count of marks, and returns their space.

@@ -79,11 +79,18 @@ impl StoredState {
 
     /// Returns the rest of a record that is deleted: its outbox, if it has one (D8).
     pub fn only_outbox(self) -> Option<Self> {
+        self.only_spaces(|it| matches!(it, SpaceKind::Outbox { .. }))
+    }
+
+    /// Returns the rest of the record of a child that has ended: its outbox and its marks (D8).
+    pub fn only_sends(self) -> Option<Self> {
+        self.only_spaces(|it| matches!(it, SpaceKind::Outbox { .. } | SpaceKind::Marks { .. }))
+    }
+
+    fn only_spaces(self, stays: fn(SpaceKind) -> bool) -> Option<Self> {
         self.reduced(|contents| {
             let mut spaces = std::mem::take(contents).extras.spaces;
-            spaces
-                .0
-                .retain(|it| matches!(it.kind, SpaceKind::Outbox { .. }));
+            spaces.0.retain(|it| stays(it.kind));
             contents.extras.spaces = spaces;
         })
     }

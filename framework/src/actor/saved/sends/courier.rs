@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::outbox::{BatchFailure, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
-use super::unsent::{ATTEMPT_LASTS, UnsentMessage, saved_at};
+use super::unsent::{ATTEMPT_LASTS, Mark, MarkQuery, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
 use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
@@ -206,7 +206,27 @@ impl Courier {
         // A receiver in this process decodes on this task, perhaps with a `From` of the user.
         let mut delivering = receiver.deliver(&attempts);
         let delivered = poll_fn(|task| panics::poll_caught(delivering.as_mut(), task)).await;
-        delivered.unwrap_or_else(|panic| failed(&format!("reading it {panic}"), true))
+        match delivered.unwrap_or_else(|panic| failed(&format!("reading it {panic}"), true)) {
+            (confirmed, Some(failure)) if failure.is_refusal => {
+                let confirmed = confirmed.max(self.ask_holder(batch).await.unwrap_or(0));
+                (
+                    confirmed,
+                    Some(failure).filter(|_| confirmed < attempts.len()),
+                )
+            }
+            result => result,
+        }
+    }
+
+    /// Returns the number of messages in a batch that a receiver has handled before its end (D8).
+    async fn ask_holder(&self, batch: &SendBatch) -> Option<usize> {
+        let Mark { life, number } = batch.messages.first()?.mark;
+        let released = batch.is_release.then_some(number);
+        let done = self
+            .system
+            .ask_for_mark(&batch.to, MarkQuery { life, released })?
+            .await?;
+        Some(batch.messages.partition_point(|it| it.mark.number <= done))
     }
 
     /// Logs the problem of a sender whose store has no status.

@@ -16,6 +16,7 @@ pub(crate) use self::courier::Courier;
 pub(super) use self::courier::SharedOutbox;
 pub(crate) use self::outbox::{BatchFailure, BatchResult};
 pub(crate) use self::unsent::Mark;
+pub use self::unsent::MarkQuery;
 pub(super) use self::unsent::{RELEASED_MARK_LASTS, UnsentMessage, next_number, saved_at};
 use super::entries::EntryChange;
 use super::packed::SavedMessage;
