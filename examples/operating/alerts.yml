@@ -35,6 +35,18 @@ groups:
         annotations:
           summary: Reminders of {{ $labels.name }} hang or keep failing ({{ $labels.kind }}).
           action: "`quorate status` names a key. Mend the cause, or use `quorate cancel-reminder`."
+      - alert: QuorateMessagesUndelivered
+        expr: sum by (name) (quorate_actor_problems{kind="undelivered"}) > 0
+        for: 3m
+        annotations:
+          summary: Durable messages from {{ $labels.name }} do not arrive.
+          action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
+      - alert: QuorateEntriesFail
+        expr: sum by (name) (quorate_actor_problems{kind="entries_fail"}) > 0
+        for: 3m
+        annotations:
+          summary: The store keeps failing for the entries of {{ $labels.name }}.
+          action: "`quorate status` has the error. Check the disks of the regions, or the database."
       - alert: QuorateProgramsDisagree
         expr: sum by (name, kind) (quorate_actor_problems{kind=~"schema_mismatch|unknown_message"}) > 0
         for: 3m

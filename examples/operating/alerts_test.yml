@@ -28,6 +28,10 @@ tests:
         values: 0x20 1x20
       - series: quorate_actor_problems{name="shop::Cart", kind="schema_mismatch", instance="a"}
         values: 0x20 1x20
+      - series: quorate_actor_problems{name="global/carts", kind="undelivered", instance="a"}
+        values: 0 1 1 0x17 1x20
+      - series: quorate_actor_problems{name="global/carts", kind="entries_fail", instance="a"}
+        values: 0 1 1 0x17 1x20
       - series: quorate_replica_stopped{instance="c"}
         values: 0x50 1x20
       - series: quorate_replica_disk_used_ratio{instance="c"}
@@ -89,6 +93,24 @@ tests:
             exp_annotations:
               summary: Callers of shop::Cart have other methods or types than its nodes (schema_mismatch).
               action: "`quorate status` names the method. Finish the deploy, or take it back."
+      - eval_time: 2m
+        alertname: QuorateMessagesUndelivered
+      - eval_time: 30m
+        alertname: QuorateMessagesUndelivered
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: Durable messages from global/carts do not arrive.
+              action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
+      - eval_time: 2m
+        alertname: QuorateEntriesFail
+      - eval_time: 30m
+        alertname: QuorateEntriesFail
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: The store keeps failing for the entries of global/carts.
+              action: "`quorate status` has the error. Check the disks of the regions, or the database."
       - eval_time: 8m
         alertname: QuorateMailboxFull
       - eval_time: 40m
