@@ -23,7 +23,6 @@ pub use self::values::{
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
-
 pub use crate::actor::raw_ref::RawRef;
 pub use crate::actor::request::held_casts::CastLimits;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};

@@ -8,8 +8,12 @@ use tokio::time::{Instant, timeout_at};
 use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::request::{CallError, Failure};
-use crate::actor::saved::{BatchFailure, BatchResult, Mark, SaveError, SavedMessage, StoredState};
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::saved::{
+    BatchFailure, BatchFault, BatchResult, Mark, SaveError, SavedMessage, StoredState,
+};
+use crate::header::exit::ExitReason;
+use crate::lease::Lease;
 use crate::message::shape;
 
 /// The id of an attempt. No method can have this name.
@@ -17,6 +21,8 @@ pub(crate) const DURABLE_ID: u64 = shape::message_id("quorate", "durable message
 
 /// The time for one batch, with the search for its receiver.
 const BATCH_TIMEOUT: Duration = Duration::from_secs(30);
+const UNCONFIRMED: &str =
+    "its receiver has not confirmed it within 30 s, and is either still busy or out of reach";
 /// The pause before a batch follows its receiver to another location.
 const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 
@@ -58,18 +64,23 @@ type Delivering<'a> = Pin<Box<dyn Future<Output = BatchResult> + Send + 'a>>;
 /// A ref of any type that follows its actor.
 pub(crate) trait DurableReceiver: Send + Sync {
     /// Sends all attempts in their order, and waits until the first of them fails.
-    fn deliver<'a>(&'a self, attempts: &'a [DurableAttempt]) -> Delivering<'a>;
+    fn deliver<'a>(
+        &'a self,
+        attempts: &'a [DurableAttempt],
+        lease: Option<&'a Lease>,
+    ) -> Delivering<'a>;
 }
 
 impl<A: Actor> DurableReceiver for RawRef<A> {
-    fn deliver<'a>(&'a self, attempts: &'a [DurableAttempt]) -> Delivering<'a> {
+    fn deliver<'a>(
+        &'a self,
+        attempts: &'a [DurableAttempt],
+        lease: Option<&'a Lease>,
+    ) -> Delivering<'a> {
         Box::pin(async move {
             let (deadline, mut rest) = (Instant::now() + BATCH_TIMEOUT, attempts);
-            let followed = timeout_at(deadline, follow(self, &mut rest, deadline)).await;
-            let silent = || BatchFailure {
-                why: "its receiver does not answer".to_owned(),
-                is_refusal: false,
-            };
+            let followed = timeout_at(deadline, follow(self, lease, &mut rest, deadline)).await;
+            let silent = || BatchFault::Transient.because(UNCONFIRMED);
             (
                 attempts.len() - rest.len(),
                 followed.unwrap_or_else(|_| Err(silent())).err(),
@@ -81,17 +92,19 @@ impl<A: Actor> DurableReceiver for RawRef<A> {
 /// Sends to each location that the receiver has. Confirmed attempts are taken off `rest`.
 async fn follow<A: Actor>(
     to: &RawRef<A>,
+    lease: Option<&Lease>,
     rest: &mut &[DurableAttempt],
     deadline: Instant,
 ) -> Result<(), BatchFailure> {
     let mut outdated = 0;
     loop {
         let located = locate(to, outdated).await;
-
-        let (at, version) = located.map_err(|it| BatchFailure {
-            is_refusal: true,
-            ..explain(it, A::NAME)
-        })?;
+        // After the search, or a deposed sender could find a later child that has no mark (D7).
+        if lease.is_some_and(|it| !it.is_valid()) {
+            return Err(BatchFault::Transient.because("the lease of its sender has expired"));
+        }
+        let (at, version) =
+            located.map_err(|it| BatchFault::Refusal.because(explain(it, A::NAME).why))?;
         match send_all(to, &at, rest, deadline).await {
             Err(failure) if failure.may_redirect() => outdated = failure.outdated_version(version),
             sent => return sent.map_err(|it| explain(it, A::NAME)),
@@ -120,7 +133,15 @@ async fn send_all<A: Actor>(
 }
 
 fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
-    let is_refusal = !is_transient(&failure, true);
+    let fault = match &failure {
+        // An attempt for a distant holder travels with the search, and gets its failure as a reply.
+        Failure::Refused(Refusal::Exited(ExitReason::Error(why))) => {
+            return BatchFault::Refusal.because(format!("its receiver does not run: {why}"));
+        }
+        Failure::Lost(CallError::NodeDown) => BatchFault::NodeDown,
+        other if is_transient(other, true) => BatchFault::Transient,
+        _ => BatchFault::Refusal,
+    };
     let why = match failure.into_error(actor, "a durable message") {
         CallError::NotSaved(SaveError::Failed(why)) => why,
         CallError::TooOld => {
@@ -132,5 +153,5 @@ fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
         }
         error => error.to_string(),
     };
-    BatchFailure { why, is_refusal }
+    fault.because(why)
 }

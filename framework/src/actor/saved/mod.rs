@@ -66,7 +66,7 @@ pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
 pub use self::sends::MarkQuery;
-pub(crate) use self::sends::{BatchFailure, BatchResult, Courier, Mark};
+pub(crate) use self::sends::{BatchFailure, BatchFault, BatchResult, Courier, Mark};
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::stored::StoredState;
@@ -133,7 +133,7 @@ impl fmt::Display for SaveError {
             Self::TooLarge(bytes_max) => {
                 write!(
                     f,
-                    "the state was not saved: it is larger than {bytes_max} bytes"
+                    "nothing was saved: the state, a value of a table, or the sum of the changes is larger than {bytes_max} bytes"
                 )
             }
             Self::Full => f.write_str("the save has failed: the store is full"),

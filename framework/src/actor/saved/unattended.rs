@@ -1,7 +1,5 @@
 //! Work on the entries of an actor without that actor: for its cluster, and for operators.
 
-use super::encoding::PackedInput;
-use super::sends::{Mark, MarkQuery};
 use std::fmt;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -11,8 +9,9 @@ use bytes::Bytes;
 
 use super::change::Change;
 use super::clock::time_of;
+use super::encoding::PackedInput;
 use super::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, Spaces, Tail};
-use super::sends::{Courier, saved_at};
+use super::sends::{Courier, Mark, MarkQuery, saved_at};
 use super::tables::StoredTable;
 use super::{RowRange, RowStore, SaveError, StateStore, Storage, StoredState};
 use crate::actor::system::System;

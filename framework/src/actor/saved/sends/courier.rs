@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use super::outbox::{BatchFailure, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
+use super::outbox::{BatchFault, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
 use super::unsent::{ATTEMPT_LASTS, Mark, MarkQuery, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
@@ -171,25 +171,11 @@ impl Courier {
         }
     }
 
-    /// Sends one batch. `now` was read before the lease is checked here (D7).
+    /// Sends one batch. `now` was read before the lease is checked (D7).
     async fn send(&self, batch: &SendBatch, now: u64) -> BatchResult {
-        let failed = |why: &str, is_refusal| {
-            (
-                0,
-                Some(BatchFailure {
-                    why: why.to_owned(),
-                    is_refusal,
-                }),
-            )
-        };
-        if self.lease.as_ref().is_some_and(|it| !it.is_valid()) {
-            return failed("the lease of its sender has expired", false);
-        }
+        let refused = |why: &str| (0, Some(BatchFault::Refusal.because(why)));
         let Some(receiver) = self.system.receiver_named(&batch.to) else {
-            return failed(
-                "the sender's node has not registered the name of the receiver",
-                true,
-            );
+            return refused("the sender's node has not registered the name of the receiver");
         };
         let mut previous = 0;
         let attempt = |unsent: &Arc<UnsentMessage>| DurableAttempt {
@@ -204,10 +190,10 @@ impl Courier {
         };
         let attempts: Vec<_> = batch.messages.iter().map(attempt).collect();
         // A receiver in this process decodes on this task, perhaps with a `From` of the user.
-        let mut delivering = receiver.deliver(&attempts);
+        let mut delivering = receiver.deliver(&attempts, self.lease.as_ref());
         let delivered = poll_fn(|task| panics::poll_caught(delivering.as_mut(), task)).await;
-        match delivered.unwrap_or_else(|panic| failed(&format!("reading it {panic}"), true)) {
-            (confirmed, Some(failure)) if failure.is_refusal => {
+        match delivered.unwrap_or_else(|panic| refused(&format!("reading it {panic}"))) {
+            (confirmed, Some(failure)) if failure.fault == BatchFault::Refusal => {
                 let confirmed = confirmed.max(self.ask_holder(batch).await.unwrap_or(0));
                 (
                     confirmed,

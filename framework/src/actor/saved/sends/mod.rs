@@ -14,7 +14,7 @@ mod unsent;
 
 pub(crate) use self::courier::Courier;
 pub(super) use self::courier::SharedOutbox;
-pub(crate) use self::outbox::{BatchFailure, BatchResult};
+pub(crate) use self::outbox::{BatchFailure, BatchFault, BatchResult};
 pub(crate) use self::unsent::Mark;
 pub use self::unsent::MarkQuery;
 pub(super) use self::unsent::{RELEASED_MARK_LASTS, UnsentMessage, next_number, saved_at};
@@ -97,7 +97,7 @@ impl<A: Actor> Saving<'_, A> {
     pub fn send<M: Method>(self, message: Request<'_, M>) -> Self {
         let (to, method, _) = message.into_parts();
         let no_name = || {
-            "its receiver is no singleton, keyed actor or child that this node has registered"
+            "the key of its receiver is too long, or that receiver is no singleton, keyed actor or child that this node has registered"
                 .to_owned()
         };
         let unsent = Named::of(to).ok_or_else(no_name).and_then(|(to, _)| {

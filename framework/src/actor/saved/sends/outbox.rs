@@ -38,6 +38,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_mins(1);
 /// The shortest pause after a refusal. With less, a panicking method would near the restart limit.
 const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
+/// The shortest pause after the second loss of the receiver's node. It is four times as long after
+/// each further loss. The first loss is most likely an ordinary fail-over.
+const NODE_LOSS_PAUSE_MIN: Duration = Duration::from_secs(10);
 /// The time without progress from which a lane is a problem. It outlasts a fail-over.
 const PROBLEM_AFTER: Duration = Duration::from_secs(20);
 /// The time after which a release is given up, by so many refusals in a row, so far apart. One
@@ -82,6 +85,8 @@ struct Lane {
     is_releasable: bool,
     /// The refusals in a row of a release whose time is over.
     last_refusals: u8,
+    /// The batches since the last progress during which the receiver's node was lost.
+    node_losses: u32,
     /// Whether the lane is in `due`, or has a batch under way.
     is_scheduled: bool,
     /// The size of the next batch, once a batch has ended.
@@ -105,8 +110,26 @@ pub(crate) type BatchResult = (usize, Option<BatchFailure>);
 
 pub(crate) struct BatchFailure {
     pub(crate) why: String,
-    /// Whether the cause is the receiver or the message, and not the way between them.
-    pub(crate) is_refusal: bool,
+    pub(crate) fault: BatchFault,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BatchFault {
+    /// The cause is the receiver or the message.
+    Refusal,
+    /// The receiver's node was lost during the batch, perhaps because of the message.
+    NodeDown,
+    /// The receiver is busy or out of reach.
+    Transient,
+}
+
+impl BatchFault {
+    pub(crate) fn because(self, why: impl Into<String>) -> BatchFailure {
+        BatchFailure {
+            why: why.into(),
+            fault: self,
+        }
+    }
 }
 
 impl Outbox {
@@ -236,7 +259,13 @@ impl Outbox {
             self.problems.remove(to);
         }
         let stalled = lane.stalled_before + now.saturating_sub(lane.progress_at);
-        let is_refused = failure.as_ref().is_some_and(|it| it.is_refusal);
+        let fault = failure.as_ref().map(|it| it.fault);
+        let is_refused = fault == Some(BatchFault::Refusal);
+        let pause_min = match fault {
+            Some(BatchFault::Refusal) => REFUSAL_PAUSE_MIN,
+            Some(BatchFault::NodeDown) if !batch.is_release => lane.note_node_loss(),
+            _ => PAUSE_MIN,
+        };
         let is_quick = failure.is_none() && now.saturating_sub(batch.began) <= BATCH_TIME;
         let size = if is_quick {
             FIRST_BATCH.max(2 * confirmed)
@@ -269,14 +298,8 @@ impl Outbox {
             self.problems
                 .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
         }
-        let pause = (stalled / 2).clamp(
-            if is_refused {
-                REFUSAL_PAUSE_MIN
-            } else {
-                PAUSE_MIN
-            },
-            if is_overdue { LAST_PAUSE } else { PAUSE_MAX },
-        );
+        let pause_max = if is_overdue { LAST_PAUSE } else { PAUSE_MAX };
+        let pause = (stalled / 2).max(pause_min).min(pause_max);
         self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
     }
 
@@ -380,5 +403,48 @@ impl Outbox {
 impl Lane {
     fn note_progress(&mut self, now: Duration) {
         (self.progress_at, self.stalled_before) = (now, Duration::ZERO);
+        self.node_losses = 0;
+    }
+
+    /// Counts a loss of the receiver's node, and returns the shortest pause after it.
+    fn note_node_loss(&mut self) -> Duration {
+        self.node_losses += 1;
+        let further = self.node_losses.checked_sub(2);
+        further.map_or(PAUSE_MIN, |it| {
+            NODE_LOSS_PAUSE_MIN * 4u32.saturating_pow(it)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::actor::saved::{Mark, SavedMessage, StoredState};
+
+    #[test]
+    fn only_repeated_losses_of_a_node_without_progress_lengthen_the_pause() {
+        let (mut outbox, mut now) = (Outbox::default(), Duration::ZERO);
+        for number in 1..=2 {
+            let unsent = UnsentMessage {
+                mark: Mark { life: 1, number },
+                to: RefName::new("accounts", "bob"),
+                message: SavedMessage {
+                    method: "add".to_owned(),
+                    arguments: StoredState {
+                        shape: 0,
+                        bytes: Vec::new(),
+                    },
+                },
+            };
+            outbox.load(unsent, false, now, 0.0);
+        }
+        let pauses = [0, 0, 0, 0, 1].map(|confirmed| {
+            let batch = outbox.poll_batch(now).unwrap();
+            let result = (confirmed, Some(BatchFault::NodeDown.because("down")));
+            outbox.handle_result(now, &batch, result, 0.0);
+            now = outbox.next_deadline().unwrap();
+            now.saturating_sub(batch.began).as_secs()
+        });
+        assert_eq!(pauses, [0, 10, 40, 60, 0]);
     }
 }

@@ -115,6 +115,12 @@ impl Account {
         self.numbers.push(number);
         cx.save(&self.numbers).await.map_err(|it| it.to_string())?;
         self.note("adds");
+        if self.does("is slow") {
+            tokio::time::sleep(Duration::from_secs(35)).await;
+        }
+        if self.does("is done") {
+            cx.stop();
+        }
         assert!(!self.does("does not confirm"));
         Ok(())
     }

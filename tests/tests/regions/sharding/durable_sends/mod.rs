@@ -2,6 +2,7 @@
 
 mod account;
 mod commands;
+mod ended_children;
 mod flow;
 mod receivers;
 mod senders;

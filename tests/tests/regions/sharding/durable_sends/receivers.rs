@@ -36,7 +36,7 @@ impl NotingBank {
 }
 
 /// Lets a receiver save the number 1 from `ann`, which hears no confirmation.
-async fn deliver_unconfirmed(world: &World, key: &str, to: &ActorRef<Account>) {
+pub(super) async fn deliver_unconfirmed(world: &World, key: &str, to: &ActorRef<Account>) {
     world.probe.faults.add(format!("{key} does not confirm"));
     pay(&world.get("ann"), to, 1, Stay).await;
     assert_eq!(received(to, 1).await, [1]);
@@ -128,7 +128,7 @@ fn marks_outlive_a_state_that_its_actor_forgets_or_that_expires() {
 }
 
 #[test]
-fn an_unconfirmed_message_changes_the_new_state_of_a_deleted_receiver_once() {
+fn an_unconfirmed_message_comes_again_to_a_deleted_key_but_not_to_the_next_child() {
     simulate(async || {
         let world = World::alone().await;
         let (bob, job) = (world.get("bob"), world.child("job").await);
@@ -136,9 +136,9 @@ fn an_unconfirmed_message_changes_the_new_state_of_a_deleted_receiver_once() {
         world.node().keyed(ACCOUNTS).forget("bob").await.unwrap();
         deliver_unconfirmed(&world, "job", &job).await;
         world.node().supervisor(JOBS).stop("job").await.unwrap();
-        for to in [bob, world.child("job").await] {
+        for (to, numbers) in [(bob, &[1, 2][..]), (world.child("job").await, &[2])] {
             pay(&world.get("ann"), &to, 2, Stay).await;
-            assert_eq!(received(&to, 2).await, [1, 2]);
+            assert_eq!(received(&to, numbers.len()).await, numbers);
         }
     });
 }

@@ -1,0 +1,73 @@
+//! A message that a child has handled before its end counts as delivered, and no other does (D8).
+
+use quorate_regions::prelude::*;
+use tests::simulate;
+
+use super::Ending::{Forget, Stay};
+use super::receivers::deliver_unconfirmed;
+use super::{JOBS, World, pay, received};
+
+#[test]
+fn a_child_that_ends_after_the_time_of_its_batch_leaves_no_key() {
+    simulate(async || {
+        let world = World::alone().await;
+        world.probe.faults.add("job is slow");
+        world.probe.faults.add("job is done");
+        pay(&world.get("ann"), &world.child("job").await, 1, Forget).await;
+        world.until_problem("still busy").await;
+        world.until_no_keys("accounts").await;
+        world.until_no_keys("jobs").await;
+        world.until_no_problem().await;
+        assert_eq!(world.probe.count("job adds"), 1);
+    });
+}
+
+#[test]
+fn after_an_outage_only_the_unhandled_message_waits_for_the_next_child() {
+    simulate(async || {
+        let world = World::alone().await;
+        let job = world.child("job").await;
+        deliver_unconfirmed(&world, "job", &job).await;
+        world.node().supervisor(JOBS).stop("job").await.unwrap();
+        pay(&world.get("ann"), &job, 2, Forget).await;
+        let unsent = async || {
+            let state = world.run("state accounts ann").await.unwrap();
+            state.lines().filter(|it| it.starts_with("unsent ")).count()
+        };
+        assert_eq!(unsent().await, 2);
+        world.outage(Duration::ZERO).await;
+        world
+            .until_problem("does not run: there is no child with this id")
+            .await;
+        assert_eq!(unsent().await, 1);
+
+        assert_eq!(received(&world.child("job").await, 1).await, [2]);
+        world.node().supervisor(JOBS).stop("job").await.unwrap();
+        world.until_no_keys("accounts").await;
+        world.until_no_keys("jobs").await;
+    });
+}
+
+#[test]
+fn children_that_pay_themselves_or_each_other_and_end_leave_no_key() {
+    simulate(async || {
+        let world = World::apart().await;
+        let pairs = [("ann", "bob"), ("bob", "ann"), ("eve", "eve")];
+        for (from, to) in pairs {
+            world.probe.faults.add(format!("{to} refuses"));
+            pay(&world.child(from).await, &world.child(to).await, 1, Stay).await;
+        }
+        world.probe.faults.take();
+        for (id, _) in pairs {
+            world.probe.faults.add(format!("{id} is done"));
+        }
+        // This child ends by its panic, so its message to itself is never confirmed.
+        world.probe.faults.add("temporary does not confirm");
+        let temporary = world.child("temporary").await;
+        pay(&temporary, &temporary, 1, Stay).await;
+        world.until_no_keys("jobs").await;
+        for id in ["ann", "bob", "eve", "temporary"] {
+            assert_eq!(world.probe.count(&format!("{id} adds")), 1, "{id}");
+        }
+    });
+}
