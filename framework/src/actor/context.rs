@@ -458,6 +458,10 @@ impl<A: Actor> Context<A> {
         self.goes_on || self.after_save != AfterSave::Nothing || self.exit.is_some()
     }
 
+    pub(crate) fn has_exit(&self) -> bool {
+        self.exit.is_some()
+    }
+
     pub(crate) fn take_exit(&mut self) -> Option<Box<ExitReason>> {
         self.exit.take()
     }

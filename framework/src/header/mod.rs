@@ -7,6 +7,7 @@
 //! policy, parent       how the actor is restarted and stopped; its supervisor
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
+//! busy                 its part in a hold of its lease
 //! address, ref_name    its number and its name for other nodes
 //! ```
 //!
@@ -17,6 +18,7 @@
 //! in it changes from message to message.
 
 mod address;
+mod busy;
 pub(crate) mod current;
 pub(crate) mod deadlock;
 pub(crate) mod exit;
@@ -106,6 +108,8 @@ struct Rare {
 struct HeldLease {
     lease: Lease,
     highest: Arc<FencingTable>,
+    /// See [`Header::note_busy`].
+    is_busy: AtomicBool,
 }
 
 /// Proof that [`Header::begin`] has begun an incarnation. Its holder runs that incarnation.
@@ -130,7 +134,13 @@ impl Header {
     ) -> Self {
         crate::metrics::register(actor_type);
         let (id, label) = (ActorId::next(), label.map(Box::new));
-        let lease = lease.map(|(lease, highest)| Box::new(HeldLease { lease, highest }));
+        let lease = lease.map(|(lease, highest)| {
+            Box::new(HeldLease {
+                lease,
+                highest,
+                is_busy: AtomicBool::new(false),
+            })
+        });
         Self {
             id,
             actor_type,

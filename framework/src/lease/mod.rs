@@ -6,10 +6,12 @@
 //!
 //! ```text
 //! fencing      the token on each message of a holder, and the table that rejects earlier holders
+//! hold         lets the actors of a lease come to rest, for a backup of one moment
 //! shared_log   few log lines for the many actors that share leases under one name
 //! ```
 
 pub(crate) mod fencing;
+pub(crate) mod hold;
 pub(crate) mod shared_log;
 
 use std::fmt;
@@ -74,6 +76,7 @@ pub struct Lease {
     validity: Arc<dyn Validity>,
     /// The number of threads that run code under this lease.
     running: Arc<AtomicUsize>,
+    pub(crate) hold: Option<Arc<hold::HoldState>>,
     /// `None` for an actor that writes its own log lines.
     pub(crate) log: Option<Arc<KeyLog>>,
 }
@@ -99,6 +102,7 @@ impl Lease {
             token: FencingToken::new(singleton, epoch),
             validity,
             running: Arc::default(),
+            hold: Some(Arc::default()),
             log: None,
         }
     }
@@ -110,6 +114,7 @@ impl Lease {
             token: self.token,
             validity: Arc::new(Both(Arc::clone(&self.validity), validity)),
             running: Arc::clone(&self.running),
+            hold: self.hold.clone(),
             log: self.log.clone(),
         }
     }

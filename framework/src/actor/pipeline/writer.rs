@@ -39,6 +39,11 @@ impl GateWriter {
     ) -> Self {
         let (pipeline, mut task) = (Arc::new(Pipeline::new()), JoinSet::new());
         let current = Current::of(&header);
+        if let Some(hold) = header.hold_state() {
+            let own = Arc::downgrade(&pipeline);
+            let is_empty = move || own.upgrade().is_none_or(|it| it.gate().is_empty());
+            hold.set_gate(header.id, Some(Box::new(is_empty)));
+        }
         let writing = Writing {
             pipeline: Arc::clone(&pipeline),
             store: Arc::clone(&store),

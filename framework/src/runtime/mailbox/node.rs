@@ -241,6 +241,15 @@ impl<T> NodeList<T> {
         Some(MessageNode(first))
     }
 
+    /// Puts a message before all others.
+    pub(super) fn push(&mut self, message: MessageNode<T>) {
+        let node = std::mem::ManuallyDrop::new(message).0.as_ptr();
+        // SAFETY: the node is initialised. Its `MessageNode` was its only owner and is not dropped,
+        // so the list owns it from here on.
+        unsafe { (*node).next = self.0 };
+        self.0 = node;
+    }
+
     #[cold]
     fn drop_all(&mut self) {
         while let Some(message) = self.pop() {

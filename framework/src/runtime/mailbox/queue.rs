@@ -230,6 +230,27 @@ impl<T> Mailbox<T> {
         batch.iter().next()
     }
 
+    /// Lets urgent messages overtake the others. Returns false if there are none; the batch has all
+    /// messages then.
+    pub(crate) fn bring_forward(
+        &self,
+        batch: &mut Batch<T>,
+        is_urgent: impl Fn(&T) -> bool,
+    ) -> bool {
+        if batch.iter().next().is_some_and(&is_urgent) {
+            return true;
+        }
+        let mut earlier = std::mem::replace(&mut batch.messages, NodeList::EMPTY);
+        self.take(batch);
+        let all = std::iter::from_fn(|| earlier.pop().or_else(|| batch.messages.pop()));
+        let (urgent, others): (Vec<_>, _) = all.partition(|it| is_urgent(it));
+        let has_urgent = !urgent.is_empty();
+        for message in urgent.into_iter().chain(others).rev() {
+            batch.messages.push(message);
+        }
+        has_urgent
+    }
+
     /// Takes all messages into an empty batch, and gives back the room of those that it has begun,
     /// in one step.
     #[cold]

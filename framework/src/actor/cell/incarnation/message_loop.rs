@@ -25,6 +25,8 @@
 //! In an actor with a [pipelined](crate::actor::pipeline) method, the steps 5 to 9 may first wait
 //! for the gate. An item stays in the mailbox meanwhile, so a stop can still send it elsewhere.
 //!
+//! A [hold](crate::lease::hold) puts off step 7 and some items, or all steps from 5 on.
+//!
 //! An inline call takes the place of step 9 for an idle actor. It checks step 4 before its method.
 //! Afterwards it wakes the loop if step 2, 3, 5 or 6 applies.
 
@@ -46,6 +48,8 @@ use crate::actor::{once, pipeline};
 use crate::header::exit::ExitReason;
 use crate::header::panics;
 use crate::header::signals::Signal;
+use crate::lease::fencing::FencingToken;
+use crate::lease::hold::Hold;
 use crate::metrics;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Mailbox, MessageNode};
@@ -159,6 +163,13 @@ impl MessageLoop {
         if let Some(reason) = notes.crash.take() {
             return Some(Next::End(reason));
         }
+        let hold = runner.header.poll_hold(task.waker());
+        if let Some(hold) = hold {
+            if !has_work_in_hold(hold, runner, &turn.state.get().cx, inbox) {
+                return None;
+            }
+            self.left = 1;
+        }
         loop {
             let state = turn.state.get();
             if let Some(reason) = state.cx.take_exit() {
@@ -183,7 +194,9 @@ impl MessageLoop {
                 state.cx.take_go_on();
                 return Some(Next::Continue);
             }
-            if let Some(timers) = &mut notes.timers {
+            if let Some(timers) = &mut notes.timers
+                && hold.is_none()
+            {
                 match timers.poll(!mailbox.is_empty(inbox), task) {
                     Some(Due::Tick(index)) => return Some(Next::Tick(index)),
                     Some(Due::Reminder) => return Some(Next::Reminder),
@@ -290,6 +303,31 @@ impl MessageLoop {
             runner.finish(None);
         }
     }
+}
+
+/// Returns whether the loop may take its next step during a hold. A message that may be handled
+/// becomes the next one.
+#[cold]
+fn has_work_in_hold<A: Actor>(
+    hold: Hold,
+    runner: &Runner<'_, A>,
+    cx: &crate::actor::context::Context<A>,
+    inbox: &mut Inbox<A>,
+) -> bool {
+    let mailbox = runner.cell.mailbox();
+    mailbox.release_capacity(inbox);
+    let ends = cx.has_exit() || runner.end_signal().is_some();
+    if ends || hold == Hold::AllWork {
+        return ends;
+    }
+    let is_leased = |item: &Item<A>| matches!(item, Item::Message { ext: Some(ext), .. } if ext.token != FencingToken::NONE);
+    // A mailbox that is full of held messages would keep the others out.
+    let has_work = cx.has_asked() || mailbox.bring_forward(inbox, is_leased) || !mailbox.has_room();
+    if !has_work {
+        // No call can overtake the held messages, because an actor with a lease never runs inline.
+        mailbox.wait_for_message();
+    }
+    has_work
 }
 
 /// Begins the hook for the next step, if that step has one.

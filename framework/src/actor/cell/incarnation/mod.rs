@@ -44,6 +44,7 @@ use crate::actor::start_fn::StartFn;
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::signals::Signal;
 use crate::header::{Header, current, panics};
+use crate::lease::hold::Hold;
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
@@ -205,7 +206,23 @@ impl<A: Actor> Incarnation<A> {
         if let Stage::Running(messages) = &mut self.stage {
             messages.is_lease_fresh = running.is_some();
         }
-        current::enter(&**cell, || self.poll_stages(cell, task))
+        let polled = current::enter(&**cell, || self.poll_stages(cell, task));
+        if cell.header.lease().is_some() {
+            cell.header
+                .note_busy(polled.is_pending() && self.has_waiting_code(cell));
+        }
+        polled
+    }
+
+    #[inline]
+    fn has_waiting_code(&self, cell: &ActorCell<A>) -> bool {
+        match self.stage {
+            // SAFETY: only the loop's turn reaches the incarnation, and its stage has dropped its
+            // `Turn`.
+            Stage::Running(_) => unsafe { Turn::new(cell) }.state.handler().is_some(),
+            Stage::Dormant | Stage::New => false,
+            _ => true,
+        }
     }
 
     #[inline]
@@ -238,6 +255,12 @@ impl<A: Actor> Incarnation<A> {
                     }
                     ready!(self.poll_first_message(cell));
                     self.stage = Stage::New;
+                }
+                Stage::New
+                    if cell.header.poll_hold(task.waker()) == Some(Hold::AllWork)
+                        && cell.header.signals.signal().is_none() =>
+                {
+                    return Poll::Pending;
                 }
                 Stage::New => self.start(cell),
                 Stage::Starting(starting) => match ready!(starting.as_mut().poll(task)) {
@@ -301,6 +324,11 @@ impl<A: Actor> Incarnation<A> {
                     cell.drain(&mut inbox, || Refusal::Exited(exit.reason().clone()));
                 }
                 cell.return_inbox(inbox);
+            }
+            if A::HAS_PIPELINED
+                && let Some(hold) = cell.header.hold_state()
+            {
+                hold.set_gate(cell.header.id, None);
             }
             if let Some(exit) = exit {
                 log_exit(&cell.header, exit);

@@ -1,0 +1,40 @@
+//! The part of one actor in a [hold](crate::lease::hold) of its lease.
+
+use std::sync::atomic::Ordering;
+use std::task::Waker;
+
+use super::Header;
+use crate::lease::hold::{Hold, HoldState};
+
+impl Header {
+    /// Returns the hold of the actor's lease. If there is one, its next change wakes the actor.
+    #[inline]
+    pub(crate) fn poll_hold(&self, waker: &Waker) -> Option<Hold> {
+        self.hold_state()?.poll(self.id, waker)
+    }
+
+    /// Notes at the end of a turn whether a handler, the start or the stop waits. Only the holder
+    /// of the turn writes the flag.
+    #[inline]
+    pub(crate) fn note_busy(&self, is_busy: bool) {
+        if let Some(held) = &self.lease
+            && held.is_busy.load(Ordering::Relaxed) != is_busy
+            && let Some(state) = &held.lease.hold
+        {
+            held.is_busy.store(is_busy, Ordering::Relaxed);
+            state.count_busy(is_busy);
+        }
+    }
+
+    /// Returns the last note of an actor with a lease. A hint for other threads.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.lease
+            .as_ref()
+            .is_some_and(|it| it.is_busy.load(Ordering::Relaxed))
+    }
+
+    #[inline]
+    pub(crate) fn hold_state(&self) -> Option<&HoldState> {
+        self.lease()?.hold.as_deref()
+    }
+}

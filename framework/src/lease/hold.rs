@@ -1,0 +1,113 @@
+//! Holds back the work of all actors under one lease, until none is in the middle of a handler.
+//!
+//! An actor looks at the hold in each turn, and after each handler that has waited. At the end of
+//! a turn it notes whether it is busy. So an actor pays one load a turn while there is no hold.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::task::Waker;
+
+use super::Lease;
+use crate::id::ActorId;
+
+/// The work that waits. Stops are never held.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hold {
+    /// Timers, and messages of senders without a lease. Other messages overtake those, because a
+    /// running handler may wait for them.
+    NewWork,
+    /// All handlers and starts.
+    AllWork,
+}
+
+/// Returns whether the gate of a pipelined actor is empty.
+type GateCheck = Box<dyn Fn() -> bool + Send + Sync>;
+
+/// The hold of one lease, and the work that is still under way.
+#[derive(Default)]
+pub(crate) struct HoldState {
+    /// Spares the lock. The fences of [`Lease::is_running_code`] order it: a turn that this method
+    /// has missed sees the hold.
+    is_held: AtomicBool,
+    /// The number of actors whose handler, start or stop waits.
+    busy: AtomicUsize,
+    actors: Mutex<WaitingActors>,
+}
+
+#[derive(Default)]
+struct WaitingActors {
+    hold: Option<Hold>,
+    wakers: BTreeMap<ActorId, Waker>,
+    gates: BTreeMap<ActorId, GateCheck>,
+}
+
+#[doc(hidden)]
+impl Lease {
+    /// Begins, changes or ends the hold of all actors with this lease.
+    pub fn set_hold(&self, hold: Option<Hold>) {
+        let Some(state) = &self.hold else { return };
+        let mut actors = state.actors();
+        actors.hold = hold;
+        state.is_held.store(hold.is_some(), Ordering::Relaxed);
+        let wakers = std::mem::take(&mut actors.wakers);
+        drop(actors);
+        wakers.into_values().for_each(Waker::wake);
+    }
+
+    /// Returns whether no actor is in a handler or a hook, and all gates are empty. Under
+    /// [`Hold::AllWork`], only a stop changes that again.
+    pub fn is_at_rest(&self) -> bool {
+        let Some(state) = &self.hold else { return true };
+        // In this order, because a turn passes its work on to a waiting handler, and that to a gate.
+        !self.is_running_code()
+            && state.busy.load(Ordering::Acquire) == 0
+            && state.actors().gates.values().all(|is_empty| is_empty())
+    }
+
+    /// Returns this lease for an actor that works during a hold.
+    #[must_use]
+    pub fn never_held(self) -> Self {
+        Self { hold: None, ..self }
+    }
+}
+
+impl HoldState {
+    /// Returns the hold. If there is one, its next change wakes the actor.
+    #[inline]
+    pub(crate) fn poll(&self, actor: ActorId, waker: &Waker) -> Option<Hold> {
+        self.is_held
+            .load(Ordering::Relaxed)
+            .then(|| self.register(actor, waker))?
+    }
+
+    #[cold]
+    fn register(&self, actor: ActorId, waker: &Waker) -> Option<Hold> {
+        let mut actors = self.actors();
+        let hold = actors.hold?;
+        actors.wakers.entry(actor).or_insert_with(|| waker.clone());
+        Some(hold)
+    }
+
+    /// Counts an actor in or out. The release pairs with the load in [`Lease::is_at_rest`], which
+    /// must not miss the saves that a finished handler has left in its gate.
+    pub(crate) fn count_busy(&self, is_busy: bool) {
+        if is_busy {
+            self.busy.fetch_add(1, Ordering::Release);
+        } else {
+            self.busy.fetch_sub(1, Ordering::Release);
+        }
+    }
+
+    /// Notes the gate of an actor, in place of its last one.
+    pub(crate) fn set_gate(&self, actor: ActorId, is_empty: Option<GateCheck>) {
+        let mut actors = self.actors();
+        let last = actors.gates.remove(&actor);
+        actors.gates.extend(Some(actor).zip(is_empty));
+        drop((actors, last));
+    }
+
+    fn actors(&self) -> MutexGuard<'_, WaitingActors> {
+        self.actors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
