@@ -32,9 +32,10 @@ pub use crate::actor::request::{
 #[cfg(feature = "test-util")]
 pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
-    EntryFacts, MarkQuery, ROW_KEY_BYTES_MAX, ReminderFacts, RowKey, RowPage, RowRange, RowSpace,
-    RowStore, SavedEntries, SavedMark, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
-    deliver_unsent, drop_unsent, pause_after_death, read_state,
+    EntryContent, EntryFacts, EntryReader, MarkQuery, ROW_KEY_BYTES_MAX, ReminderFacts,
+    RestoredRecord, RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries, SavedMark,
+    SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts, deliver_unsent, drop_unsent,
+    pause_after_death, read_state,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
@@ -43,6 +44,7 @@ pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;
 pub use crate::header::monitor::Down;
 pub use crate::header::policy::{Backoff, Policy, Restart, Shutdown};
+pub use crate::lease::hold::Hold;
 pub use crate::lease::shared_log::SharedLog;
 pub use crate::message::codec::Native;
 pub use crate::message::schema::*;
@@ -64,6 +66,11 @@ pub fn is_in_actor() -> bool {
 /// As [`is_in_actor`], for an actor that was told to end.
 pub fn is_in_stopping_actor() -> bool {
     crate::header::current::is_stopping()
+}
+
+/// Returns whether a handler or a hook of an actor with a lease waits at present.
+pub fn is_busy<A: Actor>(actor: &ActorRef<A>) -> bool {
+    ActorRef::raw(actor).header().is_some_and(|it| it.is_busy())
 }
 
 /// The simulated machines, for crates that build nodes on them.

@@ -16,6 +16,7 @@
 //! entries          data that grows, in the record and in rows beside it
 //! tables, sends    the entries of users; messages that must arrive
 //! unattended       work on entries without their actor
+//! backup           a record and its entries, as a backup keeps them
 //! faults           deliberate faults in all this, for simulations
 //! stored, types    a value with its schema; its conversion for the types of this program
 //! facts            the reminders of a stored state, for operators
@@ -24,6 +25,7 @@
 //! ```
 
 pub(crate) mod attempts;
+mod backup;
 mod change;
 mod clock;
 mod encoding;
@@ -52,6 +54,7 @@ pub(crate) mod watch;
 
 use std::fmt;
 
+pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
 pub(crate) use self::entries::UnwrittenRecord;

@@ -11,7 +11,7 @@ use super::change::Change;
 use super::clock::time_of;
 use super::encoding::PackedInput;
 use super::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, Spaces, Tail};
-use super::sends::{Courier, Mark, MarkQuery, saved_at};
+use super::sends::{Courier, Mark, MarkQuery, UnsentMessage, saved_at};
 use super::tables::StoredTable;
 use super::{RowRange, RowStore, SaveError, StateStore, Storage, StoredState};
 use crate::actor::system::System;
@@ -123,7 +123,7 @@ async fn save_deliveries(storage: &mut Storage) -> Result<(), SaveError> {
 }
 
 /// The entries of a record, for display. If the actor runs, rows may be newer than the record.
-pub struct SavedEntries(ActorEntries, Spaces);
+pub struct SavedEntries(pub(super) ActorEntries, pub(super) Spaces);
 
 /// One entry of a table.
 #[derive(Debug)]
@@ -204,17 +204,21 @@ impl SavedEntries {
         let all = self.0.read_outbox(&self.1).await?.into_iter();
         let facts = all
             .filter(|(_, is_confirmed)| !is_confirmed)
-            .map(|(unsent, _)| {
-                let (number, (name, key)) = (unsent.mark.number, unsent.to.parts());
-                UnsentFacts {
-                    number,
-                    saved_at: time_of(saved_at(number)),
-                    receiver: (name.to_owned(), key.to_owned()),
-                    method: unsent.message.method,
-                    arguments: unsent.message.arguments,
-                }
-            });
+            .map(|(unsent, _)| UnsentFacts::of(unsent));
         Ok(facts.collect())
+    }
+}
+
+impl UnsentFacts {
+    pub(super) fn of(unsent: UnsentMessage) -> Self {
+        let (number, (name, key)) = (unsent.mark.number, unsent.to.parts());
+        Self {
+            number,
+            saved_at: time_of(saved_at(number)),
+            receiver: (name.to_owned(), key.to_owned()),
+            method: unsent.message.method,
+            arguments: unsent.message.arguments,
+        }
     }
 }
 

@@ -27,7 +27,7 @@ use tokio::sync::Notify;
 
 pub(super) use self::draft::{Draft, EntryChange, SMALL_BYTES_MAX};
 pub(super) use self::reads::PAGE_ROWS_MAX;
-pub(super) use self::spaces::{SpaceKind, Spaces};
+pub(super) use self::spaces::{Space, SpaceKind, Spaces};
 pub(super) use self::tail::Tail;
 pub(super) use self::task::ScopedTask;
 use super::packed::{Contents, TAG_BYTES, append_tail};

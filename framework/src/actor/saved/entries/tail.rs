@@ -53,7 +53,7 @@ pub(super) struct EntryVersion {
 }
 
 impl Tail {
-    pub(super) fn set(&mut self, number: u64, (space, key): RowKey, value: Option<Bytes>) {
+    pub(crate) fn set(&mut self, number: u64, (space, key): RowKey, value: Option<Bytes>) {
         let (space, new) = (
             self.spaces.entry(space).or_default(),
             EntryVersion { number, value },
@@ -92,7 +92,7 @@ impl Tail {
     }
 
     /// Returns an upper bound for the encoding of the last save.
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         let named = self.spaces.values().filter(|it| it.dropped_by.is_none());
         named.map(|it| SPACE_BYTES + it.bytes).sum()
     }
@@ -119,7 +119,7 @@ impl Tail {
     }
 
     /// Notes that the record of a save is firm.
-    pub(super) fn confirm(&mut self, number: u64, named: &Spaces) {
+    pub(crate) fn confirm(&mut self, number: u64, named: &Spaces) {
         self.firm = number;
         self.spaces
             .retain(|_, it| it.dropped_by.is_none_or(|by| by > number));
@@ -165,7 +165,7 @@ impl Tail {
         })
     }
 
-    pub(super) fn note_created(&mut self, space: SpaceId) {
+    pub(crate) fn note_created(&mut self, space: SpaceId) {
         if let Some(space) = self.spaces.get_mut(&space) {
             space.is_created = true;
         }
@@ -188,7 +188,7 @@ impl Tail {
     }
 
     /// Returns the tail for the record of the save with this number.
-    pub(super) fn encode(&self, number: u64, named: &Spaces) -> Vec<u8> {
+    pub(crate) fn encode(&self, number: u64, named: &Spaces) -> Vec<u8> {
         let number = if EntryFault::WritesLaterChanges.is_planted() {
             u64::MAX
         } else {

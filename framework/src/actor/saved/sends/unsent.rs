@@ -93,7 +93,7 @@ impl UnsentMessage {
     }
 
     /// Reads the entries of an outbox. Returns each message, and whether it is confirmed.
-    pub(super) fn decode_all(life: u128, entries: &[(Bytes, Bytes)]) -> Option<Vec<(Self, bool)>> {
+    pub(crate) fn decode_all(life: u128, entries: &[(Bytes, Bytes)]) -> Option<Vec<(Self, bool)>> {
         let mut all: Vec<(Self, bool)> = Vec::new();
         for (key, value) in entries {
             if let Ok(number) = key[..].try_into().map(u64::from_be_bytes) {

@@ -130,18 +130,29 @@ impl StoredTable<'_> {
         space: SpaceId,
         value: &[u8],
     ) -> Result<Option<StoredState>, SaveError> {
-        let mut input = PackedInput(value);
-        let (Some(shape), Some(hash)) = (input.number(), input.array::<8>()) else {
+        let Some(key) = self.schema_key(value) else {
             return Ok(None);
         };
-        let schema = entries
-            .schema((space, self.join(SCHEMA, &hash).into()))
-            .await?;
-        let text = schema.as_deref().and_then(|it| str::from_utf8(it).ok());
-        Ok(text.map(|text| StoredState {
-            shape,
-            bytes: prefixed(text, input.0),
-        }))
+        let schema = entries.schema((space, key)).await?;
+        Ok(schema.and_then(|it| Self::join_schema(&it, value)))
+    }
+
+    /// Returns the table of a value's entry; `None` for the entry of a schema.
+    pub(crate) fn of_entry(key: &[u8]) -> Option<StoredTable<'_>> {
+        let name = key.strip_prefix(&[VALUE])?.split(|it| *it == 0).next()?;
+        str::from_utf8(name).ok().map(StoredTable)
+    }
+
+    /// Returns the key of the entry that has the schema of a value.
+    pub(crate) fn schema_key(self, value: &[u8]) -> Option<Bytes> {
+        Some(self.join(SCHEMA, value.get(8..16)?).into())
+    }
+
+    pub(crate) fn join_schema(schema: &[u8], value: &[u8]) -> Option<StoredState> {
+        Some(StoredState {
+            shape: PackedInput(value).number()?,
+            bytes: prefixed(str::from_utf8(schema).ok()?, value.get(16..)?),
+        })
     }
 
     fn join(self, kind: u8, rest: &[u8]) -> Vec<u8> {
