@@ -4,8 +4,13 @@
 //! - `start_notes`: delays a singleton or a child whose start has taken the process down.
 //! - `problems`: the actors that hang or fail, for the status.
 //! - `shown_entries`: the tables and the unsent messages of an actor, for an operator.
+//! - `held_data`: the saved data for backups and restores; `cut` keeps it as it was at one moment.
 //! - `shapes`: tells which nodes can read the saved data of an actor.
 
+#[cfg_attr(not(feature = "admin"), allow(dead_code))]
+mod cut;
+#[cfg_attr(not(feature = "admin"), allow(dead_code))]
+mod held_data;
 mod host;
 mod problems;
 mod shapes;
@@ -14,9 +19,13 @@ mod start_notes;
 mod store;
 
 pub(crate) use self::shapes::RecordTypes;
+#[cfg(feature = "admin")]
+pub(crate) use cut::KEPT_BYTES_MAX;
+pub(crate) use cut::{Cut, Cuts};
+pub(crate) use held_data::{BackupSource, HeldData, KeyResult, RestoreTarget, is_vacant_for};
 pub(crate) use host::{HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub use shapes::Shapes;
 pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_droppable};
 pub(crate) use start_notes::StartNotes;
-pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task};
+pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task, stored};

@@ -9,10 +9,11 @@ use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallCloc
 use tokio::sync::oneshot;
 
 use crate::cluster_time::ClusterTime;
-use crate::lease::STATE_BYTES_MAX;
+use crate::lease::{STATE_BYTES_MAX, State};
 use crate::os::clock::ValidityCell;
 use crate::rpc::OwnReplica;
 
+use super::held_data::BackupSource;
 use super::problems::LeaseProblems;
 use super::shapes::Shapes;
 use super::start_notes::StartNotes;
@@ -31,7 +32,10 @@ pub(crate) enum StoreRequest {
 }
 
 /// The rows beside the state of a singleton. Their cleaner must know each firm state (T8).
-pub(crate) trait StateRows: Send + Sync {
+pub(crate) trait StateRows: BackupSource {
+    /// Returns whether the state is known, which backups need.
+    fn is_loaded(&self) -> bool;
+
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore>;
 
     /// Notes a loaded state. The actor gets it when the result has completed.
@@ -178,4 +182,10 @@ impl WallClock for LeaseClock {
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {
         WallClock::sleep_until(&self.0, time)
     }
+}
+
+/// Converts a part of a record to the framework's type.
+pub(crate) fn stored(State { shape, bytes }: State) -> StoredState {
+    let bytes = bytes.into();
+    StoredState { shape, bytes }
 }

@@ -183,6 +183,14 @@ pub enum Mutation {
     RepairsSavedKeys,
     /// Any region that settles takes the row of one region for proven (breaks K4).
     TrustsOneRegion,
+    /// A cut keeps no old records (breaks B2).
+    CutLosesRecords,
+    /// A cut keeps no old rows (breaks B2).
+    CutLosesRows,
+    /// The cleaner deletes rows while a cut is open (breaks B2).
+    CleansUnderCut,
+    /// A cut of one moment is marked while handlers run (breaks B4).
+    CutsBusyActors,
 }
 
 #[cfg(any(test, feature = "mutations"))]

@@ -18,6 +18,15 @@ impl Acceptor {
         self.saved.get(resource)
     }
 
+    /// Returns the singletons and shards that have a state.
+    #[cfg(feature = "admin")]
+    pub(crate) fn with_states(&self) -> impl Iterator<Item = &ResourceId> {
+        self.saved
+            .iter()
+            .filter(|(_, it)| it.state.is_some())
+            .map(|(resource, _)| resource)
+    }
+
     /// Returns the size of all saved states, in bytes.
     pub fn saved_bytes(&self) -> usize {
         self.saved_bytes
