@@ -4,6 +4,7 @@
 use quorate::{StoredState, message};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use crate::hosting::stored;
 use crate::lease::State;
 use crate::records::{Record, WallTime};
 
@@ -47,10 +48,4 @@ pub(crate) fn record_of(state: Option<StoredState>, arguments: Option<State>) ->
         arguments,
         ..Record::default()
     }
-}
-
-/// Converts a part of a record to the framework's type.
-pub(crate) fn stored(State { shape, bytes }: State) -> StoredState {
-    let bytes = bytes.into();
-    StoredState { shape, bytes }
 }

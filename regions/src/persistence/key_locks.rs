@@ -44,6 +44,11 @@ impl KeyLocks {
         guard
     }
 
+    /// Returns `None` if the key is in use.
+    pub(crate) fn try_lock<'a>(&'a self, key: &'a str) -> Option<KeyGuard<'a>> {
+        futures_util::FutureExt::now_or_never(tokio::task::coop::unconstrained(self.lock(key)))
+    }
+
     fn locks(&self) -> MutexGuard<'_, Locks> {
         self.locks.lock().unwrap_or_else(PoisonError::into_inner)
     }

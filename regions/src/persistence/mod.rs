@@ -6,9 +6,11 @@
 //! - `quorum`: records in a majority of the regions. `postgres`: records in a database of the user.
 //! - `migration`: takes the records of a shard from one store to another.
 //! - `rows`: the entries of actors that lie outside of their records.
+//! - `backup`: reads and writes many records, and keeps old ones for cuts.
 //! - `convert`: the forms of a saved state.
 
 mod backend;
+mod backup;
 mod convert;
 mod expiry;
 mod interface;
@@ -28,8 +30,10 @@ pub(crate) use expiry::RunningKey;
 pub(crate) use interface::{KeyPage, LoadedRecord, RecordStore, ShardStore};
 pub(crate) use key_locks::KeyLocks;
 pub(crate) use lifetime::first_end;
-pub(crate) use migration::{Marker, MoveStage};
+pub(crate) use migration::{Marker, MoveStage, is_blank};
 pub(crate) use quorum::QuorumStore;
+#[cfg(feature = "admin")]
+pub(crate) use rows::restored_space;
 pub(crate) use rows::{LastRecord, LeaseRows, SingletonRows};
 pub(crate) use shard_records::{ShardRecords, ShardStorage, ViewedRecord};
 pub(crate) use stores::{StoreIdentity, Stores};

@@ -40,7 +40,7 @@ pub(crate) struct ShardRecords {
     /// Shared by requests, and exclusive while the marker is saved.
     pub(super) gate: RwLock<()>,
     pub(super) locks: KeyLocks,
-    running: RunningKeys,
+    pub(super) running: RunningKeys,
     moves: mpsc::Sender<MoveRequest>,
     /// The reason why the last step of the mover failed.
     failure: Mutex<Option<String>>,
@@ -190,6 +190,7 @@ impl ShardRecords {
             record = Some(stamped(unstamped, self.backend.now().await, lifetime));
         }
         let expires_at = record.as_ref().and_then(|it| it.expires_at);
+        self.keep_old_record(&layout, key).await;
         let writing = self.begin_write(&layout, key, record, facts)?;
         if let Some(ordered) = ordered.filter(|_| layout.store.overlaps_saves()) {
             drop(turn);
@@ -337,7 +338,7 @@ impl ShardRecords {
     }
 
     /// Does the work of [`load_or_copy`](Self::load_or_copy). The caller has the key's lock.
-    async fn read(
+    pub(super) async fn read(
         &self,
         layout: &StoreLayout,
         key: &str,
@@ -367,6 +368,7 @@ impl ShardRecords {
         key: &str,
         record: Option<Record>,
     ) -> Result<(), SaveError> {
+        self.keep_old_record(layout, key).await;
         self.begin_write(layout, key, record, SaveFacts::default())?
             .await
     }
@@ -436,7 +438,7 @@ impl ShardRecords {
     }
 
     /// Accepts a result only under a valid lease. Otherwise another holder may have saved since.
-    fn if_valid<T>(&self, result: T) -> Result<T, SaveError> {
+    pub(super) fn if_valid<T>(&self, result: T) -> Result<T, SaveError> {
         let is_valid = self.backend.is_lease_valid();
         is_valid.then_some(result).ok_or(SaveError::InDoubt)
     }

@@ -102,7 +102,7 @@ pub(in crate::persistence) fn blank() -> Record {
     }
 }
 
-pub(in crate::persistence) fn is_blank(record: &Record) -> bool {
+pub(crate) fn is_blank(record: &Record) -> bool {
     record.state.is_none() && record.arguments.is_none()
 }
 

@@ -13,6 +13,7 @@ mod mover;
 mod tests;
 
 pub(super) use format_1::MapStore;
-pub(super) use layout::{BLANK_EXPIRY, StoreLayout, blank, is_blank};
+pub(crate) use layout::is_blank;
+pub(super) use layout::{BLANK_EXPIRY, StoreLayout, blank};
 pub(crate) use marker::{Marker, MoveStage};
 pub(super) use mover::{MoveRequest, Mover};

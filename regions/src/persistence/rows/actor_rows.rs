@@ -7,11 +7,13 @@ use bytes::Bytes;
 use quorate::__private::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use quorate::{SaveError, Storing};
 
+use crate::lease::Mutation;
 use crate::records::{KeyRange, RecordPage, WallTime};
 
 use super::encoding::{SpaceRow, entry_key, row_key, row_record};
 use super::host::RowHost;
 
+#[derive(Clone)]
 pub(super) struct ActorRows {
     pub(super) host: Arc<dyn RowHost>,
     pub(super) owner: Arc<str>,
@@ -24,7 +26,14 @@ struct WriteGuard {
     number: u64,
 }
 
+/// Keeps the cleaner from the new spaces of a restore, and has them reviewed when it is dropped.
+pub(super) struct ReservedSpaces(WriteGuard, Arc<str>);
+
 impl ActorRows {
+    pub(super) fn reserve(self, spaces: BTreeSet<SpaceId>) -> ReservedSpaces {
+        ReservedSpaces(self.begin_write(spaces), self.owner)
+    }
+
     fn begin_write(&self, spaces: BTreeSet<SpaceId>) -> WriteGuard {
         self.host.rows().want();
         let writes = &mut self.host.rows().work().writes;
@@ -32,6 +41,32 @@ impl ActorRows {
         writes.insert(number, (Arc::clone(&self.owner), spaces));
         let host = Arc::clone(&self.host);
         WriteGuard { host, number }
+    }
+
+    /// Gives the open cuts the present values of rows that are about to change (B2).
+    async fn keep_old_rows(&self, rows: &[(RowKey, Option<Bytes>)]) {
+        let cuts = &self.host.rows().cuts;
+        let keys = rows.iter().map(|(key, _)| key);
+        let keys: Vec<_> = keys
+            .filter(|it| cuts.lack(&self.owner, Some(it)))
+            .cloned()
+            .collect();
+        if keys.is_empty() || Mutation::CutLosesRows.is_planted() {
+            return;
+        }
+        let values = self.get(keys.clone()).await;
+        for cut in cuts.open() {
+            match &values {
+                Ok(values) => {
+                    for (key, value) in keys.iter().zip(values) {
+                        cut.keep_row(&self.owner, key, value.as_ref());
+                    }
+                }
+                Err(error) => cut.give_up(format!(
+                    "an entry has changed that could not be read first: {error}"
+                )),
+            }
+        }
     }
 }
 
@@ -60,7 +95,9 @@ impl RowStore for ActorRows {
 
     fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
         let guard = self.begin_write(rows.iter().map(|((space, _), _)| *space).collect());
+        let own = self.clone();
         Box::pin(async move {
+            own.keep_old_rows(&rows).await;
             let changes = rows
                 .into_iter()
                 .map(|((space, key), value)| (row_key(space, &key), value.map(row_record)))
@@ -99,6 +136,12 @@ impl RowStore for ActorRows {
 impl Drop for WriteGuard {
     fn drop(&mut self) {
         self.host.rows().work().writes.remove(&self.number);
+    }
+}
+
+impl Drop for ReservedSpaces {
+    fn drop(&mut self) {
+        self.0.host.rows().review(&self.1);
     }
 }
 

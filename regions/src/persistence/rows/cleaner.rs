@@ -23,8 +23,8 @@ use crate::lease::Mutation;
 use crate::records::{KeyRange, WallTime};
 
 use super::encoding::{
-    DROPPED, SpaceRow, dropped_key, owner_prefix, range_of, rest_of, row_key, row_record,
-    space_after,
+    DROPPED, SpaceRow, dropped_key, is_restored, owner_prefix, range_of, rest_of, row_key,
+    row_record, space_after,
 };
 use super::host::RowHost;
 use super::layout::deletes;
@@ -137,7 +137,17 @@ impl RowCleaner {
             return Ok(());
         }
         // The state is read after the list. An earlier state might not name a new space yet.
-        let state = self.host.firm_state(owner).await?;
+        written.extend(rows.written_spaces(owner));
+        let mut state = self.host.firm_state(owner).await?;
+        // A restore fills its spaces first, so a record that is in doubt may name them (B7).
+        let is_doubtful = |id: SpaceId| {
+            is_restored(id)
+                && !written.contains(&id)
+                && !state.as_ref().is_some_and(|it| it.may_name(id))
+        };
+        if spaces.iter().any(|(it, _)| is_doubtful(it.id)) {
+            state = self.host.final_state(owner).await?;
+        }
         let state = state.filter(|_| !Mutation::CleansNamedSpace.is_planted());
         let is_named = |id: SpaceId| state.as_ref().is_some_and(|it| it.may_name(id));
         written.extend(rows.written_spaces(owner));
@@ -237,6 +247,10 @@ impl RowCleaner {
 
     /// Deletes the entries of a space. Returns true if no copy of the store had any.
     async fn delete_entries(&self, space: SpaceId) -> Result<bool, SaveError> {
+        if !Mutation::CleansUnderCut.is_planted() {
+            // The old record in a cut may name this space.
+            self.host.rows().cuts.ended().await;
+        }
         let was_empty = &AtomicBool::new(true);
         let read = |rest: Option<KeyRange>| async move {
             let Some(range) = rest else {

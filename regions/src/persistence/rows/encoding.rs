@@ -84,6 +84,17 @@ pub(in crate::persistence) fn shard_of_rows(resource: &ResourceId) -> ResourceId
     }
 }
 
+/// Returns the number for a space that a restore fills. Its lowest 32 bits are zero.
+#[cfg(feature = "admin")]
+pub(crate) fn restored_space(random: [u64; 2]) -> SpaceId {
+    SpaceId((u128::from(random[0]) << 64 | u128::from(random[1])) << 32)
+}
+
+/// Returns true for each space of a restore, and for very few others.
+pub(super) fn is_restored(space: SpaceId) -> bool {
+    space.0.trailing_zeros() >= 32
+}
+
 pub(super) fn row_key(space: SpaceId, key: &[u8]) -> String {
     let key = key.iter().copied().map(char::from);
     digits(space.0, SPACE_DIGITS).chain(key).collect()

@@ -28,6 +28,14 @@ pub(in crate::persistence) trait RowHost: Send + Sync + 'static {
         owner: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>>;
 
+    /// As [`firm_state`](Self::firm_state), and no save that is in doubt can appear afterwards.
+    fn final_state<'a>(
+        &'a self,
+        owner: &'a str,
+    ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
+        self.firm_state(owner)
+    }
+
     fn is_lease_valid(&self) -> bool;
 }
 

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use quorate::__private::SpaceId;
 use quorate::SaveError;
-use tokio::sync::{Notify, OwnedSemaphorePermit, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::Instant;
 
 use crate::cluster_time::ClusterTime;
-use crate::hosting::LeaseProblems;
+use crate::hosting::{Cut, Cuts, LeaseProblems};
 use crate::id::ResourceId;
 use crate::persistence::Stores;
 use crate::records::WallTime;
@@ -27,6 +27,7 @@ pub(crate) struct LeaseRows {
     pub(super) stores: Weak<Stores>,
     pub(super) resource: ResourceId,
     pub(super) clock: ClusterTime,
+    pub(in crate::persistence) cuts: Cuts,
     problems: Arc<LeaseProblems>,
     is_wanted: watch::Sender<bool>,
     work: Mutex<RowWork>,
@@ -66,6 +67,7 @@ impl LeaseRows {
             resource,
             clock,
             problems,
+            cuts: Cuts::default(),
             is_wanted: watch::Sender::default(),
             work: Mutex::default(),
             changed: Notify::new(),
@@ -73,9 +75,13 @@ impl LeaseRows {
     }
 
     /// Returns whether each later holder of the lease can read entries (K18).
-    pub(super) fn is_ready(&self) -> bool {
+    pub(in crate::persistence) fn is_ready(&self) -> bool {
         let stores = self.stores.upgrade();
         stores.is_some_and(|it| it.regions.has_pages(&self.resource))
+    }
+
+    pub(super) fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
+        self.cuts.mark(self.clock.passed(), room)
     }
 
     /// See [`Stores::await_format`].

@@ -21,6 +21,8 @@ mod shard;
 mod singleton;
 
 pub(super) use cleaner::RowCleaner;
+#[cfg(feature = "admin")]
+pub(crate) use encoding::restored_space;
 pub(super) use encoding::shard_of_rows;
 pub(crate) use last_record::{LastRecord, SaveFacts};
 pub(super) use layout::RowLayout;

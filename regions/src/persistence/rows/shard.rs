@@ -1,12 +1,17 @@
 //! The rows of the keys of a shard. They lie in the stores of its records.
 
+use std::any::Any;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::RowStore;
-use quorate::{SaveError, StoredState};
+use quorate::__private::{RowStore, SpaceId};
+use quorate::{SaveError, StoredState, Storing};
+use tokio::sync::Semaphore;
 
+use crate::hosting::{BackupSource, Cut};
 use crate::persistence::{ShardRecords, stored};
+use crate::records::{Record, RecordPage, WallTime};
 
 use super::actor_rows::ActorRows;
 use super::host::{EnteredRows, RowHost};
@@ -51,7 +56,47 @@ impl RowHost for ShardRecords {
         })
     }
 
+    fn final_state<'a>(
+        &'a self,
+        owner: &'a str,
+    ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
+        Box::pin(async move {
+            Ok(self
+                .save_again(owner)
+                .await?
+                .and_then(|it| it.state)
+                .map(stored))
+        })
+    }
+
     fn is_lease_valid(&self) -> bool {
         self.backend.is_lease_valid()
+    }
+}
+
+impl BackupSource for ShardRecords {
+    fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
+        self.rows().mark_cut(room)
+    }
+
+    fn records_from(self: Arc<Self>, from: String, passed: WallTime) -> Storing<RecordPage> {
+        Box::pin(async move { self.page(from, passed).await })
+    }
+
+    fn record_of_key(self: Arc<Self>, key: String) -> Storing<Record> {
+        Box::pin(async move { Ok(self.last(&key).await?.unwrap_or_default()) })
+    }
+
+    fn rows_of_key(self: Arc<Self>, key: &str) -> Arc<dyn RowStore> {
+        self.rows_of(key)
+    }
+
+    fn reserve_spaces(
+        self: Arc<Self>,
+        key: &str,
+        spaces: BTreeSet<SpaceId>,
+    ) -> Box<dyn Any + Send + Sync> {
+        let (host, owner) = (self as _, key.into());
+        Box::new(ActorRows { host, owner }.reserve(spaces))
     }
 }

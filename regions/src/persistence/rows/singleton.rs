@@ -3,21 +3,24 @@
 //! A singleton has no marker. Its rows are opened when its state names some. To find those that a
 //! crash has left behind, the holder also asks the regions once, some time after its start.
 
+use std::any::Any;
+use std::collections::BTreeSet;
 use std::future::{pending, ready};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{RowSpace, RowStore};
-use quorate::{SaveError, StoredState};
-use tokio::sync::watch;
+use quorate::__private::{RowSpace, RowStore, SpaceId};
+use quorate::{SaveError, StoredState, Storing};
+use tokio::sync::{Semaphore, watch};
 
 use crate::config::StoreKind;
-use crate::hosting::{StateRows, Task};
+use crate::hosting::{BackupSource, Cut, StateRows, Task};
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
-use crate::persistence::StoreIdentity;
+use crate::persistence::{StoreIdentity, record_of};
+use crate::records::{Record, RecordPage, WallTime};
 use crate::rpc::OwnReplica;
 
 use super::actor_rows::ActorRows;
@@ -48,7 +51,7 @@ pub(crate) struct SingletonRows {
 /// The result of the latest load or save that is confirmed.
 struct FirmState {
     number: u64,
-    /// `None` for any state without entries.
+
     state: Option<StoredState>,
     spaces: Vec<RowSpace>,
 }
@@ -107,7 +110,10 @@ impl SingletonRows {
         FirmState {
             number: self.requests.fetch_add(1, Ordering::Relaxed),
             state: state.cloned(),
-            spaces: state.map(StoredState::row_spaces).unwrap_or_default(),
+            spaces: state
+                .filter(|it| it.has_entries())
+                .map(StoredState::row_spaces)
+                .unwrap_or_default(),
         }
     }
 
@@ -144,6 +150,10 @@ impl SingletonRows {
 }
 
 impl StateRows for SingletonRows {
+    fn is_loaded(&self) -> bool {
+        self.firm.borrow().is_some()
+    }
+
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore> {
         // This begins the question for the format, before the actor's entries have grown.
         self.rows.is_ready();
@@ -152,8 +162,7 @@ impl StateRows for SingletonRows {
     }
 
     fn note_load(self: Arc<Self>, state: Option<&StoredState>) -> Task<()> {
-        let packed = state.filter(|it| it.shape == StoredState::PACKED_SHAPE);
-        self.confirm(self.next_state(packed));
+        self.confirm(self.next_state(state));
         let is_new = state.is_none() && self.is_stateful;
         Box::pin(async move {
             if is_new {
@@ -163,7 +172,7 @@ impl StateRows for SingletonRows {
     }
 
     fn begin_save(self: Arc<Self>, state: Option<&StoredState>) -> Box<dyn FnOnce() + Send> {
-        let next = self.next_state(state.filter(|it| it.has_entries()));
+        let next = self.next_state(state);
         Box::new(move || self.confirm(next))
     }
 
@@ -187,12 +196,52 @@ impl RowHost for SingletonRows {
         _: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
         let state = self.firm.borrow().as_ref().map(|it| it.state.clone());
-        Box::pin(ready(state.ok_or(SaveError::InDoubt)))
+        Box::pin(ready(
+            state
+                .filter(|_| self.cell.is_valid())
+                .ok_or(SaveError::InDoubt),
+        ))
     }
 
     fn is_lease_valid(&self) -> bool {
         self.cell.is_valid()
     }
+}
+
+impl BackupSource for SingletonRows {
+    fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
+        // No save is confirmed while the state is borrowed, so the rows of the cut fit that state.
+        let firm = self.firm.borrow();
+        let cut = self.rows.mark_cut(room);
+        cut.keep_record("", &firm_record(firm.as_ref()));
+        cut
+    }
+
+    /// Returns nothing, because each cut keeps the state.
+    fn records_from(self: Arc<Self>, _: String, _: WallTime) -> Storing<RecordPage> {
+        Box::pin(ready(Ok(RecordPage::default())))
+    }
+
+    fn record_of_key(self: Arc<Self>, _: String) -> Storing<Record> {
+        Box::pin(ready(Ok(firm_record(self.firm.borrow().as_ref()))))
+    }
+
+    fn rows_of_key(self: Arc<Self>, _: &str) -> Arc<dyn RowStore> {
+        self.of_actor()
+    }
+
+    fn reserve_spaces(
+        self: Arc<Self>,
+        key: &str,
+        spaces: BTreeSet<SpaceId>,
+    ) -> Box<dyn Any + Send + Sync> {
+        let (host, owner) = (self as _, key.into());
+        Box::new(ActorRows { host, owner }.reserve(spaces))
+    }
+}
+
+fn firm_record(firm: Option<&FirmState>) -> Record {
+    record_of(firm.and_then(|it| it.state.clone()), None)
 }
 
 impl Drop for CloseRows<'_> {

@@ -1,0 +1,159 @@
+//! Reads and writes the records of a shard by pages, and keeps their old values for cuts (B2).
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quorate::SaveError;
+
+use crate::config::StoreKind;
+use crate::lease::Mutation;
+use crate::records::{KeyRange, PAGE_KEYS_MAX, PageRoom, Record, RecordPage, WallTime};
+
+use super::lifetime::{after_first_end, stamped};
+use super::migration::StoreLayout;
+use super::{ShardRecords, first_end, is_blank};
+
+/// The keys that are listed for a page whose records are loaded one by one, and loaded at once.
+const LISTED_KEYS: u16 = 256;
+const LOADS_MAX: usize = 16;
+
+/// A key has fewer of the greatest character.
+const END_LETTERS: usize = 257;
+
+impl ShardRecords {
+    /// Returns the records from a key on, without the states that have ended by `passed`.
+    pub(super) async fn page(
+        &self,
+        from: String,
+        passed: WallTime,
+    ) -> Result<RecordPage, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let mut page = if self.has_pages(&layout) {
+            let to = String::from(char::MAX).repeat(END_LETTERS);
+            layout
+                .store
+                .range(KeyRange {
+                    from,
+                    to,
+                    is_reversed: false,
+                    limit: PAGE_KEYS_MAX as u16,
+                })
+                .await?
+        } else {
+            load_listed(&layout, from).await?
+        };
+        for (key, record) in &mut page.records {
+            if first_end(record).is_some_and(|end| end <= passed) && !self.running.has(key) {
+                *record = after_first_end(record).unwrap_or_default();
+            }
+        }
+        self.if_valid(page)
+    }
+
+    /// Saves those of these records whose keys have none, in one round. Returns the ends of their
+    /// lifetimes, by their indexes. It leaves out whatever needs more care.
+    pub(crate) async fn insert_new(
+        &self,
+        records: &[(&str, &Record, Option<Duration>)],
+    ) -> Result<Vec<(usize, Option<WallTime>)>, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        if records.is_empty() || !self.has_pages(&layout) {
+            return Ok(Vec::new());
+        }
+        let turns: Vec<_> = records.iter().map(|it| self.locks.try_lock(it.0)).collect();
+        let present = layout
+            .store
+            .load_many(records.iter().map(|it| it.0.to_owned()).collect())
+            .await?;
+        let (now, cuts) = (self.backend.now().await, &self.backend.rows().cuts);
+        if !cuts.open().is_empty() {
+            return Ok(Vec::new());
+        }
+        let (mut saves, mut ends) = (Vec::new(), Vec::new());
+        for (index, &(key, record, lifetime)) in records.iter().enumerate() {
+            if turns[index].is_some() && present[index].is_none() && !is_blank(record) {
+                let record = stamped(record.clone(), now, lifetime);
+                ends.push((index, record.expires_at));
+                saves.push((key.to_owned(), Some(record)));
+            }
+        }
+        if layout
+            .marker
+            .is_some_and(|it| it.store == StoreKind::Regions)
+        {
+            layout.store.save_many(saves).await?;
+        } else {
+            // A database joins single saves by itself, and only those have the columns for SQL.
+            try_join_all(
+                saves
+                    .into_iter()
+                    .map(|(key, it)| layout.store.save(&key, it)),
+            )
+            .await?;
+        }
+        self.if_valid(ends)
+    }
+
+    /// Saves the record of a key as it is, so that no save of an earlier holder can still appear.
+    pub(super) async fn save_again(&self, key: &str) -> Result<Option<Record>, SaveError> {
+        let (_gate, layout) = self.enter().await?;
+        let _turn = self.locks.lock(key).await;
+        let loaded = self.read(&layout, key, false).await?;
+        self.write(&layout, key, loaded.record.clone()).await?;
+        self.if_valid(loaded.record)
+    }
+
+    /// Gives the open cuts a record that is about to change. The caller has the key's lock.
+    pub(super) async fn keep_old_record(&self, layout: &StoreLayout, key: &str) {
+        let cuts = &self.backend.rows().cuts;
+        loop {
+            cuts.saves_allowed().await;
+            if !cuts.lack(key, None) || Mutation::CutLosesRecords.is_planted() {
+                return;
+            }
+            let old = match layout.store.unconfirmed(key) {
+                Some(record) => Ok(record),
+                None => Box::pin(layout.peek(key))
+                    .await
+                    .map(Option::unwrap_or_default),
+            };
+            for cut in cuts.open() {
+                match &old {
+                    Ok(record) => cut.keep_record(key, record),
+                    Err(error) => cut.give_up(format!(
+                        "a record has changed that could not be read first: {error}"
+                    )),
+                }
+            }
+        }
+    }
+
+    fn has_pages(&self, layout: &StoreLayout) -> bool {
+        layout.marker.is_some() && layout.source.is_none() && self.backend.rows().is_ready()
+    }
+}
+
+/// Reads a page during a move, or in an earlier format.
+async fn load_listed(layout: &StoreLayout, from: String) -> Result<RecordPage, SaveError> {
+    let mut listed = layout.keys(&from, LISTED_KEYS).await?;
+    // A page ends with a key that it covers.
+    listed.keys.extend(listed.next.clone());
+    let mut page = RecordPage {
+        last: listed.next,
+        ..RecordPage::default()
+    };
+    let mut room = PageRoom::WHOLE;
+    for keys in listed.keys.chunks(LOADS_MAX) {
+        for (key, record) in keys
+            .iter()
+            .zip(try_join_all(keys.iter().map(|it| layout.peek(it))).await?)
+        {
+            if !room.take(key, record.as_ref().map(Record::size)) {
+                page.last = page.records.last().map(|(key, _)| key.clone());
+                return Ok(page);
+            }
+            page.records.push((key.clone(), record.unwrap_or_default()));
+        }
+    }
+    Ok(page)
+}
