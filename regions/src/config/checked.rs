@@ -72,6 +72,8 @@ impl PartialEq for Config {
             && self.later().failback_after == other.later().failback_after
             && self.later().places == other.later().places
             && self.later().unplaced == other.later().unplaced
+            && self.later().allows_restore == other.later().allows_restore
+            && self.paused() == other.paused()
     }
 }
 

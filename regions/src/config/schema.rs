@@ -24,8 +24,8 @@ use super::read::{Field, Section};
 use super::stores::PlaceRegions;
 use super::values::{
     boolean, dns_name, dns_patterns, duration, epoch, failback, goal, group, host_port, host_ports,
-    integer, listener, name, names, node_names, overrun, path, places, scope, socket_addrs, store,
-    voters, word,
+    integer, listener, name, name_patterns, names, node_names, overrun, path, places, scope,
+    socket_addrs, store, voters, word,
 };
 use super::words::{Failback, Overrun, StoreKind, SurvivalGoal};
 use crate::id::{ClusterName, Epoch, NodeName, RaftGroupId, RegionName, SingletonScope};
@@ -71,6 +71,8 @@ section! {
         /// allow it is refused, and the [status](crate::Status::problems) says when the running
         /// cluster would not survive it. Without this key nothing is checked.
         survive: Option<SurvivalGoal> = { goal, optional },
+    } also {
+        allow_restore: bool = { boolean, default true, example false },
     }
 }
 
@@ -94,6 +96,8 @@ section! {
         /// Directory for the node's copy of the region's state. A relative path starts at the
         /// working directory.
         data_dir: PathBuf = { path, required, example "/var/lib/shop" },
+    } also {
+        paused: Vec<String> = { name_patterns, optional, example ["*"] },
     }
 }
 

@@ -42,6 +42,10 @@ pub(super) struct LaterSettings {
     pub(super) places: BTreeMap<ResourceName, PlaceRegions>,
     /// The names with `unplaced = true`.
     pub(super) unplaced: BTreeSet<ResourceName>,
+    /// `allow_restore` of `[cluster]`.
+    pub(super) allows_restore: bool,
+    /// `paused` of `[node]`.
+    pub(super) paused: Vec<String>,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -53,6 +57,8 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     default_homes: BTreeSet::new(),
     places: BTreeMap::new(),
     unplaced: BTreeSet::new(),
+    allows_restore: true,
+    paused: Vec::new(),
 };
 
 impl Config {
@@ -92,6 +98,22 @@ impl Config {
     /// Returns whether a name has keys outside of any place.
     pub(crate) fn has_unplaced_keys(&self, name: &str) -> bool {
         self.places(name).is_none() || self.later().unplaced.contains(name)
+    }
+
+    /// Returns whether operators may write records on this node.
+    #[cfg(feature = "admin")]
+    pub(crate) fn allows_restore(&self) -> bool {
+        self.later().allows_restore
+    }
+
+    /// Returns the key `paused`.
+    pub(crate) fn paused(&self) -> &[String] {
+        &self.later().paused
+    }
+
+    /// Returns whether this node holds the leases of a name without running its actors (B11).
+    pub(crate) fn is_paused(&self, name: &str) -> bool {
+        self.paused().iter().any(|it| it == "*" || it == name)
     }
 
     pub(super) fn later(&self) -> &LaterSettings {

@@ -82,6 +82,14 @@ where
     Some(distinct(&field.list()?, name))
 }
 
+/// Reads names of singletons, among which `*` stands for all.
+pub(super) fn name_patterns(field: &Field) -> Option<Vec<String>> {
+    Some(distinct(&field.list()?, |item| match item.text()? {
+        "*" => Some("*".to_owned()),
+        _ => name::<crate::id::ResourceName>(item).map(|it| it.to_string()),
+    }))
+}
+
 pub(super) fn node_names(field: &Field) -> Option<Vec<NodeName>> {
     names(field)
 }

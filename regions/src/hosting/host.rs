@@ -4,6 +4,8 @@
 //! The manager decides when. The actor runs in the user's system, on the user's runtime, and no
 //! other code spawns it.
 
+mod operator;
+
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
@@ -15,11 +17,12 @@ use quorate::{
 };
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::time::Instant;
 
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
+use super::held_data::HeldData;
 use super::shapes::Shapes;
 use super::shown_entries::NOT_WAITING;
 use super::start_notes::StartNotes;
@@ -70,6 +73,12 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     fn is_shard(&self) -> bool {
         false
     }
+    /// Returns whether this is a shard of a cluster supervisor.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    fn has_children(&self) -> bool {
+        false
+    }
+
     /// Returns the shapes of saved data that this node's program reads.
     fn readable_shapes(&self) -> Shapes;
     /// Returns the shapes of the saved data in a shard that this node holds.
@@ -116,6 +125,14 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
         None
     }
 
+    /// Returns the saved data, while this node holds the lease.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    fn held_data(self: Arc<Self>) -> Option<HeldData>;
+
+    /// Lets a singleton whose start fails keep its lease for a moment, for a backup or a restore.
+    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
+    fn want_data(&self) {}
+
     /// Stops the singleton on this node, and drops one of its unsent messages before the lease
     /// ends. The next holder starts the actor again.
     #[cfg_attr(not(feature = "admin"), allow(dead_code))]
@@ -132,14 +149,18 @@ pub(crate) struct HostedSingleton<A: Actor> {
     redirector: Redirector<A>,
     followed: ActorRef<A>,
     local: Mutex<Option<ActorRef<A>>>,
-    /// The store of the last actor that has started.
-    store: Mutex<Weak<LeaseStore>>,
+    /// The store and the lease of the last start.
+    store: Mutex<Option<(Weak<LeaseStore>, Lease)>>,
+    /// Whether the node takes the lease without starting the actor (B11).
+    pub(crate) is_paused: bool,
+    /// The time until which an operator needs the saved data.
+    wanted_until: Mutex<Option<Instant>>,
     /// Held while an operator changes the saved data. The end of the actor is reported afterwards.
     repair: Arc<tokio::sync::Mutex<()>>,
     /// The session to the present holder. Dropping it would close the session.
     remote_session: Mutex<Option<Arc<Peer>>>,
-    /// Changes at each request to stop, which ends a pause before the start.
-    stops: watch::Sender<()>,
+    /// Whether a stop was requested under the last lease. That ends a pause before the start.
+    stops: watch::Sender<bool>,
     /// The user's runtime.
     runtime: Handle,
 }
@@ -161,6 +182,8 @@ impl<A: Actor> HostedSingleton<A> {
             followed,
             local: Mutex::new(None),
             store: Mutex::default(),
+            is_paused: false,
+            wanted_until: Mutex::default(),
             repair: Arc::default(),
             remote_session: Mutex::new(None),
             stops: watch::Sender::default(),
@@ -182,7 +205,7 @@ impl<A: Actor> HostedSingleton<A> {
         let Some(mut spec) = self.spec.clone() else {
             return Err(StartError::Ignored);
         };
-        let used = store.as_ref().map(Arc::downgrade).unwrap_or_default();
+
         if let Some(store) = store {
             spec = spec.watched(store.starts.watch(self.name.as_str(), None));
             if !spec.has_store() {
@@ -197,15 +220,9 @@ impl<A: Actor> HostedSingleton<A> {
             .remote_session
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = None;
-        *self.store.lock().unwrap_or_else(PoisonError::into_inner) = used;
+
         self.redirector.set(&actor, epoch);
         Ok(())
-    }
-
-    /// Returns the store of the actor on this node, while its lease is valid.
-    fn store(&self) -> Option<Arc<LeaseStore>> {
-        let store = self.store.lock().unwrap_or_else(PoisonError::into_inner);
-        store.upgrade().filter(|it| it.cell.is_valid())
     }
 
     /// Returns the actor on this node, also while it is still starting.
@@ -246,8 +263,11 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn pause(&self, starts: &StartNotes) -> Task<bool> {
+        self.stops.send_replace(false);
         let (pause, mut stops) = (
-            starts.pause(self.name.as_str(), None),
+            starts
+                .pause(self.name.as_str(), None)
+                .filter(|_| !self.is_paused),
             self.stops.subscribe(),
         );
         Box::pin(async move {
@@ -264,10 +284,13 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         lease: Lease,
         store: Arc<LeaseStore>,
     ) -> Task<Result<(), StartError>> {
-        Box::pin(self.spawn(lease, Some(store)))
+        Box::pin(self.start_with_data(lease, store))
     }
 
     fn exited(&self) -> Task<()> {
+        if self.is_paused {
+            return Box::pin(self.stop_requested());
+        }
         let repair = Arc::clone(&self.repair);
         let (local, system) = (self.local(), self.system.clone());
         Box::pin(async move {
@@ -282,7 +305,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
 
     fn shut_down(&self) -> Task<()> {
         let (local, system) = (self.local(), self.system.clone());
-        self.stops.send_replace(());
+        self.stops.send_replace(true);
         // From here on, calls wait for the next holder.
         self.redirector.clear();
         Box::pin(async move {
@@ -295,7 +318,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
 
     fn stop_for_move(self: Arc<Self>, _: bool) -> Task<Result<(), Obstacle>> {
         let local = self.local();
-        self.stops.send_replace(());
+        self.stops.send_replace(true);
         self.redirector.clear();
         Box::pin(async move {
             match local {
@@ -306,7 +329,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn expire_lease(&self) {
-        self.stops.send_replace(());
+        self.stops.send_replace(true);
         self.redirector.clear();
         if let Some(actor) = self.local() {
             ActorRef::expire_lease(&actor);
@@ -354,20 +377,22 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
-        self.store()?.rows()
+        self.store()?.0.rows()
+    }
+
+    fn held_data(self: Arc<Self>) -> Option<HeldData> {
+        self.data()
+    }
+
+    fn want_data(&self) {
+        self.note_wanted();
     }
 
     fn drop_message(self: Arc<Self>, number: u64) -> Task<Result<(), String>> {
         Box::pin(async move {
             let _repair = self.repair.lock().await;
-            let (store, actor) = self.store().zip(self.local()).ok_or(NOT_RUNNING)?;
-            if timeout(KILL_AFTER, self.shut_down()).await.is_err() {
-                ActorRef::kill(&actor);
-                let why = "a handler or a hook of the singleton does not end; restart its node";
-                timeout(KILL_WAIT, ActorRef::gone(&actor))
-                    .await
-                    .map_err(|_| why)?;
-            }
+            let (store, _) = self.store().ok_or(NOT_RUNNING)?;
+            self.force_stop().await?;
             let dropped = drop_unsent(store, number).await;
             let is_dropped = dropped.map_err(|it| format!("{it}; check with `quorate state`"))?;
             is_dropped

@@ -16,7 +16,7 @@ use super::problem_kind::ProblemKind;
 use super::raw::Raw;
 use super::read::Section;
 use super::schema::{
-    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, PostgresConfig,
+    AdminConfig, AdminKeys, ClusterConfig, ClusterKeys, FormationKeys, NodeKeys, PostgresConfig,
     PostgresKeys, ROOT, SingletonConfig, SingletonKeys, TlsConfig, TlsKeys,
 };
 use super::stores::{LaterSettings, PlaceRegions, UNSET};
@@ -43,8 +43,11 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     };
     let may_form = cluster_keys.form.get() != Some(false);
     let regions = regions::check(&root, has_ca, may_form).unwrap_or_default();
-    let node = node::check(&root.section("node"), &regions, has_tls, host_name);
     let mut later = UNSET.clone();
+    let node_keys = NodeKeys::of(&root.section("node"));
+    later.paused = node_keys.paused.get().unwrap_or_default();
+    later.allows_restore = cluster_keys.allow_restore.get() != Some(false);
+    let node = node::check(node_keys, &regions, has_tls, host_name);
     let singletons = singletons(&root.section("singletons"), &regions, &mut later);
     later.stores.postgres = postgres(&root, &later.stores.names);
     root.allow_only(ROOT);

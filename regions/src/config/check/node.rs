@@ -4,18 +4,17 @@ use std::net::SocketAddr;
 
 use super::super::host_port::HostPort;
 use super::super::problem_kind::ProblemKind;
-use super::super::read::Section;
+
 use super::super::schema::{NodeConfig, NodeKeys};
 use super::regions::Regions;
 use crate::id::{NAME_BYTES_MAX, NodeName};
 
 pub(super) fn check(
-    section: &Section,
+    mut keys: NodeKeys,
     regions: &Regions,
     has_tls: bool,
     host_name: &str,
 ) -> Option<NodeConfig> {
-    let mut keys = NodeKeys::of(section);
     keys.region.read_by(|field| regions.find(field));
     let mut listen = keys.listen.get();
     if let Some(listen) = listen.take_if(|listen| !has_tls && is_public(*listen)) {

@@ -370,6 +370,7 @@ impl NodeRuntime {
                 .collect(),
         };
         let watches = NodeWatches {
+            paused: config.paused().to_vec(),
             names: self.names.clone(),
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),

@@ -45,6 +45,7 @@ pub(crate) struct HostedActors {
 }
 
 /// A singleton or a shard that the program has registered.
+#[derive(Clone)]
 pub(crate) struct RegisteredResource {
     pub(crate) resource: ResourceId,
     /// The name of its section in the file.
@@ -305,7 +306,9 @@ async fn run_actor(
         Some(rows) => drop(cleaner.spawn(rows.run(replica))),
         None => drop(replica),
     }
-    let start = Arc::clone(&host).start(lease.clone(), Arc::new(store));
+    // An operator reaches the store for as long as this task has it, also without an actor.
+    let store = Arc::new(store);
+    let start = Arc::clone(&host).start(lease.clone(), Arc::clone(&store));
     let reason = match tokio::time::timeout(START_MAX, start).await {
         Ok(Ok(())) => {
             reporter.send(LeaseEvent::Started).await;

@@ -22,6 +22,8 @@ use super::calls::NodeCalls;
 
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
+    /// The key `paused` of the node.
+    pub(crate) paused: Vec<String>,
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
@@ -153,6 +155,9 @@ impl Inspection {
                     "not all nodes of the region {region} are found: {error}"
                 ));
             }
+        }
+        if !self.node.paused.is_empty() {
+            problems.push(format!("it has `paused = {:?}`, and runs none of those actors; after the restore, remove that key and restart it", self.node.paused));
         }
         problems.extend(self.node.starts.problems());
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));

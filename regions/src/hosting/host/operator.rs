@@ -1,0 +1,164 @@
+//! An operator's access to the saved data of a singleton, whether its actor runs or not (B9).
+
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate::__private::StoredTypes;
+use quorate::{
+    Actor, ActorRef, ChildSpec, ExitReason, Lease, SaveError, StartError, StateStore as _,
+};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use crate::hosting::{
+    HeldData, KeyResult, LeaseStore, RecordTypes, RestoreTarget, Task, is_vacant_for, stored,
+};
+use crate::records::Record;
+
+use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};
+
+/// The time after an operator's last request for which a failed start keeps its lease.
+const WANTED_TIME: Duration = Duration::from_secs(5);
+
+/// A singleton under one lease.
+struct LeasedSingleton<A: Actor>(Arc<HostedSingleton<A>>, Arc<LeaseStore>);
+
+impl<A: Actor> HostedSingleton<A> {
+    /// Starts the actor unless it is paused, and offers its data.
+    pub(super) async fn start_with_data(
+        self: Arc<Self>,
+        lease: Lease,
+        store: Arc<LeaseStore>,
+    ) -> Result<(), StartError> {
+        *self.store.lock().unwrap_or_else(PoisonError::into_inner) =
+            Some((Arc::downgrade(&store), lease.clone()));
+        if self.is_paused {
+            let loaded = store.load().await;
+            return loaded
+                .map(drop)
+                .map_err(|it| StartError::Failed(ExitReason::error(it)));
+        }
+        let started = Arc::clone(&self).spawn(lease, Some(store)).await;
+        if started.is_err() {
+            let wanted = || self.wanted_until().filter(|it| *it > Instant::now());
+            while let Some(until) = wanted()
+                && timeout_at(until, self.stop_requested()).await.is_err()
+            {}
+            drop(self.repair.lock().await);
+        }
+        started
+    }
+
+    pub(super) fn stop_requested(&self) -> impl Future<Output = ()> + use<A> {
+        let mut stops = self.stops.subscribe();
+        async move { drop(stops.wait_for(|it| *it).await) }
+    }
+
+    pub(super) fn note_wanted(&self) {
+        *self.wanted_until() = Some(Instant::now() + WANTED_TIME);
+    }
+
+    /// Returns the store and the lease, while that is valid.
+    pub(super) fn store(&self) -> Option<(Arc<LeaseStore>, Lease)> {
+        let (store, lease) = self
+            .store
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()?;
+        Some((store.upgrade().filter(|it| it.cell.is_valid())?, lease))
+    }
+
+    pub(super) fn data(self: Arc<Self>) -> Option<HeldData> {
+        let (store, lease) = self.store()?;
+        Some(HeldData {
+            lease,
+            cell: Arc::clone(&store.cell),
+            types: RecordTypes {
+                states: StoredTypes::of_state::<A>().in_system(&self.system),
+                arguments: None,
+            },
+            store: store
+                .rows
+                .clone()
+                .filter(|it| it.is_loaded() || self.has_own_store())?,
+            actors: Arc::new(LeasedSingleton(self, store)),
+        })
+    }
+
+    /// Stops the actor, and kills it if that takes long. The caller holds `repair`.
+    pub(super) async fn force_stop(&self) -> Result<(), &'static str> {
+        let actor = self.local();
+        if !self.is_paused
+            && timeout(KILL_AFTER, self.shut_down()).await.is_err()
+            && let Some(actor) = actor
+        {
+            ActorRef::kill(&actor);
+            let why = "a handler or a hook of the singleton does not end; restart its node";
+            timeout(KILL_WAIT, ActorRef::gone(&actor))
+                .await
+                .map_err(|_| why)?;
+        }
+        Ok(())
+    }
+
+    fn has_own_store(&self) -> bool {
+        self.spec.as_ref().is_some_and(ChildSpec::has_store)
+    }
+
+    fn wanted_until(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.wanted_until
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<A: Actor> LeasedSingleton<A> {
+    async fn write(&self, record: Record, replaces: bool) -> Result<bool, SaveError> {
+        let Self(host, store) = self;
+        if host.has_own_store() {
+            return Err(SaveError::Failed(
+                "its spec has a store of its own".to_owned(),
+            ));
+        }
+        let _repair = host.repair.lock().await;
+        let may_write = async || {
+            let rows = store.rows.clone().filter(|_| store.cell.is_valid());
+            let present = rows
+                .ok_or(SaveError::InDoubt)?
+                .record_of_key(String::new())
+                .await?;
+            Ok::<_, SaveError>(replaces || is_vacant_for(&present, &record))
+        };
+        if !may_write().await? {
+            return Ok(false);
+        }
+        host.force_stop()
+            .await
+            .map_err(|why| SaveError::Failed(why.to_owned()))?;
+        store.load().await?;
+        if !may_write().await? {
+            return Ok(false);
+        }
+        let saved = store.save(record.state.map(stored)).await;
+        if saved.is_err() {
+            // Otherwise the cleaner could delete the new spaces of a state that is in doubt.
+            store.abandon();
+            host.stops.send_replace(true);
+        }
+        saved.map(|()| true)
+    }
+}
+
+impl<A: Actor> RestoreTarget for LeasedSingleton<A> {
+    fn restore(
+        self: Arc<Self>,
+        mut records: Vec<(String, Record)>,
+        replaces: bool,
+    ) -> Task<Vec<KeyResult>> {
+        Box::pin(async move {
+            match records.pop() {
+                Some((key, record)) => vec![(key, self.write(record, replaces).await)],
+                None => Vec::new(),
+            }
+        })
+    }
+}
