@@ -71,7 +71,9 @@ impl<'a> Registrar<'a> {
                 return self.locator.singleton(&placed, &self.system);
             }
             let spec = spec.take().map(|it| placed.refs.singleton_spec(it));
-            let host = Arc::new(HostedSingleton::new(name, spec, self.system.clone()));
+            let mut host = HostedSingleton::new(name, spec, self.system.clone());
+            host.is_paused = self.config.is_paused(text);
+            let host = Arc::new(host);
             if host.has_lifetime() {
                 return Err(JoinError::LifetimeOfSingleton(text));
             }
@@ -110,6 +112,7 @@ impl<'a> Registrar<'a> {
             name.name,
             shards.clone(),
             actors.is_some(),
+            self.config.is_paused(name.name),
             &self.stores,
         ));
         let mut holders = Vec::new();

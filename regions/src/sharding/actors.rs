@@ -2,9 +2,11 @@
 //!
 //! - `stopping`: stops one actor, or all of them for a planned move.
 //! - `couriers`: delivers the outboxes of keys without an actor; `outbox` changes their records.
+//! - `restore`: gives a key the record of a backup.
 
 mod couriers;
 mod outbox;
+mod restore;
 mod stopping;
 
 use std::collections::hash_map::Entry;

@@ -6,7 +6,9 @@ use quorate::remote::{ActorAddress, Peer};
 use quorate::{ActorRef, Lease, Name, StartError, System};
 use tokio::runtime::Handle;
 
-use crate::hosting::{HostedSingleton, LeaseStore, Obstacle, Shapes, SingletonHost, Task};
+use crate::hosting::{
+    HeldData, HostedSingleton, LeaseStore, Obstacle, Shapes, SingletonHost, Task,
+};
 use crate::id::Epoch;
 
 use super::lease::ShardLease;
@@ -83,6 +85,12 @@ impl SingletonHost for HostedShard {
         true
     }
 
+    fn has_children(&self) -> bool {
+        self.actors
+            .as_ref()
+            .is_some_and(|it| it.types().arguments.is_some())
+    }
+
     fn readable_shapes(&self) -> Shapes {
         let actors = self.actors.as_ref();
         actors
@@ -115,6 +123,7 @@ impl SingletonHost for HostedShard {
             Arc::clone(&store),
             self.readable_shapes(),
             actors.types(),
+            lease.of_keys(),
         ));
         data.records.spawn(Arc::clone(&data).leave_if_refused());
         let held = actors.create(&self.name, lease.clone(), data);
@@ -181,6 +190,18 @@ impl SingletonHost for HostedShard {
 
     fn address(&self) -> Option<ActorAddress> {
         self.singleton.address()
+    }
+
+    fn held_data(self: Arc<Self>) -> Option<HeldData> {
+        let held = self.held.lock().clone()?;
+        let data = held.data();
+        data.store.cell.is_valid().then(|| HeldData {
+            lease: data.lease.clone(),
+            cell: Arc::clone(&data.store.cell),
+            types: data.types.clone(),
+            store: Arc::clone(&data.records) as _,
+            actors: Arc::clone(&held) as _,
+        })
     }
 
     fn clear_location(&self) {

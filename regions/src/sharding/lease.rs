@@ -40,7 +40,12 @@ impl ShardLease {
 
     /// Returns the lease for the shard's own actor.
     pub(super) fn of_shard(&self) -> Lease {
-        self.lease.shared(&self.log, None)
+        self.lease.shared(&self.log, None).never_held()
+    }
+
+    /// Returns the lease by which the actors of all keys are held.
+    pub(super) fn of_keys(&self) -> Lease {
+        self.lease.clone()
     }
 
     /// Returns the lease for the actor of a key, and the means to end it while the others go on.

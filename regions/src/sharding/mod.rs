@@ -41,6 +41,8 @@ pub(crate) use hosted_shard::HostedShard;
 pub(crate) use key_action::KeyAction;
 pub(crate) use keyed::{KeyedFactory, MakeSpec};
 pub(crate) use name::{HostedName, NodeStores};
+#[cfg(feature = "admin")]
+pub(crate) use shard::KEY_BYTES_MAX;
 #[cfg(any(test, feature = "admin"))]
 pub(crate) use shard::Shard;
 pub(crate) use shard::ShardFactory;

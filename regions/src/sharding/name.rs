@@ -51,6 +51,8 @@ pub(crate) struct HostedName {
     /// The stores that the node's file describes.
     reached: Vec<StoreKind>,
     can_host: bool,
+    /// Whether this node holds shards without running their actors (B11).
+    pub(super) is_paused: bool,
     /// The records of the last lease of each shard.
     held: Mutex<BTreeMap<usize, Weak<ShardRecords>>>,
     /// Whether the log has the present problem of each kind.
@@ -63,6 +65,7 @@ impl HostedName {
         section: &'static str,
         shards: Vec<ResourceId>,
         can_host: bool,
+        is_paused: bool,
         node: &Arc<NodeStores>,
     ) -> Self {
         let mut reached = vec![StoreKind::Regions, StoreKind::Postgres];
@@ -77,6 +80,7 @@ impl HostedName {
             named: node.stores.configured(section),
             reached,
             can_host,
+            is_paused,
             held: Mutex::default(),
             logged: Default::default(),
         }
@@ -94,9 +98,21 @@ impl HostedName {
             named: None,
             reached: Vec::new(),
             can_host: false,
+            is_paused: false,
             held: Mutex::default(),
             logged: Default::default(),
         }
+    }
+
+    /// Returns the reason why no actor starts, if the name is paused.
+    pub(super) fn check_not_paused(&self) -> Result<(), String> {
+        if self.is_paused {
+            return Err(format!(
+                "{} is paused for a restore; remove it from `paused` in [node], and restart the nodes",
+                self.name
+            ));
+        }
+        Ok(())
     }
 
     /// Adds the capabilities of this node to the shapes that its program reads.

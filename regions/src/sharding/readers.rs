@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::SaveError;
+use quorate::{Lease, SaveError};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
@@ -40,6 +40,7 @@ pub(crate) struct ShardData {
     pub(super) readable: Shapes,
     pub(super) types: RecordTypes,
     pub(super) store: Arc<LeaseStore>,
+    pub(super) lease: Lease,
     pub(super) gate: Gate,
     last_search: Mutex<Option<Search>>,
     has_any_started: AtomicBool,
@@ -80,8 +81,10 @@ impl ShardData {
         store: Arc<LeaseStore>,
         readable: Shapes,
         types: RecordTypes,
+        lease: Lease,
     ) -> Self {
         Self {
+            lease,
             records,
             readable,
             types,

@@ -17,7 +17,7 @@ use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::format::{self, FormatVersion};
-use crate::hosting::{Obstacle, RecordTypes, ShownEntries, TablePosition, Task};
+use crate::hosting::{Obstacle, RecordTypes, RestoreTarget, ShownEntries, TablePosition, Task};
 use crate::persistence::{ShapedBytes, ShardRecords, stored};
 use crate::records::Record;
 
@@ -131,7 +131,7 @@ impl From<Refused> for Opened {
 }
 
 /// The actors of one shard that run on this node under one lease, without their type.
-pub(crate) trait HeldShard: Send + Sync + 'static {
+pub(crate) trait HeldShard: RestoreTarget + 'static {
     /// Returns the address of the key's actor.
     fn open(self: Arc<Self>, key: String) -> Task<Opened>;
 

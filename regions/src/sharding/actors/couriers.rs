@@ -113,7 +113,7 @@ impl<A: Actor> ShardActors<A> {
     }
 
     fn spawn_courier(self: &Arc<Self>, key: String, slot: OwnedSemaphorePermit, slice: Duration) {
-        if !self.known().couriers.insert(key.clone()) {
+        if self.name.is_paused || !self.known().couriers.insert(key.clone()) {
             return;
         }
         let actors = Arc::clone(self);

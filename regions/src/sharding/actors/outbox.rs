@@ -105,7 +105,7 @@ impl<A: Actor> ShardActors<A> {
 }
 
 /// Returns the record of an id that has no child. No reminder is due then, but an outbox is.
-fn without_child(record: Record) -> Record {
+pub(super) fn without_child(record: Record) -> Record {
     Record {
         arguments: None,
         remind_at: record

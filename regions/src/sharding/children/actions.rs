@@ -1,8 +1,14 @@
 //! An operator's actions on one child.
 
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
 use quorate::prelude::*;
 
+use crate::hosting::{KeyResult, RestoreTarget, Task};
 use crate::persistence::stored;
+use crate::records::Record;
 use crate::sharding::key_action::KeyAction;
 use crate::sharding::shard::{HeldShard as _, Refused};
 
@@ -54,14 +60,65 @@ impl<A: Actor> ShardChildren<A> {
     /// Ends a child for good, and deletes its record whatever its types. The caller has the turn.
     async fn delete(&self, id: &str) -> Result<(), Refused> {
         self.actors.force_stop(id).await?;
+        if !self.end_task(id).await? {
+            return Ok(());
+        }
+        let is_removed = self.remove(id, Removal::WithState).await;
+        is_removed.then_some(()).ok_or(Refused::InDoubt)
+    }
+
+    /// Ends the task that would start a child again. Returns false if there is no such child.
+    async fn end_task(&self, id: &str) -> Result<bool, Refused> {
         let task = match self.children().get_mut(id) {
             // Without a task, another request is stopping the child.
             Some(child) => child.task.take().ok_or(Refused::Moving)?,
-            None => return Ok(()),
+            None => return Ok(false),
         };
         task.abort();
         let _ = task.await;
-        let is_removed = self.remove(id, Removal::WithState).await;
-        is_removed.then_some(()).ok_or(Refused::InDoubt)
+        Ok(true)
+    }
+
+    /// Saves the record of a backup, and starts its child as after a move (B7).
+    async fn restore_child(
+        self: &Arc<Self>,
+        id: String,
+        record: Record,
+        replaces: bool,
+    ) -> Result<bool, SaveError> {
+        let _turn = self.actors.turns.lock(&id).await;
+        // A child that is being started has no record yet.
+        let stays = !replaces && self.children().contains_key(&id);
+        if stays || !self.actors.make_way(&id, &record, replaces).await? {
+            return Ok(false);
+        }
+        self.end_task(&id).await.map_err(|_| SaveError::InDoubt)?;
+        self.forget_child(&id);
+        let saved = self.actors.save_restored(&id, record, None).await;
+        if !self.actors.name.is_paused {
+            // After a failure, the next look at the list starts the child.
+            drop(self.adopt(&id).await);
+        }
+        saved.map(|()| true)
+    }
+}
+
+impl<A: Actor> RestoreTarget for ShardChildren<A> {
+    fn restore(
+        self: Arc<Self>,
+        records: Vec<(String, Record)>,
+        replaces: bool,
+    ) -> Task<Vec<KeyResult>> {
+        Box::pin(async move {
+            join_all(records.into_iter().map(|(id, it)| {
+                self.restore_child(id.clone(), it, replaces)
+                    .map(|it| (id, it))
+            }))
+            .await
+        })
+    }
+
+    fn busy_key(&self) -> Option<String> {
+        self.actors.busy_key()
     }
 }

@@ -37,6 +37,10 @@ impl<A: Actor> ShardChildren<A> {
         if self.data().records.refusal().await.is_some() {
             return;
         }
+        if let Err(why) = self.actors.name.check_not_paused() {
+            listed.send_replace(Some(Err(SaveError::Failed(why))));
+            return;
+        }
         let mut backoff = BACKOFF;
         while let Err(error) = self.adopt_all().await {
             if self.actors.is_closed().await {
@@ -145,11 +149,16 @@ impl<A: Actor> ShardChildren<A> {
             self.warn(message, Some(id), &error, pause);
             tokio::time::sleep(pause).await;
         }
+        self.forget_child(id);
+        true
+    }
+
+    /// Takes a child without a task out of the list in memory.
+    pub(super) fn forget_child(&self, id: &str) {
         self.data().store.problems.table().note_deletion(id);
         if let Some(child) = self.children().remove(id) {
             self.data().arguments().remove(child.shape);
         }
-        true
     }
 
     /// Confirms or releases durable messages by the marks that an ended child has left (D8).

@@ -1,8 +1,10 @@
 //! Keyed actors on this node: a request for the key starts the actor, and so does a due reminder.
 //!
 //! - `schedule`: decides when reminders and lifetimes are looked at; `agenda` carries that out.
+//! - `restore`: saves the records of a backup.
 
 mod agenda;
+mod restore;
 mod schedule;
 
 use std::collections::HashMap;
@@ -95,7 +97,7 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
             Box::new(move |key, now, turn| Box::pin(Arc::clone(&waking).wake(key, now, turn))),
             Box::new(move |key, _, turn| Box::pin(Arc::clone(&expiring).expire(key, turn))),
         ];
-        for (driver, act) in drivers.into_iter().zip(acts) {
+        for (driver, act) in drivers.into_iter().zip(acts).filter(|_| !name.is_paused) {
             data.records
                 .spawn(driver.run(Arc::clone(name), Arc::clone(&data), act));
         }
@@ -116,11 +118,16 @@ impl<A: Actor> KeyedShard<A> {
         if key.len() > KEY_BYTES_MAX {
             return Err(too_long(key));
         }
+        self.actors.name.check_not_paused()?;
         let spec = self.checked_spec(key);
         spec.inspect_err(|why| {
             let problems = &self.data().store.problems;
             problems.note_failure(ActorProblem::StartFails, key, why.clone());
         })
+    }
+
+    fn lifetime(&self, key: &str) -> Option<Duration> {
+        self.checked_spec(key).ok()?.lifetime()
     }
 
     fn checked_spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
@@ -279,7 +286,7 @@ impl<A: Actor> HeldShard for KeyedShard<A> {
                     }
                 }
                 KeyAction::CancelReminder(name) => {
-                    let lifetime = self.spec(&key).ok().and_then(|it| it.lifetime());
+                    let lifetime = self.lifetime(&key);
                     let due = self.data().cancel_reminder(&key, &name, lifetime).await?;
                     self.actors.note_asleep(due);
                     Ok(())

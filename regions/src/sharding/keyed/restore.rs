@@ -1,0 +1,93 @@
+//! Saves the records of a backup for keyed actors (B7).
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::FutureExt as _;
+use futures_util::future::join_all;
+use quorate::{Actor, SaveError};
+
+use crate::hosting::{KeyResult, RestoreTarget, Task};
+use crate::records::Record;
+use crate::sharding::key_store::DueTimes;
+
+use super::KeyedShard;
+
+impl<A: Actor> KeyedShard<A> {
+    /// Saves the keys that are not in use and have no record as one page, and returns them.
+    async fn restore_unused(
+        &self,
+        records: &[(String, Record)],
+    ) -> Result<BTreeSet<String>, SaveError> {
+        let (mut turns, mut unused) = (Vec::new(), Vec::new());
+        for (key, record) in records {
+            if let Some(turn) = self.actors.turns.try_lock(key)
+                && !self.actors.has(key)
+            {
+                turns.push(turn);
+                unused.push((key.as_str(), record, self.lifetime(key)));
+            }
+        }
+        let mut saved = BTreeSet::new();
+        for (index, expires_at) in self.actors.data.records.insert_new(&unused).await? {
+            let (key, record, _) = unused[index];
+            self.actors.note_restored(
+                key,
+                DueTimes {
+                    expires_at,
+                    ..DueTimes::of(record)
+                },
+            );
+            saved.insert(key.to_owned());
+        }
+        Ok(saved)
+    }
+
+    async fn restore_key(
+        &self,
+        key: String,
+        record: Record,
+        replaces: bool,
+    ) -> Result<bool, SaveError> {
+        let _turn = self.actors.turns.lock(&key).await;
+        let is_free = self.actors.make_way(&key, &record, replaces).await?;
+        if is_free {
+            self.actors
+                .save_restored(&key, record, self.lifetime(&key))
+                .await?;
+        }
+        Ok(is_free)
+    }
+}
+
+impl<A: Actor> RestoreTarget for KeyedShard<A> {
+    fn restore(
+        self: Arc<Self>,
+        mut records: Vec<(String, Record)>,
+        replaces: bool,
+    ) -> Task<Vec<KeyResult>> {
+        Box::pin(async move {
+            let saved = match self.restore_unused(&records).await {
+                Ok(saved) => saved,
+                Err(error) => {
+                    return records
+                        .into_iter()
+                        .map(|(key, _)| (key, Err(error.clone())))
+                        .collect();
+                }
+            };
+            records.retain(|(key, _)| !saved.contains(key));
+            let others = records.into_iter().map(|(key, it)| {
+                self.restore_key(key.clone(), it, replaces)
+                    .map(|it| (key, it))
+            });
+            let mut results = join_all(others).await;
+            results.extend(saved.into_iter().map(|key| (key, Ok(true))));
+            results
+        })
+    }
+
+    fn busy_key(&self) -> Option<String> {
+        self.actors.busy_key()
+    }
+}
