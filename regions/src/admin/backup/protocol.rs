@@ -1,0 +1,228 @@
+//! The requests of the commands `backup` and `restore` to a node, and their answers.
+//!
+//! They travel as postcard, so variants may only be appended, and fields must stay as they are.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
+
+use bytes::Bytes;
+use quorate::SaveError;
+use serde::{Deserialize, Serialize};
+
+use crate::id::{SHARDS, shard_of};
+use crate::lease::{RegionSet, STATE_BYTES_MAX, State};
+use crate::records::WallTime;
+use crate::sharding::KEY_BYTES_MAX;
+
+/// The time without a request after which a node ends the work of a command.
+pub(crate) const SILENCE_MAX: Duration = Duration::from_secs(30);
+
+/// The longest pause that a node accepts.
+pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// A request. The comment of each variant names the type of its answer.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum BackupRequest {
+    /// [`NodeData`]. The command waits for the holders of these names.
+    Survey(BTreeSet<String>),
+    /// `()`.
+    KeepAlive,
+    /// `()`. The command ends, and has written a whole backup of these names.
+    End(BTreeSet<String>),
+    /// [`BusyActor`]. Begins the pause with this number, and takes the step `Drain`.
+    Pause(u64, Vec<Part>, Duration),
+    /// [`BusyActor`].
+    Step(u64, PauseStep),
+    /// [`ItemPage`].
+    Read(Part, PageRequest),
+    /// `()`. Drops the cut of a part.
+    Close(Part),
+    /// `bool`: whether the holder's program reads the types of this actor.
+    Reads(Part, SavedActor),
+    /// [`WriteReport`].
+    Write(Part, ItemWrite),
+}
+
+/// The reason why a request has no answer.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum BackupError {
+    /// The node does not hold the lease.
+    NotHeld,
+    /// The cut or the half-written actor is gone. The command may begin that actor again.
+    Lost(String),
+    /// The same request may succeed later.
+    Transient(String),
+    Refused(String),
+}
+
+/// The data under one lease: a shard of a name, or a singleton with the number 0.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Part {
+    /// The name with its scope and its place.
+    pub(crate) name: String,
+    pub(crate) shard: usize,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum NameKind {
+    Singleton,
+    Keyed,
+    Children,
+}
+
+/// The data that a node knows of.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct NodeData {
+    pub(crate) regions: RegionSet,
+    pub(crate) allows_restore: bool,
+    /// The names that its program can run.
+    pub(crate) names: BTreeMap<String, ServedName>,
+    /// The names of which its replica has saved data.
+    pub(crate) stored: BTreeSet<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ServedName {
+    pub(crate) kind: NameKind,
+    pub(crate) is_paused: bool,
+    pub(crate) held: BTreeSet<usize>,
+}
+
+/// The steps of a pause (B4).
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum PauseStep {
+    /// Holds new work back, and waits for the running handlers.
+    Drain,
+    /// Holds all work back, and marks each cut when its actors are at rest.
+    Mark,
+    /// Ends the pause. Fails unless each cut was marked, and its lease is still valid.
+    Resume,
+}
+
+/// The description of an actor for which a step has waited in vain.
+pub(crate) type BusyActor = Option<String>;
+
+/// The record of an actor, or one of the entries that follow it.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum BackupItem {
+    Actor(SavedActor),
+    Entry(SavedEntry),
+}
+
+/// A record without its tail. One without a state and arguments deletes its key.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct SavedActor {
+    pub(crate) key: String,
+    pub(crate) saved_at: WallTime,
+    pub(crate) state: Option<State>,
+    pub(crate) arguments: Option<State>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SavedEntry {
+    /// The index among the spaces of its record.
+    pub(crate) space: usize,
+    pub(crate) key: Bytes,
+    pub(crate) value: Bytes,
+}
+
+/// The start of a page.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct PageRequest {
+    /// The number of the cut. Without one, the page gets a new cut.
+    pub(crate) cut: Option<u64>,
+    pub(crate) is_exact: bool,
+    pub(crate) key: String,
+    pub(crate) is_one_key: bool,
+    /// The space and the key at which the entries of that actor go on.
+    pub(crate) entry: Option<(usize, Bytes)>,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct ItemPage {
+    pub(crate) items: Vec<BackupItem>,
+    pub(crate) next: Option<PageRequest>,
+}
+
+/// Items to restore. Entries at the start belong to the last actor of the step before.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ItemWrite {
+    pub(crate) job: usize,
+    pub(crate) step: u64,
+    pub(crate) items: Vec<BackupItem>,
+    /// Whether the next step begins with further entries of the last actor.
+    pub(crate) goes_on: bool,
+    pub(crate) rules: RestoreRules,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct RestoreRules {
+    pub(crate) replaces: bool,
+    pub(crate) needs_pause: bool,
+    pub(crate) keeps_outbox: bool,
+}
+
+/// For each finished key, whether it was restored rather than left with its own record.
+pub(crate) type WriteReport = Vec<(String, Result<bool, BackupError>)>;
+
+impl NameKind {
+    pub(crate) fn parts(self) -> usize {
+        if self == Self::Singleton {
+            1
+        } else {
+            SHARDS as usize
+        }
+    }
+
+    pub(crate) fn shard_of(self, key: &str) -> usize {
+        shard_of(key) % self.parts()
+    }
+
+    pub(crate) fn can_have_key(self, key: &str) -> bool {
+        key.is_empty() || (self != Self::Singleton && key.len() <= KEY_BYTES_MAX)
+    }
+
+    /// Returns whether a name of this kind can have this actor.
+    pub(crate) fn can_have(self, actor: &SavedActor) -> bool {
+        let bytes: usize = actor
+            .state
+            .iter()
+            .chain(&actor.arguments)
+            .map(|it| it.bytes.len())
+            .sum();
+        bytes <= STATE_BYTES_MAX
+            && self.can_have_key(&actor.key)
+            && (self == Self::Children || actor.arguments.is_none())
+    }
+}
+
+impl fmt::Display for NameKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Singleton => "singleton",
+            Self::Keyed => "keyed",
+            Self::Children => "children",
+        })
+    }
+}
+
+impl From<SaveError> for BackupError {
+    fn from(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::Transient("its store does not answer".to_owned()),
+            SaveError::Failed(why) => Self::Transient(why),
+            SaveError::Full | SaveError::TooLarge(_) => Self::Refused(error.to_string()),
+        }
+    }
+}
+
+impl fmt::Display for BackupError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::NotHeld => "its holder has changed",
+            Self::Lost(why) | Self::Transient(why) | Self::Refused(why) => why,
+        })
+    }
+}

@@ -1,0 +1,87 @@
+//! The state that a node keeps for each run of a command. It ends by itself if the command dies.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+use tokio::time::{Instant, sleep_until};
+
+use super::protocol::{BackupError, Part, SILENCE_MAX};
+use super::writing::IncomingActor;
+use crate::hosting::Cut;
+
+/// The most commands at once.
+const RUNS_MAX: usize = 16;
+
+type Runs = Mutex<BTreeMap<u64, CommandRun>>;
+
+/// The runs by their random numbers.
+#[derive(Clone, Default)]
+pub(super) struct CommandRuns(Arc<Runs>);
+
+pub(super) struct CommandRun {
+    deadline: Instant,
+    pub(super) cuts: BTreeMap<Part, MarkedCut>,
+    /// For each job of a restore, its last step and the actor whose entries go on.
+    pub(super) incoming: BTreeMap<usize, (u64, IncomingActor)>,
+    /// The names whose restore the log has.
+    pub(super) logged: BTreeSet<String>,
+}
+
+/// A cut, which counts only under the lease that has marked it.
+#[derive(Clone)]
+pub(super) struct MarkedCut {
+    pub(super) number: u64,
+    pub(super) epoch: u64,
+    pub(super) cut: Arc<Cut>,
+}
+
+impl CommandRuns {
+    /// Uses the state of a run, which begins at its first use.
+    pub(super) fn with<T>(
+        &self,
+        number: u64,
+        work: impl FnOnce(&mut CommandRun) -> T,
+    ) -> Result<T, BackupError> {
+        let mut runs = lock(&self.0);
+        if runs.len() >= RUNS_MAX && !runs.contains_key(&number) {
+            return Err(BackupError::Refused(format!(
+                "a node serves at most {RUNS_MAX} backups and restores at once"
+            )));
+        }
+        Ok(work(runs.entry(number).or_insert_with(|| {
+            tokio::spawn(end_when_silent(Arc::downgrade(&self.0), number));
+            CommandRun {
+                deadline: Instant::now() + SILENCE_MAX,
+                cuts: BTreeMap::new(),
+                incoming: BTreeMap::new(),
+                logged: BTreeSet::new(),
+            }
+        })))
+    }
+
+    pub(super) fn keep_alive(&self, number: u64) {
+        if let Some(run) = lock(&self.0).get_mut(&number) {
+            run.deadline = Instant::now() + SILENCE_MAX;
+        }
+    }
+
+    pub(super) fn end(&self, number: u64) {
+        lock(&self.0).remove(&number);
+    }
+}
+
+async fn end_when_silent(runs: Weak<Runs>, number: u64) {
+    let next_deadline = || {
+        let runs = runs.upgrade()?;
+        let mut runs = lock(&runs);
+        runs.retain(|_, it| it.deadline > Instant::now());
+        Some(runs.get(&number)?.deadline)
+    };
+    while let Some(deadline) = next_deadline() {
+        sleep_until(deadline).await;
+    }
+}
+
+fn lock(runs: &Runs) -> MutexGuard<'_, BTreeMap<u64, CommandRun>> {
+    runs.lock().unwrap_or_else(PoisonError::into_inner)
+}
