@@ -1,0 +1,185 @@
+//! Brings the actors of this node to rest, and marks the cuts of one moment (B4).
+//!
+//! ```text
+//! Drain <--> Mark --> Resume          the limit ends each of them, and drops the cuts
+//! ```
+
+use std::sync::{Arc, PoisonError};
+use std::time::Duration;
+
+use quorate::__private::Hold;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::NodeBackups;
+use super::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
+use super::runs::{CommandRuns, MarkedCut};
+use crate::hosting::{Cut, HeldData};
+use crate::lease::Mutation;
+
+/// The time between two looks at the actors.
+const LOOK_INTERVAL: Duration = Duration::from_millis(2);
+
+type StepRequest = (PauseStep, oneshot::Sender<Result<BusyActor, BackupError>>);
+
+/// The number of the last pause, and its queue, which closes after the pause has ended.
+pub(super) type OpenPause = (u64, mpsc::Sender<StepRequest>);
+
+/// One pause. Dropping it lets the actors go on.
+struct Pause {
+    run: u64,
+    number: u64,
+    runs: CommandRuns,
+    room: Arc<Semaphore>,
+    limit: Duration,
+    parts: Vec<PausedPart>,
+}
+
+struct PausedPart {
+    part: Part,
+    data: HeldData,
+    cut: Option<Arc<Cut>>,
+}
+
+impl NodeBackups {
+    pub(super) async fn begin_pause(
+        &self,
+        run: u64,
+        number: u64,
+        parts: Vec<Part>,
+        limit: Duration,
+    ) -> Result<BusyActor, BackupError> {
+        let parts = parts.into_iter().map(|part| {
+            Ok(PausedPart {
+                data: self.held(&part)?,
+                part,
+                cut: None,
+            })
+        });
+        let parts = parts.collect::<Result<_, BackupError>>()?;
+        let (sender, mut steps) = mpsc::channel(1);
+        {
+            let mut open = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
+            if open.as_ref().is_some_and(|(_, it)| !it.is_closed()) {
+                return Err(BackupError::Transient(
+                    "another backup has paused the node".to_owned(),
+                ));
+            }
+            *open = Some((number, sender));
+        }
+        let pause = Pause {
+            run,
+            number,
+            runs: self.runs.clone(),
+            room: Arc::clone(&self.room),
+            limit: limit.min(PAUSE_MAX),
+            parts,
+        };
+        tokio::spawn(async move { timeout(pause.limit, pause.follow(&mut steps)).await });
+        self.step(number, PauseStep::Drain).await
+    }
+
+    pub(super) async fn step(
+        &self,
+        number: u64,
+        step: PauseStep,
+    ) -> Result<BusyActor, BackupError> {
+        let open = self
+            .pause
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let answer = async {
+            let (done, answer) = oneshot::channel();
+            open.filter(|it| it.0 == number)?
+                .1
+                .send((step, done))
+                .await
+                .ok()?;
+            answer.await.ok()
+        };
+        answer.await.unwrap_or_else(|| {
+            Err(BackupError::Lost(
+                "its actors went on at the limit of the pause".to_owned(),
+            ))
+        })
+    }
+}
+
+impl Pause {
+    async fn follow(mut self, steps: &mut mpsc::Receiver<StepRequest>) {
+        while let Some((step, done)) = steps.recv().await {
+            let busy = match step {
+                PauseStep::Drain => self.rest(Hold::NewWork, self.limit / 3).await,
+                PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6).await,
+                PauseStep::Resume => return drop(done.send(self.keep_cuts().map(|()| None))),
+            };
+            drop(done.send(Ok(busy)));
+        }
+    }
+
+    /// Waits until each part has been at rest once. With all work held, that marks its cut.
+    async fn rest(&mut self, hold: Hold, patience: Duration) -> BusyActor {
+        let (deadline, mut busy) = (Instant::now() + patience, Vec::from_iter(&mut self.parts));
+        for it in &mut busy {
+            it.cut = None;
+            it.data.lease.set_hold(Some(hold));
+        }
+        loop {
+            busy.retain_mut(|it| {
+                !(it.is_at_rest() && (hold == Hold::NewWork || it.mark(&self.room)))
+            });
+            let PausedPart { part, data, .. } = busy.first()?;
+            if Instant::now() >= deadline {
+                return Some(match data.actors.busy_key() {
+                    Some(key) => format!("the key {key:?} of {}", part.name),
+                    None => part.name.clone(),
+                });
+            }
+            sleep(LOOK_INTERVAL).await;
+        }
+    }
+
+    fn keep_cuts(&mut self) -> Result<(), BackupError> {
+        let mut cuts = Vec::new();
+        for PausedPart { part, data, cut } in &mut self.parts {
+            let cut = cut
+                .take()
+                .filter(|_| data.cell.is_valid())
+                .ok_or(BackupError::NotHeld)?;
+            cut.hold_saves(false);
+            cuts.push((
+                part.clone(),
+                MarkedCut {
+                    number: self.number,
+                    epoch: data.lease.epoch(),
+                    cut,
+                },
+            ));
+        }
+        self.runs
+            .with(self.run, |it| it.cuts = cuts.into_iter().collect())
+    }
+}
+
+impl PausedPart {
+    fn is_at_rest(&self) -> bool {
+        self.data.lease.is_at_rest() || Mutation::CutsBusyActors.is_planted()
+    }
+
+    /// Marks the cut. Returns false if a `#[stopped]` hook may have begun just before.
+    fn mark(&mut self, room: &Arc<Semaphore>) -> bool {
+        let cut = self.data.store.mark_cut(Arc::clone(room));
+        cut.hold_saves(true);
+        self.cut = self.is_at_rest().then_some(cut);
+        self.cut.is_some()
+    }
+}
+
+impl Drop for Pause {
+    fn drop(&mut self) {
+        for it in &self.parts {
+            it.data.lease.set_hold(None);
+        }
+    }
+}
