@@ -193,6 +193,12 @@ impl Inspector {
         );
     }
 
+    /// Answers a request of a backup or a restore; see [`protocol`](super::backup::protocol).
+    pub(crate) fn backup(&mut self, run: u64, request: Vec<u8>, reply: ReplyPort<Vec<u8>>) {
+        let node = self.node.clone();
+        tokio::spawn(async move { reply.send(node.backup(run, &request).await) });
+    }
+
     /// Answers from a task, so that no question waits for another one.
     fn answer<F>(&self, reply: ReplyPort<AdminReply>, answer: impl FnOnce(AdminNode) -> F)
     where

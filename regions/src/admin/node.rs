@@ -17,6 +17,7 @@ use crate::rpc::{OwnReplica, RemoteRegions, Sessions};
 use crate::sharding::NamedRecords;
 use crate::singleton::{Event, Readiness};
 
+use super::backup::NodeBackups;
 use super::inspector::{INSPECTOR, Inspector};
 use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
 use super::{names, recorder, tree};
@@ -70,6 +71,7 @@ pub(crate) struct NodeParts {
     pub(crate) fail_over_max: Duration,
     /// The records of keyed actors and cluster supervisors.
     pub(crate) names: Vec<NamedRecords>,
+    pub(crate) backups: NodeBackups,
     /// Weak, so that an inspector which outlives its node does not keep the data directory open.
     pub(crate) replica: Weak<OwnReplica>,
     pub(crate) regions: Weak<RemoteRegions>,

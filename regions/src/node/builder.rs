@@ -307,8 +307,8 @@ impl ClusterBuilder {
         // Before the manager runs, which may start an actor at once.
         node.app.set_owning_cluster(&names);
         let joining = async {
-            let mut joined = node.join(&config, singletons).await?;
-            admin.set(&config, &node, &joined).await;
+            let mut joined = node.join(&config, singletons.clone()).await?;
+            admin.set(&config, &node, &joined, &singletons).await;
             let has_joined = joined.readiness.joined().await;
             has_joined.then_some(joined).ok_or(JoinError::Stopped)
         };

@@ -2,6 +2,7 @@
 
 use crate::config::Config;
 use crate::node::error::JoinError;
+use crate::singleton::RegisteredResource;
 
 use super::{Joined, NodeRuntime};
 #[cfg(feature = "admin")]
@@ -46,6 +47,7 @@ impl Admin {
         config: &Config,
         node: &NodeRuntime,
         joined: &Joined,
+        resources: &[RegisteredResource],
     ) {
         let parts = NodeParts {
             name: node.own_node.name.clone(),
@@ -56,6 +58,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
+            backups: crate::admin::backup::NodeBackups::new(config, resources),
             regions: Arc::downgrade(&node.regions),
             process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),
             replica: Arc::downgrade(self.replica.insert(Arc::new(node.replica.clone()))),
@@ -78,5 +81,12 @@ impl Admin {
     }
 
     #[expect(clippy::unused_async, reason = "it is used with the feature")]
-    pub(in crate::node) async fn set(&mut self, _: &Config, _: &NodeRuntime, _: &Joined) {}
+    pub(in crate::node) async fn set(
+        &mut self,
+        _: &Config,
+        _: &NodeRuntime,
+        _: &Joined,
+        _: &[RegisteredResource],
+    ) {
+    }
 }

@@ -1,0 +1,201 @@
+//! The part of a node in backups and restores. The command asks each holder directly, so data
+//! passes through no third node. The rules B1 to B12 are in `docs/internals/backup.md`.
+//!
+//! - `protocol`: the requests and their answers.
+//! - `runs`: the cuts and the half-written actors of each command, until it ends or is silent.
+//! - `reading`: makes pages of a cut; `pause` marks the cuts of one moment.
+//! - `writing`: fills new spaces, and then saves their records.
+
+mod pause;
+#[cfg_attr(not(feature = "cli"), allow(dead_code))]
+pub(crate) mod protocol;
+mod reading;
+mod runs;
+mod writing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, Weak};
+
+use metrics::{describe_gauge, gauge};
+use serde::Serialize;
+use tokio::sync::Semaphore;
+
+use self::pause::OpenPause;
+use self::protocol::{BackupError, BackupRequest, NameKind, NodeData, Part, ServedName};
+use self::runs::CommandRuns;
+use super::node::AdminNode;
+use crate::config::Config;
+use crate::format::{self, FormatVersion};
+use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
+use crate::id::name_of;
+use crate::os::wall_clock;
+use crate::persistence::{record_of, stored};
+use crate::records::WallTime;
+use crate::singleton::RegisteredResource;
+
+const LAST_BACKUP: &str = "quorate_backup_timestamp_seconds";
+
+/// The names of a node, and the work that commands have begun on them.
+pub(crate) struct NodeBackups {
+    names: BTreeMap<String, HostedParts>,
+    allows_restore: bool,
+    /// The bytes that cuts may still keep.
+    room: Arc<Semaphore>,
+    runs: CommandRuns,
+    pause: Mutex<Option<OpenPause>>,
+}
+
+struct HostedParts {
+    kind: NameKind,
+    is_paused: bool,
+    /// Weak, so that an inspector which outlives its node keeps no actor alive.
+    hosts: Vec<Weak<dyn SingletonHost>>,
+}
+
+impl NodeBackups {
+    /// The shards of each name must be in the order of their numbers.
+    pub(crate) fn new(config: &Config, resources: &[RegisteredResource]) -> Self {
+        let mut names = BTreeMap::new();
+        for it in resources.iter().filter(|it| it.host.can_host()) {
+            let (name, kind) = match (it.host.is_shard(), it.host.has_children()) {
+                (false, _) => (it.resource.to_string(), NameKind::Singleton),
+                (true, false) => (name_of(&it.resource), NameKind::Keyed),
+                (true, true) => (name_of(&it.resource), NameKind::Children),
+            };
+            let new = || HostedParts {
+                kind,
+                is_paused: config.is_paused(it.name),
+                hosts: Vec::new(),
+            };
+            names
+                .entry(name)
+                .or_insert_with(new)
+                .hosts
+                .push(Arc::downgrade(&it.host));
+        }
+        Self {
+            names,
+            allows_restore: config.allows_restore(),
+            room: Arc::new(Semaphore::new(KEPT_BYTES_MAX)),
+            runs: CommandRuns::default(),
+            pause: Mutex::default(),
+        }
+    }
+
+    fn held(&self, part: &Part) -> Result<HeldData, BackupError> {
+        let host = self
+            .names
+            .get(&part.name)
+            .and_then(|it| it.hosts.get(part.shard)?.upgrade());
+        let data = host
+            .inspect(|it| it.want_data())
+            .and_then(SingletonHost::held_data);
+        data.ok_or(BackupError::NotHeld)
+    }
+
+    fn survey(&self, node: &AdminNode, wanted: &BTreeSet<String>) -> Result<NodeData, BackupError> {
+        let (_, regions) = node
+            .regions()
+            .map_err(|(_, why)| BackupError::Transient(why))?;
+        let mut names = BTreeMap::new();
+        for (name, parts) in &self.names {
+            let mut held = BTreeSet::new();
+            for (shard, host) in parts
+                .hosts
+                .iter()
+                .enumerate()
+                .filter_map(|(shard, it)| Some((shard, it.upgrade()?)))
+            {
+                if wanted.contains(name) {
+                    host.want_data();
+                }
+                held.extend(host.held_data().map(|_| shard));
+            }
+            names.insert(
+                name.clone(),
+                ServedName {
+                    kind: parts.kind,
+                    is_paused: parts.is_paused,
+                    held,
+                },
+            );
+        }
+        let replica = node
+            .replica()
+            .ok_or_else(|| BackupError::Transient("it has no replica yet".to_owned()))?;
+        let stored: Vec<_> =
+            replica.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
+        // A singleton may have a name like that of a shard.
+        let stored = stored
+            .iter()
+            .map(|it| {
+                Some(it.to_string())
+                    .filter(|own| names.contains_key(own))
+                    .unwrap_or_else(|| name_of(it))
+            })
+            .collect();
+        Ok(NodeData {
+            regions,
+            allows_restore: self.allows_restore,
+            names,
+            stored,
+        })
+    }
+
+    fn note_backup(&self, names: BTreeSet<String>) {
+        describe_gauge!(
+            LAST_BACKUP,
+            "The time at which the last backup of this name was complete."
+        );
+        let seconds = WallTime::from(wall_clock::now()).0 / 1_000;
+        for name in names.into_iter().filter(|it| self.names.contains_key(it)) {
+            gauge!(LAST_BACKUP, "name" => name).set(seconds as f64);
+        }
+    }
+}
+
+impl AdminNode {
+    /// Answers an encoded [`BackupRequest`] of the command with this number.
+    pub(super) async fn backup(&self, run: u64, request: &[u8]) -> Vec<u8> {
+        let answer = self.answer_backup(run, request).await;
+        answer.unwrap_or_else(|error| encoded::<()>(&Err(error)))
+    }
+
+    async fn answer_backup(&self, run: u64, request: &[u8]) -> Result<Vec<u8>, BackupError> {
+        let own = &self
+            .parts()
+            .map_err(|(_, why)| BackupError::Transient(why))?
+            .backups;
+        let unknown = |_| {
+            BackupError::Refused("the node has an earlier release than this command".to_owned())
+        };
+        own.runs.keep_alive(run);
+        Ok(match format::decode(request).map_err(unknown)?.1 {
+            BackupRequest::Survey(wanted) => encoded(&own.survey(self, &wanted)),
+            BackupRequest::KeepAlive => encoded(&Ok(())),
+            BackupRequest::End(names) => {
+                own.runs.end(run);
+                own.note_backup(names);
+                encoded(&Ok(()))
+            }
+            BackupRequest::Pause(number, parts, limit) => {
+                encoded(&own.begin_pause(run, number, parts, limit).await)
+            }
+            BackupRequest::Step(number, step) => encoded(&own.step(number, step).await),
+            BackupRequest::Read(part, page) => encoded(&own.read(run, part, page).await),
+            BackupRequest::Close(part) => {
+                encoded(&own.runs.with(run, |it| drop(it.cuts.remove(&part))))
+            }
+            BackupRequest::Reads(part, actor) => {
+                let record = record_of(actor.state.map(stored), actor.arguments);
+                encoded(&Ok(own.held(&part)?.types.reads(&record)))
+            }
+            BackupRequest::Write(part, items) => encoded(&own.write(run, part, items).await),
+        })
+    }
+}
+
+fn encoded<T: Serialize>(answer: &Result<T, BackupError>) -> Vec<u8> {
+    // The command reports an empty answer as one that it cannot read.
+    format::encode(FormatVersion::PAGES, answer).unwrap_or_default()
+}
