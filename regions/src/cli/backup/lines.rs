@@ -1,0 +1,171 @@
+//! The lines of a backup (B5). Each later release must read them, so they never change.
+//!
+//! ```text
+//! header (actor entry*)* end checksum
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::io::{self, Write};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use ring::digest::Context;
+use serde::{Deserialize, Serialize};
+
+use crate::admin::backup::protocol::{BackupItem, NameKind, SavedActor, SavedEntry};
+use crate::lease::State;
+use crate::records::WallTime;
+
+pub(super) const VERSION: u32 = 1;
+
+/// The bytes with which each version begins.
+pub(super) const MAGIC: &[u8] = br#"{"quorate_backup":"#;
+
+/// The longest line. The largest record takes two thirds of it.
+pub(super) const LINE_BYTES_MAX: usize = 2 << 20;
+
+/// The first line.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct FileHeader {
+    pub(super) quorate_backup: u32,
+    pub(super) cluster: String,
+    /// The version of the set of regions, and their groups (B12).
+    pub(super) config_version: u32,
+    pub(super) groups: BTreeSet<String>,
+    pub(super) began_at: WallTime,
+    pub(super) exact: bool,
+    pub(super) names: BTreeMap<String, NameKind>,
+    /// The keys to which the backup was limited, if there are any.
+    pub(super) keys: BTreeSet<String>,
+}
+
+/// A line between the header and the checksum.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Line {
+    Actor {
+        name: String,
+        key: String,
+        saved_at: WallTime,
+        state: Option<ShapedText>,
+        arguments: Option<ShapedText>,
+    },
+    Entry {
+        space: usize,
+        key: String,
+        value: String,
+    },
+    End {
+        counts: Counts,
+        ended_at: WallTime,
+    },
+}
+
+/// A stored value. Its shape is hexadecimal, because JavaScript would round the number.
+#[derive(Serialize, Deserialize)]
+pub(super) struct ShapedText {
+    shape: String,
+    base64: String,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Counts {
+    pub(super) actors: u64,
+    pub(super) entries: u64,
+}
+
+impl Line {
+    pub(super) fn of(name: &str, item: BackupItem) -> Self {
+        match item {
+            BackupItem::Actor(it) => Self::Actor {
+                name: name.to_owned(),
+                key: it.key,
+                saved_at: it.saved_at,
+                state: it.state.map(|it| ShapedText::new(it.shape, &it.bytes)),
+                arguments: it.arguments.map(|it| ShapedText::new(it.shape, &it.bytes)),
+            },
+            BackupItem::Entry(it) => Self::Entry {
+                space: it.space,
+                key: STANDARD.encode(it.key),
+                value: STANDARD.encode(it.value),
+            },
+        }
+    }
+
+    /// Returns `None` for the end, and for bytes that are not encoded as they must be.
+    pub(super) fn into_item(self) -> Option<BackupItem> {
+        let part = |text: Option<ShapedText>| text.map_or(Some(None), |it| it.decode().map(Some));
+        match self {
+            Self::Actor {
+                key,
+                saved_at,
+                state,
+                arguments,
+                ..
+            } => Some(BackupItem::Actor(SavedActor {
+                key,
+                saved_at,
+                state: part(state)?,
+                arguments: part(arguments)?,
+            })),
+            Self::Entry { space, key, value } => Some(BackupItem::Entry(SavedEntry {
+                space,
+                key: bytes_of(&key)?,
+                value: bytes_of(&value)?,
+            })),
+            Self::End { .. } => None,
+        }
+    }
+}
+
+impl ShapedText {
+    pub(super) fn new(shape: u64, bytes: &[u8]) -> Self {
+        Self {
+            shape: format!("{shape:016x}"),
+            base64: STANDARD.encode(bytes),
+        }
+    }
+
+    fn decode(&self) -> Option<State> {
+        Some(State {
+            shape: u64::from_str_radix(&self.shape, 16).ok()?,
+            bytes: bytes_of(&self.base64)?,
+        })
+    }
+}
+
+impl Counts {
+    pub(super) fn count(&mut self, item: &BackupItem) {
+        match item {
+            BackupItem::Actor(_) => self.actors += 1,
+            BackupItem::Entry(_) => self.entries += 1,
+        }
+    }
+}
+
+/// Writes one line, unless no reader would take it.
+pub(super) fn write_line(to: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
+    let mut text = serde_json::to_vec(line)?;
+    if text.len() > LINE_BYTES_MAX {
+        return Err(io::Error::other(
+            "a line would be too long; name fewer keys or names",
+        ));
+    }
+    text.push(b'\n');
+    to.write_all(&text)
+}
+
+/// Returns the last line, without its line end, for the digest of all lines before it.
+pub(super) fn checksum_line(digest: Context) -> String {
+    let mut line = r#"{"sha256":""#.to_owned();
+    for byte in digest.finish().as_ref() {
+        let _ = write!(line, "{byte:02x}");
+    }
+    line + r#""}"#
+}
+
+fn bytes_of(text: &str) -> Option<Bytes> {
+    STANDARD.decode(text).ok().map(Bytes::from)
+}
