@@ -1,0 +1,155 @@
+//! Counts what a backup has, and prints that for `quorate verify`.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
+
+use quorate::__private::EntryContent;
+
+use super::lines::{Counts, FileHeader};
+use super::reader::{BackupReader, open_stream};
+use crate::admin::backup::protocol::BackupItem;
+use crate::cli::print::Printer;
+use crate::cli::records::time;
+use crate::id::{Ballot, ConfigVersion};
+use crate::os::wall_clock;
+use crate::persistence::stored;
+use crate::records::WallTime;
+
+/// The delay from which a reminder needs the operator's decision (B10).
+const OVERDUE: Duration = Duration::from_hours(1);
+
+/// The most names of overdue reminders that are listed.
+const LISTED_MAX: usize = 20;
+
+/// The changes of the regions that a cluster may have had after its backup (B12).
+const LATER_VERSIONS: u32 = 1_024;
+
+/// The amounts of some items.
+pub(super) struct BackupContents {
+    overdue_by: WallTime,
+    pub(super) names: BTreeMap<String, Counts>,
+    /// The number of overdue reminders by their names; the others have none.
+    overdue: BTreeMap<Option<String>, u64>,
+    pub(super) unsent: u64,
+}
+
+impl BackupContents {
+    pub(super) fn new() -> Self {
+        Self {
+            overdue_by: WallTime::from(wall_clock::now()).before(OVERDUE),
+            names: BTreeMap::new(),
+            overdue: BTreeMap::new(),
+            unsent: 0,
+        }
+    }
+
+    /// Counts the item that a reader has just returned.
+    pub(super) fn add(&mut self, reader: &mut BackupReader<impl Read>, item: &BackupItem) {
+        self.names
+            .entry(reader.part.name.clone())
+            .or_default()
+            .count(item);
+        match item {
+            BackupItem::Actor(actor) => {
+                let reminders = actor
+                    .state
+                    .clone()
+                    .map(|it| stored(it).reminder_facts())
+                    .unwrap_or_default();
+                for it in reminders
+                    .into_iter()
+                    .filter(|it| WallTime::from(it.due) < self.overdue_by)
+                {
+                    let name = Some(it.name);
+                    let is_listed =
+                        self.overdue.len() < LISTED_MAX || self.overdue.contains_key(&name);
+                    *self.overdue.entry(name.filter(|_| is_listed)).or_default() += 1;
+                }
+            }
+            BackupItem::Entry(it) if reader.entries.is_outbox(it.space) => {
+                match reader
+                    .entries
+                    .read(it.space, it.key.clone(), it.value.clone())
+                {
+                    EntryContent::Confirmation => self.unsent = self.unsent.saturating_sub(1),
+                    _ => self.unsent += 1,
+                }
+            }
+            BackupItem::Entry(_) => {}
+        }
+    }
+
+    pub(super) fn actors(&self) -> u64 {
+        self.names.values().map(|it| it.actors).sum()
+    }
+
+    /// Describes the overdue reminders, if there are any.
+    pub(super) fn overdue(&self) -> Option<String> {
+        let mut text = "reminders that are overdue by more than an hour:".to_owned();
+        for (name, count) in self.overdue.iter().rev() {
+            let _ = match name {
+                Some(name) => write!(text, "\n  {count} of the name {name:?}"),
+                None => write!(text, "\n  {count} of other names"),
+            };
+        }
+        (!self.overdue.is_empty()).then_some(text)
+    }
+}
+
+/// Runs `quorate verify`.
+pub(super) fn verify(path: &Path, printer: &mut Printer<'_>) -> Result<(), String> {
+    let (mut reader, mut contents) = (
+        BackupReader::new(open_stream(path)?)?,
+        BackupContents::new(),
+    );
+    while let Some(item) = reader.next()? {
+        contents.add(&mut reader, &item);
+    }
+    let header = &reader.header;
+    let moment = if header.exact {
+        "all its actors are of one moment"
+    } else {
+        "each actor is of its own moment"
+    };
+    printer.good(format_args!(
+        "the backup is whole; it was taken of the cluster {} at {}, and {moment}",
+        header.cluster,
+        time(header.began_at.0)
+    ));
+    if !header.keys.is_empty() {
+        printer.line(format_args!("it was limited to the keys {:?}", header.keys));
+    }
+    let rows = header.names.iter().map(|(name, kind)| {
+        let counts = contents.names.get(name).copied().unwrap_or_default();
+        [
+            name.clone(),
+            kind.to_string(),
+            counts.actors.to_string(),
+            counts.entries.to_string(),
+        ]
+    });
+    printer.table(
+        ["NAME", "KIND", "ACTORS", "ENTRIES"],
+        &rows.collect::<Vec<_>>(),
+    );
+    printer.line(format_args!("unsent messages: {}", contents.unsent));
+    if let Some(overdue) = contents.overdue() {
+        printer.line(overdue);
+    }
+    printer.line(format_args!(
+        "a new cluster needs this in [cluster]: epochs_after = {}",
+        epochs_after(header)
+    ));
+    Ok(())
+}
+
+/// Returns an epoch above all that the cluster of a backup can have had.
+pub(super) fn epochs_after(header: &FileHeader) -> u64 {
+    Ballot::floor(ConfigVersion(
+        header.config_version.saturating_add(LATER_VERSIONS),
+    ))
+    .0
+}
