@@ -1,0 +1,132 @@
+//! The command lines of `backup`, `verify`, `export` and `restore`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand, ValueEnum};
+
+use crate::admin::backup::protocol::PAUSE_MAX;
+
+#[derive(Subcommand)]
+pub(in crate::cli) enum BackupCommand {
+    /// Write the saved data of the running cluster to a file
+    Backup(BackupArguments),
+    /// Check a backup, and say what it has; needs no cluster
+    Verify {
+        /// The backup, or - for standard input
+        file: PathBuf,
+    },
+    /// Print the states and tables of a backup as JSON Lines; needs no cluster
+    Export {
+        /// The backup, or - for standard input
+        file: PathBuf,
+        #[command(flatten)]
+        selection: Selection,
+    },
+    /// Save actors of a backup in the running cluster
+    Restore(RestoreArguments),
+}
+
+#[derive(Args)]
+pub(in crate::cli) struct Selection {
+    /// Take only this name, such as carts or carts@eu; may be repeated
+    #[arg(long = "name", value_name = "NAME")]
+    pub(super) names: Vec<String>,
+    /// Take only this key, or the child with this id; may be repeated
+    #[arg(
+        long = "key",
+        value_name = "KEY",
+        requires = "names",
+        allow_hyphen_values = true
+    )]
+    pub(super) keys: Vec<String>,
+    /// Leave this name out; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub(super) skip: Vec<String>,
+}
+
+#[derive(Args)]
+pub(in crate::cli) struct BackupArguments {
+    /// The file, or - for standard output
+    pub(super) file: PathBuf,
+    #[command(flatten)]
+    pub(super) selection: Selection,
+    /// Take the names that are not regional
+    #[arg(long)]
+    pub(super) global: bool,
+    /// Take the actors of this place; may be repeated
+    #[arg(long = "place", value_name = "PLACE")]
+    pub(super) places: Vec<String>,
+    /// Take the regional names of this region; may be repeated
+    #[arg(long = "region", value_name = "REGION")]
+    pub(super) regions: Vec<String>,
+    /// Take everything, and so let regional names leave their regions
+    #[arg(long, conflicts_with_all = ["global", "places", "regions"])]
+    pub(super) all_regions: bool,
+    /// Take all actors at one moment; calls wait briefly for that
+    #[arg(long)]
+    pub(super) exact: bool,
+    /// The longest time for which --exact lets calls wait
+    #[arg(long, value_name = "TIME", default_value = "2s", requires = "exact", value_parser = pause_limit)]
+    pub(super) pause_limit: Duration,
+}
+
+#[derive(Args)]
+#[allow(clippy::struct_excessive_bools, reason = "each is a flag")]
+pub(in crate::cli) struct RestoreArguments {
+    /// The backup, or - for standard input
+    pub(super) file: PathBuf,
+    #[command(flatten)]
+    pub(super) selection: Selection,
+    /// Restore all names; the nodes must be paused
+    #[arg(long, conflicts_with_all = ["names", "keys"], required_unless_present = "names")]
+    pub(super) all: bool,
+    /// Also overwrite the actors that have saved data
+    #[arg(long, requires = "undo")]
+    pub(super) replace: bool,
+    /// Also delete the keys that the backup lacks
+    #[arg(long, requires = "replace")]
+    pub(super) prune: bool,
+    /// First write a backup of the same names and keys to this new file
+    #[arg(long, value_name = "FILE")]
+    pub(super) undo: Option<PathBuf>,
+    /// Restore the regional names of one region in another; may be repeated
+    #[arg(long = "region", value_name = "OLD=NEW", value_parser = pair)]
+    pub(super) regions: Vec<(String, String)>,
+    /// Restore a name under another name, place or scope; may be repeated
+    #[arg(long, value_name = "OLD=NEW", value_parser = pair)]
+    pub(super) rename: Vec<(String, String)>,
+    /// Say what becomes of the reminders whose time has passed
+    #[arg(long)]
+    pub(super) overdue: Option<PendingWork>,
+    /// Leave out the reminders of this name whose time has passed; may be repeated
+    #[arg(long, value_name = "NAME")]
+    pub(super) drop_reminder: Vec<String>,
+    /// Say what becomes of the durable messages that were unsent at the time of the backup
+    #[arg(long)]
+    pub(super) unsent: Option<PendingWork>,
+    /// Also restore states that the program of the nodes cannot read
+    #[arg(long)]
+    pub(super) force: bool,
+    /// Check everything, and write nothing
+    #[arg(long)]
+    pub(super) dry_run: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum PendingWork {
+    Run,
+    Drop,
+}
+
+fn pause_limit(text: &str) -> Result<Duration, String> {
+    let limit = humantime::parse_duration(text).map_err(|it| it.to_string())?;
+    (limit <= PAUSE_MAX)
+        .then_some(limit)
+        .ok_or_else(|| format!("the longest pause is {PAUSE_MAX:?}"))
+}
+
+fn pair(text: &str) -> Result<(String, String), &'static str> {
+    let (old, new) = text.split_once('=').ok_or("write OLD=NEW")?;
+    Ok((old.to_owned(), new.to_owned()))
+}

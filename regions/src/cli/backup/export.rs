@@ -1,0 +1,125 @@
+//! `quorate export`: a line of JSON for each actor, each entry of a table and each unsent message.
+
+use std::io;
+use std::path::Path;
+
+use quorate::__private::{EntryContent, UnsentFacts};
+use quorate::StoredState;
+use serde_json::json;
+
+use super::arguments::Selection;
+use super::lines::ShapedText;
+use super::reader::{from_start, open_for_passes};
+use crate::admin::backup::protocol::{BackupItem, SavedActor};
+use crate::cli::print::Printer;
+use crate::cli::records::{printable_json, time};
+use crate::persistence::stored;
+use crate::records::WallTime;
+
+/// The size from which lines are written.
+const BUFFER_BYTES: usize = 64 << 10;
+
+pub(super) fn export(
+    path: &Path,
+    selection: &Selection,
+    printer: &mut Printer<'_>,
+) -> Result<(), String> {
+    let file = open_for_passes(path)?;
+    let mut reader = from_start(&file)?;
+    while reader.next()?.is_some() {}
+    let (names, keys) = (
+        selection.choose(reader.header.names.keys(), "the backup")?,
+        selection.key_set(),
+    );
+    let (mut reader, mut text) = (from_start(&file)?, String::new());
+    // The start of the lines of a chosen actor, and the length of the line of its last entry.
+    let (mut owner, mut last_bytes) = (None, 0);
+    while let Some(item) = reader.next()? {
+        let fields = match item {
+            BackupItem::Actor(actor) => {
+                let is_chosen = names.contains(&reader.part.name)
+                    && (keys.is_empty() || keys.contains(&actor.key));
+                owner = is_chosen.then(|| {
+                    format!(
+                        r#""name":{},"key":{}"#,
+                        json!(reader.part.name),
+                        json!(actor.key)
+                    )
+                });
+                is_chosen.then(|| actor_fields(actor))
+            }
+            BackupItem::Entry(_) if owner.is_none() => None,
+            BackupItem::Entry(entry) => {
+                match reader.entries.read(entry.space, entry.key, entry.value) {
+                    EntryContent::Value(table, key, value) => Some(format!(
+                        r#""table":{},"entry":{key},{}"#,
+                        json!(table),
+                        field("value", value)
+                    )),
+                    EntryContent::Unsent(message) => Some(message_fields(message)),
+                    EntryContent::Confirmation => {
+                        text.truncate(text.len() - last_bytes);
+                        None
+                    }
+                    EntryContent::Other => None,
+                }
+            }
+        };
+        if text.len() >= BUFFER_BYTES && !print(printer, &std::mem::take(&mut text))? {
+            return Ok(());
+        }
+        let line = owner
+            .as_ref()
+            .zip(fields)
+            .map(|(owner, fields)| printable_json(&format!("{{{owner},{fields}}}")) + "\n");
+        last_bytes = line.as_ref().map_or(0, String::len);
+        text.extend(line);
+    }
+    print(printer, &text).map(drop)
+}
+
+/// Returns false if the reader has gone away, as `head` does.
+fn print(printer: &mut Printer<'_>, text: &str) -> Result<bool, String> {
+    match printer.data(text.as_bytes()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            Err(format!("the export cannot be written: {error}"))
+        }
+        written => Ok(written.is_ok()),
+    }
+}
+
+fn actor_fields(actor: SavedActor) -> String {
+    let state = actor.state.map(stored);
+    let reminders = state.iter().flat_map(StoredState::reminder_facts);
+    let reminders: Vec<_> = reminders.map(|it| json!({ "name": it.name, "method": it.method, "due_at": time(WallTime::from(it.due).0) })).collect();
+    format!(
+        r#""saved_at":{},{},{},"reminders":{}"#,
+        json!((actor.saved_at.0 > 0).then(|| time(actor.saved_at.0))),
+        field("state", state.and_then(|it| it.into_parts().0)),
+        field("arguments", actor.arguments.map(stored)),
+        json!(reminders),
+    )
+}
+
+fn message_fields(message: UnsentFacts) -> String {
+    format!(
+        r#""unsent":"{}","receiver":{},"receiver_key":{},"method":{},{}"#,
+        message.number,
+        json!(message.receiver.0),
+        json!(message.receiver.1),
+        json!(message.method),
+        field("arguments", Some(message.arguments)),
+    )
+}
+
+/// Returns a field with a value as JSON, or else with its stored bytes.
+fn field(name: &str, value: Option<StoredState>) -> String {
+    match value.map(|it| (it.to_json(), it)) {
+        None => format!(r#""{name}":null"#),
+        Some((Some(json), _)) => format!(r#""{name}":{json}"#),
+        Some((None, it)) => format!(
+            r#""stored_{name}":{}"#,
+            json!(ShapedText::new(it.shape, &it.bytes))
+        ),
+    }
+}

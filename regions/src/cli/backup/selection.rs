@@ -1,0 +1,155 @@
+//! Decides which names a command takes, and under which names they are restored. Pure code.
+//!
+//! A full name is `global/carts`, `global/carts@eu` in a place, or `region:eu-west/carts`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::arguments::{BackupArguments, RestoreArguments, Selection};
+use crate::id::short;
+
+impl Selection {
+    /// Returns the chosen ones among the names that `owner` has.
+    pub(super) fn choose<'a>(
+        &self,
+        all: impl IntoIterator<Item = &'a String>,
+        owner: &str,
+    ) -> Result<BTreeSet<String>, String> {
+        let mut all: BTreeSet<_> = all.into_iter().cloned().collect();
+        for typed in self.names.iter().chain(&self.skip) {
+            matching(typed, &all, owner)?;
+        }
+        let is_among = |list: &[String], name: &str| list.iter().any(|it| means(it, name));
+        all.retain(|it| {
+            (self.names.is_empty() || is_among(&self.names, it)) && !is_among(&self.skip, it)
+        });
+        Ok(all)
+    }
+
+    pub(super) fn key_set(&self) -> BTreeSet<String> {
+        self.keys.iter().cloned().collect()
+    }
+}
+
+impl BackupArguments {
+    /// Returns the names of a backup whose command runs in `own_region` (B3).
+    pub(super) fn choose(
+        &self,
+        all: &BTreeSet<String>,
+        own_region: &str,
+    ) -> Result<BTreeSet<String>, String> {
+        let mut names = self.selection.choose(all, "the cluster")?;
+        if let Some(unknown) = self
+            .places
+            .iter()
+            .find(|place| !all.iter().any(|it| place_of(it) == Some(place)))
+        {
+            return Err(format!("no name has the place {unknown:?}"));
+        }
+        let is_among =
+            |list: &[String], own: Option<&str>| list.iter().any(|it| Some(&**it) == own);
+        let is_foreign = |name: &&String| {
+            let is_named = self
+                .selection
+                .names
+                .iter()
+                .any(|it| it != short(name) && means(it, name));
+            region_of(name).is_some_and(|it| it != own_region) && !is_named && !self.all_regions
+        };
+        if self.global || !self.places.is_empty() || !self.regions.is_empty() {
+            names.retain(|it| {
+                (self.global && region_of(it).is_none())
+                    || is_among(&self.places, place_of(it))
+                    || is_among(&self.regions, region_of(it))
+            });
+        } else if let Some(foreign) = names.iter().find(is_foreign) {
+            return Err(format!(
+                "{foreign} would leave its region; allow that with --all-regions, or leave other regions' names out with `--global --region {own_region}`"
+            ));
+        }
+        if names.is_empty() {
+            return Err("the cluster has no name that these options select".to_owned());
+        }
+        Ok(names)
+    }
+}
+
+impl RestoreArguments {
+    /// Returns the name that each name of a backup would have among those of a cluster.
+    pub(super) fn targets(
+        &self,
+        sources: &BTreeSet<String>,
+        served: &BTreeSet<String>,
+    ) -> Result<BTreeMap<String, String>, String> {
+        let mut targets = BTreeMap::new();
+        for source in sources {
+            let moved = self
+                .regions
+                .iter()
+                .find(|(old, _)| region_of(source) == Some(old));
+            let target = moved.map(|(_, new)| format!("region:{new}/{}", short(source)));
+            targets.insert(source.clone(), target.unwrap_or_else(|| source.clone()));
+        }
+        for (old, new) in &self.rename {
+            targets.insert(
+                only(old, sources, "the backup")?,
+                only(new, served, "the cluster")?,
+            );
+        }
+        Ok(targets)
+    }
+}
+
+/// Returns a name as the durable messages of a cluster have it.
+pub(super) fn receiver_name(cluster: &str, name: &str) -> String {
+    match region_of(name) {
+        Some(region) => format!("{cluster}/{region}/{}", short(name)),
+        None => format!("{cluster}/{}", short(name)),
+    }
+}
+
+fn only(typed: &str, all: &BTreeSet<String>, owner: &str) -> Result<String, String> {
+    match &matching(typed, all, owner)?[..] {
+        [one] => Ok((*one).to_owned()),
+        several => Err(format!(
+            "{typed:?} stands for {}; write one of those",
+            several.join(", ")
+        )),
+    }
+}
+
+fn matching<'a>(
+    typed: &str,
+    all: &'a BTreeSet<String>,
+    owner: &str,
+) -> Result<Vec<&'a str>, String> {
+    let (found, others): (Vec<_>, _) = all
+        .iter()
+        .map(String::as_str)
+        .partition(|it| means(typed, it));
+    if found.is_empty() {
+        return Err(format!(
+            "{owner} has no name {typed:?}; it has {}",
+            others.join(", ")
+        ));
+    }
+    Ok(found)
+}
+
+/// Returns whether an operator's word stands for a full name. One without a place stands for all.
+fn means(typed: &str, name: &str) -> bool {
+    let bare = short(name).split('@').next().unwrap_or_default();
+    typed == name
+        || typed == bare
+        || typed
+            .split_once('@')
+            .is_some_and(|(own, place)| own == bare && Some(place) == place_of(name))
+}
+
+fn region_of(name: &str) -> Option<&str> {
+    Some(name.strip_prefix("region:")?.split_once('/')?.0)
+}
+
+/// The places of a regional name are its regions.
+fn place_of(name: &str) -> Option<&str> {
+    region_of(name).or_else(|| Some(name.split_once('@')?.1))
+}
