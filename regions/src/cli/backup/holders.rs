@@ -1,0 +1,300 @@
+//! Finds the node that holds each lease, and asks it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Write as _;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate::{ActorRef, CallError};
+use serde::de::DeserializeOwned;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use crate::admin::backup::protocol::{
+    BackupError, BackupRequest, NameKind, NodeData, Part, SILENCE_MAX,
+};
+use crate::admin::{INSPECTOR, Inspector};
+use crate::format::{self, FormatVersion};
+use crate::lease::RegionSet;
+use crate::os::random;
+use crate::{Client, Config, FindError, MemberStatus};
+
+/// Time limit for one request, which may have to stop actors.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
+
+/// Time limit for a question to all nodes, of which some may be gone.
+const SURVEY_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The pause before a failed request is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// The time, and the number of attempts, after which work that keeps failing is given up.
+const FAILING_MAX: Duration = Duration::from_secs(30);
+const ATTEMPTS_MIN: u32 = 4;
+
+/// The longest wait for a holder. It outlasts the pause between two failing starts.
+const UNHELD_MAX: Duration = Duration::from_secs(80);
+
+/// The way to the holders, for one run of a command.
+pub(super) struct Holders {
+    client: Client,
+    pub(super) config: Config,
+    run: u64,
+    known: Mutex<KnownHolders>,
+    /// The start of the last survey. Locked during a survey.
+    surveyed: tokio::sync::Mutex<Option<Instant>>,
+}
+
+#[derive(Default)]
+struct KnownHolders {
+    survey: Arc<ClusterData>,
+    /// The names whose holders this command has had to wait for.
+    wanted: BTreeSet<String>,
+    /// All nodes that have ever answered, and so may keep something for this command.
+    asked: BTreeMap<String, AskedNode>,
+}
+
+/// The answers of all nodes to one survey.
+#[derive(Default)]
+pub(super) struct ClusterData {
+    pub(super) nodes: Vec<(AskedNode, NodeData)>,
+    /// A line for each of the other members.
+    pub(super) silent: String,
+}
+
+#[derive(Clone)]
+pub(super) struct AskedNode {
+    /// The region and the name of the node.
+    pub(super) name: String,
+    inspector: ActorRef<Inspector>,
+    run: u64,
+}
+
+/// The failures of one piece of work since its last progress.
+#[derive(Default)]
+pub(super) struct Failures(Option<Instant>, u32);
+
+impl Holders {
+    pub(super) fn new(client: Client, config: Config) -> Arc<Self> {
+        let holders = Arc::new(Self {
+            client,
+            config,
+            run: random::u64(),
+            known: Mutex::default(),
+            surveyed: tokio::sync::Mutex::default(),
+        });
+        tokio::spawn(keep_alive(Arc::downgrade(&holders)));
+        holders
+    }
+
+    /// Returns the first survey, and the set of regions. It waits a little for silent nodes.
+    pub(super) async fn first_survey(&self) -> Result<(Arc<ClusterData>, RegionSet), String> {
+        let deadline = Instant::now() + 3 * SURVEY_TIMEOUT;
+        loop {
+            let survey = self.survey().await;
+            let newest = survey
+                .nodes
+                .iter()
+                .map(|(_, it)| &it.regions)
+                .max_by_key(|it| it.version);
+            let is_late = Instant::now() >= deadline;
+            match newest.cloned() {
+                Some(set)
+                    if is_late
+                        || (survey.silent.is_empty()
+                            && set.regions.keys().all(|it| survey.has_region(it.as_str()))) =>
+                {
+                    return Ok((survey, set));
+                }
+                None if is_late => return Err(format!("no node answers{}", survey.silent)),
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the answers of the nodes to a survey that has begun after this call.
+    pub(super) async fn survey(&self) -> Arc<ClusterData> {
+        let called = Instant::now();
+        let mut surveyed = self.surveyed.lock().await;
+        if surveyed.is_none_or(|it| it <= called) {
+            sleep_until(surveyed.map_or(called, |it| it + RETRY_PAUSE)).await;
+            *surveyed = Some(Instant::now());
+            let (members, mut survey) = (self.client.members().await, ClusterData::default());
+            let answers = join_all(
+                members
+                    .iter()
+                    .map(|it| timeout(SURVEY_TIMEOUT, self.survey_of(it))),
+            )
+            .await;
+            for (member, answer) in members.iter().zip(answers) {
+                match answer.unwrap_or_else(|_| Err("it does not answer".to_owned())) {
+                    Ok(node) => survey.nodes.push(node),
+                    Err(why) => {
+                        let _ = write!(
+                            survey.silent,
+                            "\n{}/{} cannot be asked: {why}",
+                            member.region, member.node
+                        );
+                    }
+                }
+            }
+            let mut known = self.known();
+            known.asked.extend(
+                survey
+                    .nodes
+                    .iter()
+                    .map(|(it, _)| (it.name.clone(), it.clone())),
+            );
+            known.survey = Arc::new(survey);
+        }
+        Arc::clone(&self.known().survey)
+    }
+
+    /// Returns the last known holder of a part, and waits for one if there is none.
+    pub(super) async fn of(&self, part: &Part) -> Result<AskedNode, String> {
+        let (deadline, mut survey) = (
+            Instant::now() + UNHELD_MAX,
+            Arc::clone(&self.known().survey),
+        );
+        loop {
+            if let Some(node) = survey.holder(part) {
+                return Ok(node.clone());
+            }
+            if Instant::now() >= deadline {
+                return Err(format!(
+                    "{0} has had no holder for {UNHELD_MAX:?}; see `quorate status`, or add --skip {0}{1}",
+                    part.name, survey.silent
+                ));
+            }
+            self.known().wanted.insert(part.name.clone());
+            survey = self.survey().await;
+        }
+    }
+
+    /// Waits until work that has failed may be repeated, or gives it up.
+    pub(super) async fn recover(
+        &self,
+        part: &Part,
+        error: &BackupError,
+        failures: &mut Failures,
+    ) -> Result<(), String> {
+        failures.1 += 1;
+        let is_late = failures.0.get_or_insert_with(Instant::now).elapsed() >= FAILING_MAX;
+        if matches!(error, BackupError::Refused(_)) || (is_late && failures.1 >= ATTEMPTS_MIN) {
+            return Err(format!("{}: {error}", part.name));
+        }
+        sleep(RETRY_PAUSE * failures.1.min(8)).await;
+        self.survey().await;
+        Ok(())
+    }
+
+    /// Tells the nodes that the command ends, with a whole backup of these names.
+    pub(super) async fn end(&self, names: BTreeSet<String>) {
+        self.tell_all(&BackupRequest::End(names)).await;
+    }
+
+    /// Sends a request to the last known holder, whose failure does no harm.
+    pub(super) async fn tell(&self, part: &Part, request: &BackupRequest) {
+        let holder = self.known().survey.holder(part).cloned();
+        if let Some(holder) = holder {
+            drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);
+        }
+    }
+
+    async fn tell_all(&self, request: &BackupRequest) {
+        let nodes = self.known().asked.clone();
+        join_all(
+            nodes
+                .values()
+                .map(|it| timeout(SURVEY_TIMEOUT, it.ask::<()>(request))),
+        )
+        .await;
+    }
+
+    async fn survey_of(&self, member: &MemberStatus) -> Result<(AskedNode, NodeData), String> {
+        let found = self
+            .client
+            .lookup((member.region.as_str(), member.node.as_str()), INSPECTOR)
+            .await;
+        let inspector = found.map_err(|error| match error {
+            FindError::Lookup(_) => {
+                format!("{error}; its program needs the feature `admin` of quorate-regions")
+            }
+            _ => error.to_string(),
+        })?;
+        let node = AskedNode {
+            name: format!("{}/{}", member.region, member.node),
+            inspector,
+            run: self.run,
+        };
+        let request = BackupRequest::Survey(self.known().wanted.clone());
+        let data = node.ask(&request).await.map_err(|it| it.to_string())?;
+        Ok((node, data))
+    }
+
+    fn known(&self) -> MutexGuard<'_, KnownHolders> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl ClusterData {
+    fn holder(&self, part: &Part) -> Option<&AskedNode> {
+        let holds = |it: &NodeData| {
+            it.names
+                .get(&part.name)
+                .is_some_and(|it| it.held.contains(&part.shard))
+        };
+        Some(&self.nodes.iter().find(|(_, it)| holds(it))?.0)
+    }
+
+    /// Returns the kind of a name that some node can run.
+    pub(super) fn kind(&self, name: &str) -> Option<NameKind> {
+        self.nodes
+            .iter()
+            .find_map(|(_, it)| Some(it.names.get(name)?.kind))
+    }
+
+    pub(super) fn has_region(&self, region: &str) -> bool {
+        self.nodes
+            .iter()
+            .any(|(it, _)| it.name.split('/').next() == Some(region))
+    }
+}
+
+impl AskedNode {
+    pub(super) async fn ask<T: DeserializeOwned>(
+        &self,
+        request: &BackupRequest,
+    ) -> Result<T, BackupError> {
+        let name = &self.name;
+        let request = format::encode(FormatVersion::PAGES, request)
+            .map_err(|it| BackupError::Refused(it.to_string()))?;
+        let answer = self
+            .inspector
+            .backup(self.run, request)
+            .timeout(REQUEST_TIMEOUT)
+            .await;
+        let answer = answer.map_err(|error| match error {
+            CallError::UnknownMessage { .. } => {
+                BackupError::Refused("its release has no backups; upgrade it".to_owned())
+            }
+            error => BackupError::Transient(format!("{name} does not answer: {error}")),
+        })?;
+        format::decode(&answer)
+            .map_err(|error| {
+                BackupError::Refused(format!("the answer of {name} cannot be read: {error}"))
+            })?
+            .1
+    }
+}
+
+/// Runs as a task of its own, because a slow pipe blocks the task that writes.
+async fn keep_alive(holders: Weak<Holders>) {
+    loop {
+        sleep(SILENCE_MAX / 6).await;
+        let Some(holders) = holders.upgrade() else {
+            return;
+        };
+        holders.tell_all(&BackupRequest::KeepAlive).await;
+    }
+}

@@ -1,0 +1,105 @@
+//! Pauses the cluster until all holders have marked their cuts at one moment (B4).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::holders::{AskedNode, Holders};
+use crate::admin::backup::protocol::{BackupRequest, BusyActor, Part, PauseStep};
+use crate::os::random;
+
+/// The most pauses of one backup.
+const ATTEMPTS_MAX: u32 = 3;
+
+/// The time for the answers to a step, beyond the limit of the pause.
+const ANSWER_TIME: Duration = Duration::from_secs(2);
+
+/// One attempt to find a moment.
+struct Attempt {
+    number: u64,
+    limit: Duration,
+    nodes: BTreeMap<String, (AskedNode, Vec<Part>)>,
+}
+
+/// Returns the number of the cuts, and the time for which calls have waited at most.
+pub(super) async fn mark(
+    holders: &Holders,
+    parts: &[Part],
+    limit: Duration,
+) -> Result<(u64, Duration), String> {
+    let mut failure = String::new();
+    for count in 0..ATTEMPTS_MAX {
+        if count > 0 {
+            // The calls that have waited must not meet the next pause too.
+            sleep(2 * limit).await;
+            holders.survey().await;
+        }
+        let mut attempt = Attempt {
+            number: random::u64(),
+            limit,
+            nodes: BTreeMap::new(),
+        };
+        for part in parts {
+            let node = holders.of(part).await?;
+            attempt
+                .nodes
+                .entry(node.name.clone())
+                .or_insert((node, Vec::new()))
+                .1
+                .push(part.clone());
+        }
+        let (began, mut busy) = (Instant::now(), None);
+        let marked = attempt.mark(&mut busy).await;
+        failure = match (marked.and(attempt.step(PauseStep::Resume).await), busy) {
+            (Ok(_), _) => return Ok((attempt.number, began.elapsed())),
+            (Err(why), Some(busy)) => format!("{why}; {busy} was still busy"),
+            (Err(why), None) => why,
+        };
+    }
+    Err(format!(
+        "the actors were not all at rest in any of {ATTEMPTS_MAX} pauses of {limit:?}, and have gone on. {failure}. Try again, perhaps with a longer --pause-limit"
+    ))
+}
+
+impl Attempt {
+    /// Returns when all nodes have marked their cuts in the same step. Their limit ends the loop.
+    async fn mark(&self, busy: &mut BusyActor) -> Result<(), String> {
+        *busy = self
+            .ask_all(|parts| BackupRequest::Pause(self.number, parts.to_vec(), self.limit))
+            .await?;
+        loop {
+            *busy = self.step(PauseStep::Mark).await?;
+            if busy.is_none() {
+                return Ok(());
+            }
+            // That actor may wait for a call that the last step has held back.
+            self.step(PauseStep::Drain).await?;
+        }
+    }
+
+    async fn step(&self, step: PauseStep) -> Result<BusyActor, String> {
+        self.ask_all(|_| BackupRequest::Step(self.number, step))
+            .await
+    }
+
+    async fn ask_all(
+        &self,
+        request: impl Fn(&[Part]) -> BackupRequest,
+    ) -> Result<BusyActor, String> {
+        let asked = self
+            .nodes
+            .values()
+            .map(|(node, parts)| self.ask(node, request(parts)));
+        let answers: Result<Vec<_>, _> = join_all(asked).await.into_iter().collect();
+        Ok(answers?.into_iter().flatten().next())
+    }
+
+    async fn ask(&self, node: &AskedNode, request: BackupRequest) -> Result<BusyActor, String> {
+        match timeout(self.limit + ANSWER_TIME, node.ask(&request)).await {
+            Ok(answer) => answer.map_err(|error| format!("On {}: {error}", node.name)),
+            Err(_) => Err(format!("{} does not answer", node.name)),
+        }
+    }
+}
