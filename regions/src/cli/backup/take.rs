@@ -1,0 +1,310 @@
+//! Reads the parts of some names, a few at a time, and writes them as one backup (B1 to B3).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Seek as _, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tempfile::SpooledTempFile;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use super::arguments::BackupArguments;
+use super::holders::{ClusterData, Failures, Holders};
+use super::lines::{Counts, FileHeader, Line, VERSION, write_line};
+use super::reader::no_temporary;
+use super::writer::BackupWriter;
+use super::{PROGRESS_EVERY, moment};
+use crate::Config;
+use crate::admin::backup::protocol::{
+    BackupError, BackupItem, BackupRequest, ItemPage, NameKind, PageRequest, Part,
+};
+use crate::cli::print::Printer;
+use crate::cli::records::size;
+use crate::id::SingletonScope;
+use crate::lease::RegionSet;
+use crate::os::wall_clock;
+
+/// The most parts that are read at once.
+const READERS_MAX: usize = 8;
+
+/// The size from which a segment waits on the disk.
+const SEGMENT_BYTES_MAX: usize = 4 << 20;
+
+/// The lines of whole actors. An actor whose holder changes is read again before any of it is in
+/// the backup.
+struct Segment(SpooledTempFile, Counts);
+
+/// Reads one part.
+struct PartReader {
+    holders: Arc<Holders>,
+    part: Part,
+    /// The number of the cuts of an exact backup.
+    moment: Option<u64>,
+    segments: mpsc::Sender<Segment>,
+}
+
+/// Runs `quorate backup`. Returns the names of which it has all keys.
+pub(super) async fn backup(
+    holders: &Arc<Holders>,
+    arguments: &BackupArguments,
+    printer: &mut Printer<'_>,
+) -> Result<BTreeSet<String>, String> {
+    let writer = BackupWriter::open(&arguments.file, printer)?;
+    let (survey, regions) = holders.first_survey().await?;
+    if let Some(unknown) = arguments
+        .regions
+        .iter()
+        .find(|it| !regions.regions.contains_key(it.as_str()))
+    {
+        return Err(format!("the cluster has no region {unknown:?}"));
+    }
+    let all = names_with_data(&holders.config, &survey, &regions);
+    let chosen = arguments.choose(&all, holders.config.node.region.as_str())?;
+    let mut names = BTreeMap::new();
+    for name in &chosen {
+        let unserved = || {
+            format!(
+                "{name} may have saved data, and no live node runs it; start such a node, or add --skip {name}{}",
+                survey.silent
+            )
+        };
+        names.insert(name.clone(), survey.kind(name).ok_or_else(unserved)?);
+    }
+    let header = FileHeader {
+        exact: arguments.exact,
+        ..header(
+            &holders.config,
+            &regions,
+            names,
+            arguments.selection.key_set(),
+        )
+    };
+    let summary = take(holders, &header, arguments.pause_limit, writer).await?;
+    printer.good(format_args!("the backup is complete: {summary}"));
+    Ok(if header.keys.is_empty() {
+        chosen
+    } else {
+        BTreeSet::new()
+    })
+}
+
+pub(super) fn header(
+    config: &Config,
+    regions: &RegionSet,
+    names: BTreeMap<String, NameKind>,
+    keys: BTreeSet<String>,
+) -> FileHeader {
+    FileHeader {
+        quorate_backup: VERSION,
+        cluster: config.cluster.name.to_string(),
+        config_version: regions.version.0,
+        groups: regions.regions.values().map(ToString::to_string).collect(),
+        began_at: wall_clock::now().into(),
+        exact: false,
+        names,
+        keys,
+    }
+}
+
+/// Writes the backup that a header describes, and returns its amounts in words.
+pub(super) async fn take(
+    holders: &Arc<Holders>,
+    header: &FileHeader,
+    pause_limit: Duration,
+    mut writer: BackupWriter<'_, '_>,
+) -> Result<String, String> {
+    let unwritten = |error: io::Error| format!("it cannot be written: {error}");
+    let (mut jobs, mut moment) = (jobs(header), None);
+    if header.exact {
+        let parts: Vec<_> = jobs.iter().map(|(part, _)| part.clone()).collect();
+        let (number, time) = moment::mark(holders, &parts, pause_limit).await?;
+        writer.printer.progress(format_args!(
+            "the moment is marked; calls were held for at most {} ms",
+            time.as_millis()
+        ));
+        moment = Some(number);
+    }
+    write_line(&mut writer, header).map_err(unwritten)?;
+    let (mut readers, (segments, mut finished)) = (JoinSet::new(), mpsc::channel(1));
+    let (mut counts, all, mut shown) = (Counts::default(), jobs.len(), Instant::now());
+    while !jobs.is_empty() || !readers.is_empty() || !finished.is_empty() {
+        while readers.len() < READERS_MAX
+            && let Some((part, keys)) = jobs.pop()
+        {
+            readers.spawn(
+                PartReader {
+                    holders: Arc::clone(holders),
+                    part,
+                    moment,
+                    segments: segments.clone(),
+                }
+                .run(keys),
+            );
+        }
+        tokio::select! {
+            biased;
+            () = sleep_until(shown + PROGRESS_EVERY) => {
+                let (done, amounts) = (all - jobs.len() - readers.len(), amounts(counts, writer.bytes));
+                writer.printer.progress(format_args!("read {done} of {all} shards and singletons: {amounts}"));
+                shown = Instant::now();
+            }
+            Some(ended) = readers.join_next() => ended.map_err(|it| it.to_string())??,
+            Some(Segment(mut lines, more)) = finished.recv() => {
+                lines.rewind().and_then(|()| io::copy(&mut lines, &mut writer)).map_err(unwritten)?;
+                counts.actors += more.actors;
+                counts.entries += more.entries;
+            }
+        }
+    }
+    write_line(
+        &mut writer,
+        &Line::End {
+            counts,
+            ended_at: wall_clock::now().into(),
+        },
+    )
+    .map_err(unwritten)?;
+    Ok(amounts(counts, writer.finish().map_err(unwritten)?))
+}
+
+impl PartReader {
+    /// Reads these keys, or all keys if there are none.
+    async fn run(self, keys: Vec<String>) -> Result<(), String> {
+        let first = PageRequest {
+            cut: self.moment,
+            is_exact: self.moment.is_some(),
+            is_one_key: !keys.is_empty(),
+            ..PageRequest::default()
+        };
+        for key in keys
+            .into_iter()
+            .chain((!first.is_one_key).then(String::new))
+        {
+            let mut next = Some(PageRequest {
+                key,
+                ..first.clone()
+            });
+            while let Some(start) = next {
+                next = self.read_segment(start).await?;
+            }
+        }
+        if first.is_exact {
+            self.holders
+                .tell(&self.part, &BackupRequest::Close(self.part.clone()))
+                .await;
+        }
+        Ok(())
+    }
+
+    /// Reads pages until one ends with a whole actor. Returns the start of the next page.
+    async fn read_segment(&self, start: PageRequest) -> Result<Option<PageRequest>, String> {
+        let (mut segment, mut request, mut failures) =
+            (Segment::new(), start.clone(), Failures::default());
+        loop {
+            let holder = self.holders.of(&self.part).await?;
+            match holder
+                .ask(&BackupRequest::Read(self.part.clone(), request.clone()))
+                .await
+            {
+                Ok(ItemPage { items, next }) => {
+                    segment
+                        .add(&self.part.name, items)
+                        .map_err(|it| no_temporary(&it).to_string())?;
+                    match next {
+                        Some(next) if next.entry.is_some() => request = next,
+                        next => return Ok(self.segments.send(segment).await.ok().and(next)),
+                    }
+                }
+                Err(error @ (BackupError::NotHeld | BackupError::Lost(_))) if start.is_exact => {
+                    return Err(format!(
+                        "{} has lost the moment of the backup, because {error}; take another backup",
+                        self.part.name
+                    ));
+                }
+                Err(error) => {
+                    self.holders
+                        .recover(&self.part, &error, &mut failures)
+                        .await?;
+                    if !matches!(error, BackupError::Transient(_)) {
+                        (segment, request) = (Segment::new(), start.clone());
+                    }
+                }
+            }
+        }
+    }
+}
+
+impl Segment {
+    fn new() -> Self {
+        Self(SpooledTempFile::new(SEGMENT_BYTES_MAX), Counts::default())
+    }
+
+    fn add(&mut self, name: &str, items: Vec<BackupItem>) -> io::Result<()> {
+        let mut lines = Vec::new();
+        for item in items {
+            self.1.count(&item);
+            write_line(&mut lines, &Line::of(name, item))?;
+        }
+        self.0.write_all(&lines)
+    }
+}
+
+/// Returns the names that are held or saved, and the regional names of silent regions.
+fn names_with_data(config: &Config, survey: &ClusterData, regions: &RegionSet) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for (_, node) in &survey.nodes {
+        names.extend(node.stored.iter().cloned());
+        names.extend(
+            node.names
+                .iter()
+                .filter(|(_, it)| !it.held.is_empty())
+                .map(|(name, _)| name.clone()),
+        );
+    }
+    for (name, section) in config
+        .singletons
+        .iter()
+        .filter(|(_, it)| it.scope == SingletonScope::Regional)
+    {
+        let silent = section
+            .home
+            .iter()
+            .filter(|it| regions.regions.contains_key(*it) && !survey.has_region(it.as_str()));
+        names.extend(silent.map(|region| format!("region:{region}/{name}")));
+    }
+    names
+}
+
+/// Returns the parts with their chosen keys. Singletons are last, to be read first: one that
+/// cannot start keeps its lease only for a moment.
+fn jobs(header: &FileHeader) -> Vec<(Part, Vec<String>)> {
+    let mut jobs = Vec::new();
+    for (name, kind) in &header.names {
+        for shard in 0..kind.parts() {
+            let is_own = |key: &&String| kind.can_have_key(key) && kind.shard_of(key) == shard;
+            let keys: Vec<_> = header.keys.iter().filter(is_own).cloned().collect();
+            if header.keys.is_empty() || !keys.is_empty() {
+                jobs.push((
+                    Part {
+                        name: name.clone(),
+                        shard,
+                    },
+                    keys,
+                ));
+            }
+        }
+    }
+    jobs.sort_by_key(|(part, _)| header.names[&part.name] == NameKind::Singleton);
+    jobs
+}
+
+fn amounts(counts: Counts, bytes: u64) -> String {
+    format!(
+        "{} actors, {} entries, {}",
+        counts.actors,
+        counts.entries,
+        size(bytes)
+    )
+}
