@@ -1,0 +1,179 @@
+//! Sends the chunks of a checked file to their holders, a few at a time.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::ops::Range;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use quorate::__private::EntryReader;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use super::PROGRESS_EVERY;
+use super::holders::{Failures, Holders};
+use super::index::{CHUNK_BYTES, Chunk, ReminderFilter};
+use super::reader::{Lines, unread};
+use crate::admin::backup::protocol::{
+    BackupError, BackupItem, BackupRequest, ItemWrite, RestoreRules, WriteReport,
+};
+use crate::cli::print::Printer;
+use crate::persistence::stored;
+
+/// The most chunks that are under way.
+const JOBS_MAX: usize = 16;
+
+pub(super) struct Transfer {
+    pub(super) holders: Arc<Holders>,
+    pub(super) file: Mutex<File>,
+    pub(super) rules: RestoreRules,
+    pub(super) reminders: ReminderFilter,
+    /// The new names of the receivers of durable messages.
+    pub(super) receivers: BTreeMap<String, String>,
+    /// Whether the actors of the file are deleted instead.
+    pub(super) deletes: bool,
+}
+
+/// The work on one chunk. After a failure it begins again, without the actors that are done.
+struct ChunkJob {
+    transfer: Arc<Transfer>,
+    number: usize,
+    chunk: Chunk,
+    /// The keys that are done, and whether each was written.
+    done: BTreeMap<String, bool>,
+    /// Set while the entries of the last actor are to be sent.
+    entries: Option<EntryReader>,
+}
+
+impl Transfer {
+    /// Returns the numbers of the actors that were written, and that have kept their own data.
+    pub(super) async fn run(
+        self,
+        chunks: Vec<Chunk>,
+        actors: u64,
+        printer: &mut Printer<'_>,
+    ) -> Result<(usize, usize), String> {
+        let (transfer, mut chunks) = (Arc::new(self), chunks.into_iter().enumerate());
+        let (mut jobs, mut shown) = (JoinSet::new(), Instant::now());
+        let (mut done, mut written, mut outcome) = (0, 0, Ok(()));
+        loop {
+            while jobs.len() < JOBS_MAX
+                && outcome.is_ok()
+                && let Some((number, chunk)) = chunks.next()
+            {
+                let mut job = ChunkJob {
+                    transfer: Arc::clone(&transfer),
+                    number,
+                    chunk,
+                    done: BTreeMap::new(),
+                    entries: None,
+                };
+                jobs.spawn(async move { (job.run().await, job.done) });
+            }
+            tokio::select! {
+                biased;
+                () = sleep_until(shown + PROGRESS_EVERY) => {
+                    printer.progress(format_args!("{done} of {actors} actors are done"));
+                    shown = Instant::now();
+                }
+                ended = jobs.join_next() => {
+                    let Some(ended) = ended else { break };
+                    let (result, keys) = ended.map_err(|it| it.to_string())?;
+                    done += keys.len();
+                    written += keys.values().filter(|it| **it).count();
+                    outcome = outcome.and(result);
+                }
+            }
+        }
+        outcome.map(|()| (written, done - written)).map_err(|why| format!(
+            "{why}\nThe restore has stopped after {done} of {actors} actors. Each actor is as it was, or as in the backup. Run the command again; if it has an undo file, keep that one and name another."
+        ))
+    }
+}
+
+impl ChunkJob {
+    async fn run(&mut self) -> Result<(), String> {
+        let (holders, part) = (Arc::clone(&self.transfer.holders), self.chunk.part.clone());
+        let (mut rest, mut step, mut failures) = (self.chunk.span.clone(), 0, Failures::default());
+        while !rest.is_empty() {
+            let items = self.read(&mut rest)?;
+            if items.is_empty() {
+                break;
+            }
+            step += 1;
+            let write = ItemWrite {
+                job: self.number,
+                step,
+                items,
+                goes_on: !rest.is_empty(),
+                rules: self.transfer.rules,
+            };
+            let report = holders
+                .of(&part)
+                .await?
+                .ask(&BackupRequest::Write(part.clone(), write))
+                .await;
+            if let Err(error) = report.and_then(|it| self.note(it)) {
+                holders.recover(&part, &error, &mut failures).await?;
+                rest = self.chunk.span.clone();
+            }
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, report: WriteReport) -> Result<(), BackupError> {
+        let mut outcome = Ok(());
+        for (key, result) in report {
+            match result {
+                Ok(is_written) => drop(self.done.insert(key, is_written)),
+                Err(error) => outcome = Err(error),
+            }
+        }
+        outcome
+    }
+
+    /// Takes the items of one request off the rest. Anything that is left begins with an entry.
+    fn read(&mut self, rest: &mut Range<u64>) -> Result<Vec<BackupItem>, String> {
+        let transfer = &*self.transfer;
+        let mut file = transfer.file.lock().unwrap_or_else(PoisonError::into_inner);
+        file.seek(SeekFrom::Start(rest.start))
+            .map_err(|it| unread(&it))?;
+        let (mut lines, mut items) = (Lines::new((&*file).take(rest.end - rest.start)), Vec::new());
+        while let Some(item) = lines.next_item()? {
+            match (item, &self.entries) {
+                (BackupItem::Actor(actor), _) if self.done.contains_key(&actor.key) => {
+                    self.entries = None;
+                }
+                (BackupItem::Actor(mut actor), _) => {
+                    if transfer.deletes {
+                        (actor.state, actor.arguments) = (None, None);
+                    }
+                    transfer.reminders.apply(&mut actor);
+                    self.entries = actor
+                        .state
+                        .clone()
+                        .and_then(|it| EntryReader::of(&stored(it)));
+                    items.push(BackupItem::Actor(actor));
+                }
+                (BackupItem::Entry(_), None) => {}
+                (BackupItem::Entry(_), Some(_)) if lines.span.start >= CHUNK_BYTES => {
+                    rest.start += lines.span.start;
+                    return Ok(items);
+                }
+                (BackupItem::Entry(mut entry), Some(entries)) => {
+                    if entries.is_outbox(entry.space)
+                        && let Some(value) =
+                            EntryReader::readdressed(&entry.value, &transfer.receivers)
+                    {
+                        entry.value = value;
+                    }
+                    items.push(BackupItem::Entry(entry));
+                }
+            }
+        }
+        rest.start += lines.span.end;
+        rest.is_empty()
+            .then_some(items)
+            .ok_or_else(|| "the file has become shorter since it was checked".to_owned())
+    }
+}
