@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand};
 use clap_complete::Shell;
 
+use super::backup::BackupCommand;
 use crate::config::{RegionName, StoreKind};
 
 /// Shows and operates a cluster.
@@ -41,6 +42,8 @@ pub(super) enum CliCommand {
     },
     #[command(flatten)]
     Cluster(Question),
+    #[command(flatten)]
+    Backup(BackupCommand),
     /// Print a script that completes this command in a shell
     Completions {
         /// The shell

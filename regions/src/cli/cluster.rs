@@ -31,18 +31,23 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 type Overview = (JsonStatus, Option<JsonRecords>);
 
 pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Exit {
-    let client = match Client::connect(config.clone()).await {
+    let client = match connect(&config, printer).await {
         Ok(client) => client,
-        Err(error) => {
-            printer.bad(&error);
-            return match error {
-                ClientError::NoNode(_) => Exit::NoCluster,
-                ClientError::Certificates(_) => Exit::Problem,
-            };
-        }
+        Err(exit) => return exit,
     };
     let answered = answer(&client, &config, question, printer).await;
     answered.unwrap_or_else(|reason| printer.fail(reason))
+}
+
+/// Connects to the cluster, or prints why that fails.
+pub(super) async fn connect(config: &Config, printer: &mut Printer<'_>) -> Result<Client, Exit> {
+    Client::connect(config.clone()).await.map_err(|error| {
+        printer.bad(&error);
+        match error {
+            ClientError::NoNode(_) => Exit::NoCluster,
+            ClientError::Certificates(_) => Exit::Problem,
+        }
+    })
 }
 
 /// Asks the named node, or else any, preferring the file's region, and prints its answer. The error

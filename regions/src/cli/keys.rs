@@ -12,7 +12,7 @@ pub(super) fn confirm_deletion(
     key: &str,
 ) -> Result<(), String> {
     printer.line(format_args!(
-        "This ends the actor of the key {key:?} of {name}, and deletes its state, its tables, its reminders and its idempotency keys in all regions. Its unsent messages are still delivered. It cannot be undone. Type yes to go on:"
+        "This ends the actor of the key {key:?} of {name}, and deletes its state, its tables, its reminders and its idempotency keys in all regions. Its unsent messages are still delivered. Only a backup can undo it. Type yes to go on:"
     ));
     let is_confirmed = typed_line().is_some_and(|it| it == "yes");
     let refusal = "refused: the deletion was not confirmed, and nothing changed; --yes confirms it in advance";

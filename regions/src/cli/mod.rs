@@ -10,10 +10,12 @@
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key.
 //! - `regions`: follows the addition and the removal of regions.
+//! - `backup`: takes, checks, exports and restores backups.
 //! - `print`: tables and colours, on a terminal.
 
 mod answers;
 mod arguments;
+mod backup;
 mod check;
 mod cluster;
 mod discover;
@@ -114,6 +116,7 @@ pub async fn run(
             Ok(config) => discover::discover(&config, &mut printer).await,
             Err(error) => printer.fail(error),
         },
+        CliCommand::Backup(command) => backup::run(command, arguments.config, &mut printer).await,
         CliCommand::Cluster(question) => match Config::load(arguments.config) {
             Ok(config) => cluster::ask(config, question, &mut printer).await,
             Err(error) => printer.fail(error),

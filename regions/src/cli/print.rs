@@ -13,11 +13,14 @@ const RESET: &str = "\x1b[0m";
 const CLEAR: &str = "\x1b[2J\x1b[H";
 
 /// Writes lines and tables. A reader that has gone away, as `head` does, is no error.
+#[allow(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Printer<'a> {
     output: &'a mut (dyn Write + Send),
     is_terminal: bool,
     has_colours: bool,
     is_closed: bool,
+    /// Whether the output takes only data, so that all text goes to the standard error.
+    is_for_data: bool,
 }
 
 impl<'a> Printer<'a> {
@@ -27,12 +30,29 @@ impl<'a> Printer<'a> {
             is_terminal,
             has_colours: is_terminal && std::env::var_os("NO_COLOR").is_none(),
             is_closed: false,
+            is_for_data: false,
         }
     }
 
     pub(super) fn text(&mut self, text: &str) {
-        let written = self.output.write_all(text.as_bytes());
-        self.is_closed |= written.and_then(|()| self.output.flush()).is_err();
+        if self.is_for_data {
+            let _ = std::io::stderr().write_all(text.as_bytes());
+        } else {
+            self.is_closed |= self.data(text.as_bytes()).is_err();
+        }
+    }
+
+    pub(super) fn reserve_for_data(&mut self) {
+        self.is_for_data = true;
+    }
+
+    pub(super) fn data(&mut self, bytes: &[u8]) -> std::io::Result<()> {
+        self.output.write_all(bytes)?;
+        self.output.flush()
+    }
+
+    pub(super) fn is_terminal(&self) -> bool {
+        self.is_terminal
     }
 
     /// Returns whether the reader has gone away.

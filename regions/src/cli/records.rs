@@ -179,7 +179,7 @@ fn value(json: Option<&str>) -> String {
 
 /// Returns the same JSON value in one line, without characters that steer a terminal or reorder
 /// its text. The escapes of [`printable`] are Rust's, which JSON does not allow.
-fn printable_json(json: &str) -> String {
+pub(super) fn printable_json(json: &str) -> String {
     let mut line = String::with_capacity(json.len());
     for letter in json.chars() {
         let moves_text = matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
@@ -213,14 +213,14 @@ fn dump(printer: &mut Printer<'_>, label: &str, bytes: &[u8]) {
     }
 }
 
-fn time(millis: u64) -> String {
+pub(super) fn time(millis: u64) -> String {
     /// The end of the year 9999, beyond which RFC 3339 has no dates.
     const LAST: u64 = 253_402_300_799_000;
     let time = SystemTime::from(WallTime(millis.min(LAST)));
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
-fn size(bytes: u64) -> String {
+pub(super) fn size(bytes: u64) -> String {
     let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
     match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
         Some((shift, unit)) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << shift) as f64),
