@@ -230,22 +230,26 @@ impl<T> Mailbox<T> {
         batch.iter().next()
     }
 
-    /// Lets urgent messages overtake the others. Returns false if there are none; the batch has all
-    /// messages then.
+    /// Lets urgent messages overtake the others, unless one of those is a barrier. Returns false if
+    /// none is urgent; the batch has all messages then.
     pub(crate) fn bring_forward(
         &self,
         batch: &mut Batch<T>,
         is_urgent: impl Fn(&T) -> bool,
+        is_barrier: impl Fn(&T) -> bool,
     ) -> bool {
         if batch.iter().next().is_some_and(&is_urgent) {
             return true;
         }
         let mut earlier = std::mem::replace(&mut batch.messages, NodeList::EMPTY);
         self.take(batch);
-        let all = std::iter::from_fn(|| earlier.pop().or_else(|| batch.messages.pop()));
-        let (urgent, others): (Vec<_>, _) = all.partition(|it| is_urgent(it));
-        let has_urgent = !urgent.is_empty();
-        for message in urgent.into_iter().chain(others).rev() {
+        let mut all: Vec<_> =
+            std::iter::from_fn(|| earlier.pop().or_else(|| batch.messages.pop())).collect();
+        let has_urgent = all.iter().any(|it| is_urgent(it));
+        if has_urgent && !all.iter().any(|it| is_barrier(it)) {
+            all.sort_by_key(|it| !is_urgent(it));
+        }
+        for message in all.into_iter().rev() {
             batch.messages.push(message);
         }
         has_urgent

@@ -25,7 +25,7 @@
 //! In an actor with a [pipelined](crate::actor::pipeline) method, the steps 5 to 9 may first wait
 //! for the gate. An item stays in the mailbox meanwhile, so a stop can still send it elsewhere.
 //!
-//! A [hold](crate::lease::hold) puts off step 7 and some items, or all steps from 5 on.
+//! A [hold](crate::lease::hold) puts off the timers, and some or all items.
 //!
 //! An inline call takes the place of step 9 for an idle actor. It checks step 4 before its method.
 //! Afterwards it wakes the loop if step 2, 3, 5 or 6 applies.
@@ -316,13 +316,16 @@ fn has_work_in_hold<A: Actor>(
 ) -> bool {
     let mailbox = runner.cell.mailbox();
     mailbox.release_capacity(inbox);
-    let ends = cx.has_exit() || runner.end_signal().is_some();
-    if ends || hold == Hold::AllWork {
-        return ends;
+    let finishes = cx.goes_on() || cx.has_exit() || runner.end_signal().is_some();
+    if finishes || hold == Hold::AllWork {
+        return finishes;
     }
     let is_leased = |item: &Item<A>| matches!(item, Item::Message { ext: Some(ext), .. } if ext.token != FencingToken::NONE);
+    // The successor of an actor must not overtake the news of its end.
+    let is_end = |item: &Item<A>| !matches!(item, Item::Message { .. });
     // A mailbox that is full of held messages would keep the others out.
-    let has_work = cx.has_asked() || mailbox.bring_forward(inbox, is_leased) || !mailbox.has_room();
+    let has_work =
+        cx.has_asked() || mailbox.bring_forward(inbox, is_leased, is_end) || !mailbox.has_room();
     if !has_work {
         // No call can overtake the held messages, because an actor with a lease never runs inline.
         mailbox.wait_for_message();

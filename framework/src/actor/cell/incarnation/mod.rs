@@ -217,9 +217,12 @@ impl<A: Actor> Incarnation<A> {
     #[inline]
     fn has_waiting_code(&self, cell: &ActorCell<A>) -> bool {
         match self.stage {
-            // SAFETY: only the loop's turn reaches the incarnation, and its stage has dropped its
-            // `Turn`.
-            Stage::Running(_) => unsafe { Turn::new(cell) }.state.handler().is_some(),
+            Stage::Running(_) => {
+                // SAFETY: only the loop's turn reaches the incarnation, and its stage has dropped
+                // its `Turn`.
+                let mut state = unsafe { Turn::new(cell) }.state;
+                state.handler().is_some() || state.get().cx.goes_on()
+            }
             Stage::Dormant | Stage::New => false,
             _ => true,
         }
