@@ -1,7 +1,7 @@
 //! Brings the actors of this node to rest, and marks the cuts of one moment (B4).
 //!
 //! ```text
-//! Drain <--> Mark --> Resume          the limit ends each of them, and drops the cuts
+//! Drain <--> Hold --> Mark --> Resume          the limit ends each of them, and drops the cuts
 //! ```
 
 use std::sync::{Arc, PoisonError};
@@ -110,25 +110,24 @@ impl Pause {
     async fn follow(mut self, steps: &mut mpsc::Receiver<StepRequest>) {
         while let Some((step, done)) = steps.recv().await {
             let busy = match step {
-                PauseStep::Drain => self.rest(Hold::NewWork, self.limit / 3).await,
-                PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6).await,
+                PauseStep::Drain => self.rest(Hold::NewWork, self.limit / 3, false).await,
+                PauseStep::Hold => self.rest(Hold::AllWork, self.limit / 6, false).await,
+                PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6, true).await,
                 PauseStep::Resume => return drop(done.send(self.keep_cuts().map(|()| None))),
             };
             drop(done.send(Ok(busy)));
         }
     }
 
-    /// Waits until each part has been at rest once. With all work held, that marks its cut.
-    async fn rest(&mut self, hold: Hold, patience: Duration) -> BusyActor {
+    /// Waits until each part has been at rest once, and perhaps marks its cut then.
+    async fn rest(&mut self, hold: Hold, patience: Duration, marks: bool) -> BusyActor {
         let (deadline, mut busy) = (Instant::now() + patience, Vec::from_iter(&mut self.parts));
         for it in &mut busy {
             it.cut = None;
             it.data.lease.set_hold(Some(hold));
         }
         loop {
-            busy.retain_mut(|it| {
-                !(it.is_at_rest() && (hold == Hold::NewWork || it.mark(&self.room)))
-            });
+            busy.retain_mut(|it| !(it.is_at_rest() && (!marks || it.mark(&self.room))));
             let PausedPart { part, data, .. } = busy.first()?;
             if Instant::now() >= deadline {
                 return Some(match data.actors.busy_key() {

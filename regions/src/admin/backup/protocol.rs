@@ -95,7 +95,9 @@ pub(crate) struct ServedName {
 pub(crate) enum PauseStep {
     /// Holds new work back, and waits for the running handlers.
     Drain,
-    /// Holds all work back, and marks each cut when its actors are at rest.
+    /// Holds all work back, and waits for the running handlers.
+    Hold,
+    /// Marks each cut when its actors are at rest.
     Mark,
     /// Ends the pause. Fails unless each cut was marked, and its lease is still valid.
     Resume,
@@ -194,7 +196,7 @@ impl NameKind {
             .sum();
         bytes <= STATE_BYTES_MAX
             && self.can_have_key(&actor.key)
-            && (self == Self::Children || actor.arguments.is_none())
+            && (self != Self::Singleton || actor.arguments.is_none())
     }
 }
 

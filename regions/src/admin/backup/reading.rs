@@ -109,8 +109,9 @@ impl PageBuilder {
                 return Ok(Some((key, None)));
             }
             if let Some(entry) = self.add(&key, &record, request.entry.clone()).await? {
-                // A later read of the store might show a save that an earlier holder left in doubt.
-                self.cut.keep_record(&key, &record);
+                if request.entry.is_none() {
+                    self.cut.pin_record(&key, record);
+                }
                 return Ok(Some((key, Some(entry))));
             }
         }

@@ -69,8 +69,9 @@ impl BackupContents {
                     *self.overdue.entry(name.filter(|_| is_listed)).or_default() += 1;
                 }
             }
-            BackupItem::Entry(it) if reader.entries.is_outbox(it.space) => {
+            BackupItem::Entry(it) if reader.items.entries.is_outbox(it.space) => {
                 match reader
+                    .items
                     .entries
                     .read(it.space, it.key.clone(), it.value.clone())
                 {

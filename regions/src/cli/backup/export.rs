@@ -50,7 +50,11 @@ pub(super) fn export(
             }
             BackupItem::Entry(_) if owner.is_none() => None,
             BackupItem::Entry(entry) => {
-                match reader.entries.read(entry.space, entry.key, entry.value) {
+                match reader
+                    .items
+                    .entries
+                    .read(entry.space, entry.key, entry.value)
+                {
                     EntryContent::Value(table, key, value) => Some(format!(
                         r#""table":{},"entry":{key},{}"#,
                         json!(table),

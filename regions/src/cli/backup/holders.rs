@@ -193,8 +193,9 @@ impl Holders {
         self.tell_all(&BackupRequest::End(names)).await;
     }
 
-    /// Sends a request to the last known holder, whose failure does no harm.
-    pub(super) async fn tell(&self, part: &Part, request: &BackupRequest) {
+    /// Drops the cut of a part that is not needed any more. After a failure, it ends with the command.
+    pub(super) async fn close_cut(&self, part: &Part) {
+        let request = &BackupRequest::Close(part.clone());
         let holder = self.known().survey.holder(part).cloned();
         if let Some(holder) = holder {
             drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);

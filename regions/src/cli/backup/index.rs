@@ -39,7 +39,7 @@ pub(super) struct Chunk {
 }
 
 /// The reminders that a restore leaves out if their time has passed (B10).
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ReminderFilter {
     names: Vec<String>,
     drops_all: bool,

@@ -1,6 +1,6 @@
 //! Pauses the cluster until all holders have marked their cuts at one moment (B4).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -23,12 +23,16 @@ struct Attempt {
     nodes: BTreeMap<String, (AskedNode, Vec<Part>)>,
 }
 
+/// The pause of an exact backup.
+pub(super) struct PausePlan {
+    /// The parts that come to rest. A handler in any of them may be changing those that are read.
+    pub(super) parts: BTreeSet<Part>,
+    pub(super) limit: Duration,
+}
+
 /// Returns the number of the cuts, and the time for which calls have waited at most.
-pub(super) async fn mark(
-    holders: &Holders,
-    parts: &[Part],
-    limit: Duration,
-) -> Result<(u64, Duration), String> {
+pub(super) async fn mark(holders: &Holders, plan: &PausePlan) -> Result<(u64, Duration), String> {
+    let (parts, limit) = (&plan.parts, plan.limit);
     let mut failure = String::new();
     for count in 0..ATTEMPTS_MAX {
         if count > 0 {
@@ -70,7 +74,11 @@ impl Attempt {
             .ask_all(|parts| BackupRequest::Pause(self.number, parts.to_vec(), self.limit))
             .await?;
         loop {
-            *busy = self.step(PauseStep::Mark).await?;
+            *busy = self.step(PauseStep::Hold).await?;
+            // A step of its own, or a `#[stopped]` hook after a mark could reach a node that drains.
+            if busy.is_none() {
+                *busy = self.step(PauseStep::Mark).await?;
+            }
             if busy.is_none() {
                 return Ok(());
             }

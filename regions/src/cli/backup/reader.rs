@@ -12,7 +12,7 @@ use ring::digest::{Context, SHA256};
 
 use super::is_standard;
 use super::lines::{Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line};
-use crate::admin::backup::protocol::{BackupItem, Part};
+use crate::admin::backup::protocol::{BackupItem, NameKind, Part};
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stored;
 
@@ -37,9 +37,15 @@ pub(super) struct BackupReader<R> {
     lines: Lines<R>,
     digest: Context,
     pub(super) header: FileHeader,
-    counts: Counts,
     /// The part of the last actor.
     pub(super) part: Part,
+    pub(super) items: ItemCheck,
+}
+
+/// Counts items, and checks that each may follow those before it.
+#[derive(Default)]
+pub(super) struct ItemCheck {
+    pub(super) counts: Counts,
     /// Explains the entries of the last actor.
     pub(super) entries: EntryReader,
     last_entry: Option<(usize, Bytes)>,
@@ -100,14 +106,12 @@ impl<R: Read> BackupReader<R> {
             lines,
             digest,
             header,
-            counts: Counts::default(),
+
             part: Part {
                 name: String::new(),
                 shard: 0,
             },
-            entries: EntryReader::default(),
-            last_entry: None,
-            last_keys: BTreeMap::new(),
+            items: ItemCheck::default(),
         })
     }
 
@@ -121,7 +125,7 @@ impl<R: Read> BackupReader<R> {
             Line::Actor { name, .. } => self.part.name.clone_from(name),
             Line::Entry { .. } => {}
         }
-        let item = line.into_item().filter(|it| self.admit(it) == Some(true));
+        let item = line.into_item().filter(|it| self.admit(it));
         item.map(Some).ok_or_else(|| self.lines.damaged())
     }
 
@@ -130,32 +134,20 @@ impl<R: Read> BackupReader<R> {
         self.lines.span.clone()
     }
 
-    fn admit(&mut self, item: &BackupItem) -> Option<bool> {
-        self.counts.count(item);
-        Some(match item {
-            BackupItem::Actor(actor) => {
-                let kind = self.header.names.get(&self.part.name)?;
-                self.part.shard = kind.shard_of(&actor.key);
-                self.entries = match &actor.state {
-                    Some(state) => EntryReader::of(&stored(state.clone()))?,
-                    None => actor.arguments.as_ref().map(|_| EntryReader::default())?,
-                };
-                self.last_entry = None;
-                let last = self.last_keys.insert(self.part.clone(), actor.key.clone());
-                kind.can_have(actor) && last.as_ref() < Some(&actor.key)
-            }
-            BackupItem::Entry(entry) => {
-                let last = self.last_entry.replace((entry.space, entry.key.clone()));
-                last < self.last_entry
-                    && self.entries.fits(entry.space, &entry.key)
-                    && entry.value.len() <= STATE_BYTES_MAX
-            }
-        })
+    fn admit(&mut self, item: &BackupItem) -> bool {
+        let Some(&kind) = self.header.names.get(&self.part.name) else {
+            return false;
+        };
+        if let BackupItem::Actor(actor) = item {
+            self.part.shard = kind.shard_of(&actor.key);
+        }
+        self.items.admit(&self.part, kind, item)
     }
 
     fn check_end(&mut self, counts: Counts) -> Result<(), String> {
         self.lines.expect_line()?;
-        if self.lines.text != checksum_line(self.digest.clone()).as_bytes() || counts != self.counts
+        if self.lines.text != checksum_line(self.digest.clone()).as_bytes()
+            || counts != self.items.counts
         {
             return Err(
                 "the backup is damaged or was edited: its checksum does not fit its lines"
@@ -171,6 +163,34 @@ impl<R: Read> BackupReader<R> {
             }
         }
         Ok(())
+    }
+}
+
+impl ItemCheck {
+    pub(super) fn admit(&mut self, part: &Part, kind: NameKind, item: &BackupItem) -> bool {
+        self.counts.count(item);
+        match item {
+            BackupItem::Actor(actor) => {
+                let last = self.last_keys.insert(part.clone(), actor.key.clone());
+                let entries = match &actor.state {
+                    Some(state) => EntryReader::of(&stored(state.clone())),
+                    None => actor.arguments.as_ref().map(|_| EntryReader::default()),
+                };
+                let Some(entries) = entries else { return false };
+                (self.entries, self.last_entry) = (entries, None);
+                kind.can_have(actor) && last.as_ref() < Some(&actor.key)
+            }
+            BackupItem::Entry(entry) => {
+                let last = self.last_entry.replace((entry.space, entry.key.clone()));
+                last < self.last_entry
+                    && self.entries.fits(entry.space, &entry.key)
+                    && entry.value.len() <= STATE_BYTES_MAX
+            }
+        }
+    }
+
+    pub(super) fn last_key(&self, part: &Part) -> &str {
+        self.last_keys.get(part).map_or("", String::as_str)
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use super::arguments::{PendingWork, RestoreArguments};
 use super::contents::epochs_after;
@@ -26,6 +25,7 @@ struct RestorePlan {
     header: FileHeader,
     keys: BTreeSet<String>,
     index: FileIndex,
+    reminders: ReminderFilter,
     regions: RegionSet,
     /// The name in the cluster for each chosen name of the file.
     targets: BTreeMap<String, String>,
@@ -68,7 +68,8 @@ pub(super) async fn restore(
         .map(|it| it.renamed(&plan.targets[&it.part.name]));
     let (restored, kept) = transfer.run(chunks.collect(), actors, printer).await?;
     printer.good(format_args!("restored {restored} actors"));
-    if let Some((file, surplus)) = undo.filter(|_| arguments.prune) {
+    if let Some(file) = undo.filter(|_| arguments.prune) {
+        let surplus = plan.surplus(&file)?;
         let (deleted, _) = plan
             .transfer(holders, file, true)
             .run(surplus.chunks, surplus.contents.actors(), printer)
@@ -114,20 +115,15 @@ impl RestorePlan {
         let chosen = arguments
             .selection
             .choose(header.names.keys(), "the backup");
-        let mut missing = keys.clone();
-        let index = FileIndex::of(
-            file,
-            &ReminderFilter::of(&arguments),
-            arguments.prune,
-            |name, key| {
-                let is_chosen = chosen.as_ref().is_ok_and(|it| it.contains(name))
-                    && (keys.is_empty() || keys.contains(key));
-                if is_chosen {
-                    missing.remove(key);
-                }
-                is_chosen
-            },
-        )?;
+        let (mut missing, reminders) = (keys.clone(), ReminderFilter::of(&arguments));
+        let index = FileIndex::of(file, &reminders, arguments.prune, |name, key| {
+            let is_chosen = chosen.as_ref().is_ok_and(|it| it.contains(name))
+                && (keys.is_empty() || keys.contains(key));
+            if is_chosen {
+                missing.remove(key);
+            }
+            is_chosen
+        })?;
         let chosen = chosen?;
         let is_known_absent = |key: &String| header.keys.is_empty() || header.keys.contains(key);
         if let Some(key) = missing
@@ -167,13 +163,14 @@ impl RestorePlan {
             header,
             keys,
             index,
+            reminders,
             regions,
             targets,
             receivers,
         };
         plan.check_nodes(&survey)?;
         plan.check_epochs(printer)?;
-        plan.check_pending_work()?;
+        plan.check_pending_work(&survey)?;
         plan.check_types(holders).await?;
         if plan.header.cluster != cluster {
             printer.line(format_args!("warning: the backup is of the cluster {}, so refs in its states lead to no actor here", plan.header.cluster));
@@ -225,12 +222,7 @@ impl RestorePlan {
     }
 
     fn check_epochs(&self, printer: &mut Printer<'_>) -> Result<(), String> {
-        let is_same = self
-            .regions
-            .regions
-            .values()
-            .any(|it| self.header.groups.contains(&it.to_string()));
-        if !is_same && self.regions.version.0 <= self.header.config_version {
+        if self.is_new_cluster() && self.regions.version.0 <= self.header.config_version {
             let why = format!(
                 "the epochs of this cluster may be lower than those of the backup's, so fences may refuse its actors; form it from empty disks with `epochs_after = {}` in [cluster]",
                 epochs_after(&self.header)
@@ -243,14 +235,31 @@ impl RestorePlan {
         Ok(())
     }
 
-    fn check_pending_work(&self) -> Result<(), String> {
+    fn is_new_cluster(&self) -> bool {
+        !self
+            .regions
+            .regions
+            .values()
+            .any(|it| self.header.groups.contains(&it.to_string()))
+    }
+
+    /// Returns whether no receiver of a durable message keeps data from after the backup.
+    fn takes_all_back(&self, survey: &ClusterData) -> bool {
+        let mut stored = survey.nodes.iter().flat_map(|(_, it)| &it.stored);
+        let is_whole = self.keys.is_empty()
+            && self.arguments.selection.skip.is_empty()
+            && stored.all(|it| self.header.names.contains_key(it));
+        self.arguments.all && (self.is_new_cluster() || (self.arguments.replace && is_whole))
+    }
+
+    fn check_pending_work(&self, survey: &ClusterData) -> Result<(), String> {
         let (arguments, contents) = (&self.arguments, &self.index.contents);
         if let Some(overdue) = contents.overdue().filter(|_| arguments.overdue.is_none()) {
             return Err(format!(
                 "the backup has {overdue}\nThey would run at once, also if they have run since the backup. Add --overdue run, --overdue drop, or --drop-reminder NAME."
             ));
         }
-        if contents.unsent > 0 && arguments.unsent.is_none() && !arguments.all {
+        if contents.unsent > 0 && arguments.unsent.is_none() && !self.takes_all_back(survey) {
             return Err(format!(
                 "these actors had {} unsent messages, which `quorate export` shows. Their receivers may have handled them since, and would do so again. Add --unsent run or --unsent drop.",
                 contents.unsent
@@ -285,26 +294,21 @@ impl RestorePlan {
         Ok(())
     }
 
-    /// Writes the undo file, and reads it back. Returns it with its actors that the backup lacks.
+    /// Writes the undo file, and reads it back.
     async fn write_undo(
         &self,
         holders: &Arc<Holders>,
         path: &Path,
         printer: &mut Printer<'_>,
-    ) -> Result<(File, FileIndex), String> {
+    ) -> Result<File, String> {
         let names = self
             .targets
             .iter()
             .map(|(source, target)| (target.clone(), self.header.names[source]))
             .collect();
         let header = take::header(&holders.config, &self.regions, names, self.keys.clone());
-        let amounts = take::take(
-            holders,
-            &header,
-            Duration::ZERO,
-            BackupWriter::create(path, printer)?,
-        )
-        .await?;
+        let amounts =
+            take::take(holders, &header, None, BackupWriter::create(path, printer)?).await?;
         printer.line(format_args!(
             "the undo file {} has {amounts}",
             path.display()
@@ -316,16 +320,19 @@ impl RestorePlan {
         if unsent > 0 && self.arguments.replace {
             printer.line(format_args!("warning: it has {unsent} unsent messages; an actor that is replaced or deleted no longer sends those"));
         }
+        Ok(file)
+    }
+
+    /// Finds the actors of the undo file that the backup lacks.
+    fn surplus(&self, undo: &File) -> Result<FileIndex, String> {
         let sources: BTreeMap<_, _> = self
             .targets
             .iter()
             .map(|(old, new)| (new.as_str(), old))
             .collect();
-        let is_surplus = |name: &str, key: &str| {
-            self.arguments.prune && sources.get(name).is_some_and(|it| !self.index.has(it, key))
-        };
-        let surplus = FileIndex::of(&file, &all, false, is_surplus)?;
-        Ok((file, surplus))
+        let is_surplus =
+            |name: &str, key: &str| sources.get(name).is_some_and(|it| !self.index.has(it, key));
+        FileIndex::of(undo, &ReminderFilter::default(), false, is_surplus)
     }
 
     fn transfer(&self, holders: &Arc<Holders>, file: File, deletes: bool) -> Transfer {
@@ -337,7 +344,7 @@ impl RestorePlan {
                 needs_pause: self.arguments.all,
                 keeps_outbox: self.arguments.unsent != Some(PendingWork::Drop),
             },
-            reminders: ReminderFilter::of(&self.arguments),
+            reminders: self.reminders.clone(),
             receivers: self.receivers.clone(),
             deletes,
         }

@@ -18,11 +18,15 @@ impl Selection {
         for typed in self.names.iter().chain(&self.skip) {
             matching(typed, &all, owner)?;
         }
-        let is_among = |list: &[String], name: &str| list.iter().any(|it| means(it, name));
-        all.retain(|it| {
-            (self.names.is_empty() || is_among(&self.names, it)) && !is_among(&self.skip, it)
+        all.retain(|name| {
+            (self.names.is_empty() || self.names.iter().any(|it| means(it, name)))
+                && !self.skips(name)
         });
         Ok(all)
+    }
+
+    pub(super) fn skips(&self, name: &str) -> bool {
+        self.skip.iter().any(|it| means(it, name))
     }
 
     pub(super) fn key_set(&self) -> BTreeSet<String> {

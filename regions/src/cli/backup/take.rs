@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Seek as _, Write as _};
+use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
+use futures_util::future::join_all;
 use tempfile::SpooledTempFile;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -13,9 +14,10 @@ use tokio::time::{Instant, sleep_until};
 use super::arguments::BackupArguments;
 use super::holders::{ClusterData, Failures, Holders};
 use super::lines::{Counts, FileHeader, Line, VERSION, write_line};
-use super::reader::no_temporary;
+use super::moment::PausePlan;
+use super::reader::{BackupReader, ItemCheck, no_temporary, open_stream};
 use super::writer::BackupWriter;
-use super::{PROGRESS_EVERY, moment};
+use super::{PROGRESS_EVERY, is_standard, moment};
 use crate::Config;
 use crate::admin::backup::protocol::{
     BackupError, BackupItem, BackupRequest, ItemPage, NameKind, PageRequest, Part,
@@ -34,12 +36,13 @@ const SEGMENT_BYTES_MAX: usize = 4 << 20;
 
 /// The lines of whole actors. An actor whose holder changes is read again before any of it is in
 /// the backup.
-struct Segment(SpooledTempFile, Counts);
+struct Segment(SpooledTempFile, ItemCheck);
 
 /// Reads one part.
 struct PartReader {
     holders: Arc<Holders>,
     part: Part,
+    kind: NameKind,
     /// The number of the cuts of an exact backup.
     moment: Option<u64>,
     segments: mpsc::Sender<Segment>,
@@ -81,7 +84,20 @@ pub(super) async fn backup(
             arguments.selection.key_set(),
         )
     };
-    let summary = take(holders, &header, arguments.pause_limit, writer).await?;
+    check_same_cluster(&arguments.file, &header)?;
+    let pause = arguments
+        .exact
+        .then(|| pause_plan(arguments, &survey, &header));
+    let summary = take(holders, &header, pause, writer).await?;
+    for region in regions
+        .regions
+        .keys()
+        .filter(|it| !survey.has_region(it.as_str()))
+    {
+        printer.line(format_args!(
+            "warning: no node of {region} has answered, so the backup has no regional name of it"
+        ));
+    }
     printer.good(format_args!("the backup is complete: {summary}"));
     Ok(if header.keys.is_empty() {
         chosen
@@ -112,14 +128,17 @@ pub(super) fn header(
 pub(super) async fn take(
     holders: &Arc<Holders>,
     header: &FileHeader,
-    pause_limit: Duration,
+    pause: Option<PausePlan>,
     mut writer: BackupWriter<'_, '_>,
 ) -> Result<String, String> {
     let unwritten = |error: io::Error| format!("it cannot be written: {error}");
     let (mut jobs, mut moment) = (jobs(header), None);
-    if header.exact {
-        let parts: Vec<_> = jobs.iter().map(|(part, _)| part.clone()).collect();
-        let (number, time) = moment::mark(holders, &parts, pause_limit).await?;
+    if let Some(mut pause) = pause {
+        let (number, time) = moment::mark(holders, &pause).await?;
+        for (part, _) in &jobs {
+            pause.parts.remove(part);
+        }
+        join_all(pause.parts.iter().map(|it| holders.close_cut(it))).await;
         writer.printer.progress(format_args!(
             "the moment is marked; calls were held for at most {} ms",
             time.as_millis()
@@ -136,6 +155,7 @@ pub(super) async fn take(
             readers.spawn(
                 PartReader {
                     holders: Arc::clone(holders),
+                    kind: header.names[&part.name],
                     part,
                     moment,
                     segments: segments.clone(),
@@ -151,7 +171,7 @@ pub(super) async fn take(
                 shown = Instant::now();
             }
             Some(ended) = readers.join_next() => ended.map_err(|it| it.to_string())??,
-            Some(Segment(mut lines, more)) = finished.recv() => {
+            Some(Segment(mut lines, ItemCheck { counts: more, .. })) = finished.recv() => {
                 lines.rewind().and_then(|()| io::copy(&mut lines, &mut writer)).map_err(unwritten)?;
                 counts.actors += more.actors;
                 counts.entries += more.entries;
@@ -191,17 +211,15 @@ impl PartReader {
             }
         }
         if first.is_exact {
-            self.holders
-                .tell(&self.part, &BackupRequest::Close(self.part.clone()))
-                .await;
+            self.holders.close_cut(&self.part).await;
         }
         Ok(())
     }
 
     /// Reads pages until one ends with a whole actor. Returns the start of the next page.
     async fn read_segment(&self, start: PageRequest) -> Result<Option<PageRequest>, String> {
-        let (mut segment, mut request, mut failures) =
-            (Segment::new(), start.clone(), Failures::default());
+        let (mut segment, mut request) = (Segment::new(), start.clone());
+        let (mut failures, mut restarts) = (Failures::default(), Failures::default());
         loop {
             let holder = self.holders.of(&self.part).await?;
             match holder
@@ -209,9 +227,8 @@ impl PartReader {
                 .await
             {
                 Ok(ItemPage { items, next }) => {
-                    segment
-                        .add(&self.part.name, items)
-                        .map_err(|it| no_temporary(&it).to_string())?;
+                    segment.add(&self.part, self.kind, items)?;
+                    failures = Failures::default();
                     match next {
                         Some(next) if next.entry.is_some() => request = next,
                         next => return Ok(self.segments.send(segment).await.ok().and(next)),
@@ -223,13 +240,16 @@ impl PartReader {
                         self.part.name
                     ));
                 }
-                Err(error) => {
+                Err(error @ BackupError::Transient(_)) => {
                     self.holders
                         .recover(&self.part, &error, &mut failures)
                         .await?;
-                    if !matches!(error, BackupError::Transient(_)) {
-                        (segment, request) = (Segment::new(), start.clone());
-                    }
+                }
+                Err(error) => {
+                    self.holders
+                        .recover(&self.part, &error, &mut restarts)
+                        .await?;
+                    (segment, request) = (Segment::new(), start.clone());
                 }
             }
         }
@@ -238,16 +258,62 @@ impl PartReader {
 
 impl Segment {
     fn new() -> Self {
-        Self(SpooledTempFile::new(SEGMENT_BYTES_MAX), Counts::default())
+        Self(
+            SpooledTempFile::new(SEGMENT_BYTES_MAX),
+            ItemCheck::default(),
+        )
     }
 
-    fn add(&mut self, name: &str, items: Vec<BackupItem>) -> io::Result<()> {
+    fn add(&mut self, part: &Part, kind: NameKind, items: Vec<BackupItem>) -> Result<(), String> {
         let mut lines = Vec::new();
         for item in items {
-            self.1.count(&item);
-            write_line(&mut lines, &Line::of(name, item))?;
+            // Otherwise the backup would pass for complete, and no restore would take it.
+            if !self.1.admit(part, kind, &item) {
+                return Err(format!(
+                    "the data of {} {:?} is damaged",
+                    part.name,
+                    self.1.last_key(part)
+                ));
+            }
+            write_line(&mut lines, &Line::of(&part.name, item)).map_err(|it| it.to_string())?;
         }
-        self.0.write_all(&lines)
+        self.0
+            .write_all(&lines)
+            .map_err(|it| no_temporary(&it).to_string())
+    }
+}
+
+/// Refuses to replace the backup of another cluster, which this one may still need for its restore.
+fn check_same_cluster(path: &Path, header: &FileHeader) -> Result<(), String> {
+    if !is_standard(path)
+        && path.is_file()
+        && let Ok(old) = open_stream(path).and_then(BackupReader::new)
+        && old.header.groups.is_disjoint(&header.groups)
+    {
+        return Err(format!(
+            "{} is the backup of another or an earlier cluster; move it away, or name another file",
+            path.display()
+        ));
+    }
+    Ok(())
+}
+
+fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHeader) -> PausePlan {
+    let served = survey.nodes.iter().flat_map(|(_, it)| &it.names);
+    let running =
+        served.filter(|(name, it)| !it.held.is_empty() && !arguments.selection.skips(name));
+    let names = running
+        .map(|(name, it)| (name, &it.kind))
+        .chain(&header.names);
+    let parts = names.flat_map(|(name, kind)| {
+        (0..kind.parts()).map(|shard| Part {
+            name: name.clone(),
+            shard,
+        })
+    });
+    PausePlan {
+        parts: parts.collect(),
+        limit: arguments.pause_limit,
     }
 }
 

@@ -84,7 +84,7 @@ impl BackupSource for ShardRecords {
     }
 
     fn record_of_key(self: Arc<Self>, key: String) -> Storing<Record> {
-        Box::pin(async move { Ok(self.last(&key).await?.unwrap_or_default()) })
+        Box::pin(async move { Ok(self.load(&key).await?.record.unwrap_or_default()) })
     }
 
     fn rows_of_key(self: Arc<Self>, key: &str) -> Arc<dyn RowStore> {

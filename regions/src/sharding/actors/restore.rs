@@ -26,7 +26,13 @@ impl<A: Actor> ShardActors<A> {
             let has_actor = self.has(key);
             if !replaces
                 && !is_vacant_for(
-                    &self.data.records.last(key).await?.unwrap_or_default(),
+                    &self
+                        .data
+                        .records
+                        .load(key)
+                        .await?
+                        .record
+                        .unwrap_or_default(),
                     record,
                 )
             {
