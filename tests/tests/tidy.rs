@@ -25,7 +25,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 39] = [
+const PURE: [&str; 40] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/entries/spaces",
     "framework/src/actor/saved/entries/tail",
@@ -50,6 +50,7 @@ const PURE: [&str; 39] = [
     "framework/src/message/shape",
     "regions/src/admin/scope_plan",
     "regions/src/backoff",
+    "regions/src/cli/backup/selection",
     "regions/src/config/check",
     "regions/src/config/schema",
     "regions/src/config/values",
@@ -174,7 +175,14 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 #[test]
 fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
-        let readers = ["cli", "os/wall_clock", "rpc/voter", "cluster_time"];
+        // A node notes the time of a backup in a metric, which decides nothing.
+        let readers = [
+            "admin/backup/mod",
+            "cli",
+            "os/wall_clock",
+            "rpc/voter",
+            "cluster_time",
+        ];
         let may_read = |place| source.is_in(&format!("regions/src/{place}"));
         let is_bound = source.is_in("regions/src") && !readers.into_iter().any(may_read);
         let reads = ["SystemTime::now", "ClockId::Realtime", "wall_clock::"];

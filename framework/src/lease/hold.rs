@@ -59,7 +59,7 @@ impl Lease {
     /// [`Hold::AllWork`], only a stop changes that again.
     pub fn is_at_rest(&self) -> bool {
         let Some(state) = &self.hold else { return true };
-        // In this order, because a turn passes its work on to a waiting handler, and that to a gate.
+        // In this order, because work passes from a turn to a waiting handler, and then to a gate.
         !self.is_running_code()
             && state.busy.load(Ordering::Acquire) == 0
             && state.actors().gates.values().all(|is_empty| is_empty())

@@ -4,7 +4,12 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 8] = [
+const PAGES: [(char, &[&str], &str); 9] = [
+    (
+        'B',
+        &["framework/src", "regions/src", "tests/tests"],
+        "docs/internals/backup.md",
+    ),
     (
         'D',
         &["framework/src/actor", "regions/src", "tests/tests"],

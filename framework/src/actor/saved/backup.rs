@@ -135,7 +135,7 @@ impl EntryReader {
         }
     }
 
-    /// Returns the value of an entry in the outbox with the new name of its receiver, if it has one.
+    /// Returns the value of an entry in the outbox with the new name of its receiver, if any.
     pub fn readdressed(value: &[u8], names: &BTreeMap<String, String>) -> Option<Bytes> {
         let (mut input, mut changed) = (PackedInput(value), Vec::new());
         put_bytes(&mut changed, names.get(&input.text()?)?.as_bytes());

@@ -82,7 +82,7 @@ impl Attempt {
             if busy.is_none() {
                 return Ok(());
             }
-            // That actor may wait for a call that the last step has held back.
+            // The busy actor may wait for a call that the last step has held back.
             self.step(PauseStep::Drain).await?;
         }
     }
