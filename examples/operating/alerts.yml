@@ -75,3 +75,13 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within 14 days.
           action: Replace the files of [tls]. The node needs no restart.
+      - alert: QuorateBackupMissing
+        # The first two lines find the names that run, and already ran 26 hours ago. A node forgets
+        # the time of the last backup when it restarts, so the third line looks back.
+        expr: |
+          max by (name) (max_over_time(quorate_moves_total[1h])) > 0
+          and max by (name) (max_over_time(quorate_moves_total[1h] offset 26h)) > 0
+          unless max by (name) (max_over_time(quorate_backup_timestamp_seconds[26h])) > time() - 26 * 3600
+        annotations:
+          summary: There has been no backup of {{ $labels.name }} for 26 hours.
+          action: Read the log of the nightly job, and run `quorate backup`.

@@ -145,3 +145,77 @@ tests:
             exp_annotations:
               summary: The records on c have used most of their room on disk.
               action: Enlarge the volume of its data directory, or delete keys.
+  # A cluster that never had a backup.
+  - interval: 30m
+    input_series:
+      - series: quorate_moves_total{name="global/carts", cause="first-start", instance="a"}
+        values: 64x60
+      # A regional name outside of its home regions, and a name that the program has dropped.
+      - series: quorate_moves_total{name="region:eu-central/patients", cause="first-start", instance="c"}
+        values: 0x60
+      - series: quorate_moves_total{name="global/jobs", cause="first-start", instance="a"}
+        values: 64x10 stale
+    alert_rule_test:
+      - eval_time: 25h
+        alertname: QuorateBackupMissing
+      - eval_time: 27h
+        alertname: QuorateBackupMissing
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: There has been no backup of global/carts for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+  # Backups after 3 h and after 31 h.
+  - interval: 30m
+    input_series:
+      # Node b replaces node a after 10 h, and knows nothing of the first backup.
+      - series: quorate_moves_total{name="global/carts", cause="first-start", instance="a"}
+        values: 64x20 stale
+      - series: quorate_moves_total{name="global/carts", cause="drain", instance="b"}
+        values: _x21 64x45
+      - series: quorate_backup_timestamp_seconds{name="global/carts", instance="a"}
+        values: _x6 10800x14 stale
+      - series: quorate_backup_timestamp_seconds{name="global/carts", instance="b"}
+        values: _x62 111600x4
+      # The second backup leaves this name out.
+      - series: quorate_moves_total{name="global/billing", cause="first-start", instance="c"}
+        values: 1x66
+      - series: quorate_backup_timestamp_seconds{name="global/billing", instance="c"}
+        values: _x6 10800x60
+      # Both backups leave this name out.
+      - series: quorate_moves_total{name="global/jobs", cause="first-start", instance="c"}
+        values: 64x66
+    alert_rule_test:
+      - eval_time: 28h
+        alertname: QuorateBackupMissing
+        exp_alerts:
+          - exp_labels: { name: global/jobs }
+            exp_annotations:
+              summary: There has been no backup of global/jobs for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+      - eval_time: 30h
+        alertname: QuorateBackupMissing
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: There has been no backup of global/carts for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+          - exp_labels: { name: global/billing }
+            exp_annotations:
+              summary: There has been no backup of global/billing for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+          - exp_labels: { name: global/jobs }
+            exp_annotations:
+              summary: There has been no backup of global/jobs for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+      - eval_time: 32h
+        alertname: QuorateBackupMissing
+        exp_alerts:
+          - exp_labels: { name: global/billing }
+            exp_annotations:
+              summary: There has been no backup of global/billing for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
+          - exp_labels: { name: global/jobs }
+            exp_annotations:
+              summary: There has been no backup of global/jobs for 26 hours.
+              action: Read the log of the nightly job, and run `quorate backup`.
