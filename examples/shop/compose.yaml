@@ -24,6 +24,14 @@ services:
     hostname: eu-central
     environment: { QUORATE_NODE_REGION: eu-central }
     volumes: ["eu-central:/var/lib/shop"]
+  backup:
+    <<: *shop
+    profiles: [backup]
+    restart: "no"
+    init: true
+    entrypoint: [/usr/local/bin/shop-backup, /var/backups/shop]
+    environment: { QUORATE_NODE_REGION: us-east }
+    volumes: ["/var/backups/shop:/var/backups/shop"]
 
 volumes: { us-east: {}, us-west: {}, eu-central: {} }
 configs: { regions: { file: ./compose.toml } }
