@@ -56,8 +56,10 @@
 //!   holder, within its deadline, only while it is certain that no instance has handled it. Only a
 //!   call with [`once`](quorate::Request::once) repeats itself.
 //!
-//! A cluster can [begin with one region, and grow](docs::regions). In this version, it cannot
-//! restore a region from a backup. The only storage engine is openraft on redb.
+//! A cluster can [begin with one region, and grow](docs::regions). Its saved data can be
+//! [backed up and restored][backup]. The only storage engine is openraft on redb.
+//!
+//! [backup]: https://github.com/quorate/quorate/blob/main/docs/operate/backup.md
 //!
 //! # Where to read on
 //!
@@ -96,7 +98,7 @@
 //! sharding     keyed actors and supervised children, and the refs to them
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
-//! admin        answers operators over HTTP
+//! admin        answers operators and their command, and serves backups
 //! node         starts and stops all parts of a node; the types that a user holds
 //! cli          the command `quorate`
 //! ```
@@ -117,7 +119,7 @@
 //!
 //! - `lease` uses no module but `id`: no store, no network, no actor.
 //! - Pure modules take `now` and return commands. They read no clock, random source or socket.
-//! - No lease depends on a wall clock. A node reads it only for reminders and lifetimes.
+//! - No lease depends on a wall clock. A node reads it only for reminders, lifetimes and a metric.
 //! - Every queue has a bound, and there is no unsafe code.
 
 #![forbid(unsafe_code)]

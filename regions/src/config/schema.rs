@@ -55,6 +55,8 @@ pub(super) const SECTIONS: [(&str, &[&str]); 7] = [
 
 section! {
     /// `[cluster]`.
+    ///
+    /// The key `allow_restore` has no field. With `false`, the node refuses `quorate restore`.
     pub struct ClusterConfig from ClusterKeys in "[cluster]" {
         /// The name of the cluster. Nodes of clusters with other names are refused.
         name: ClusterName = { name, required, example "shop" },
@@ -78,6 +80,9 @@ section! {
 
 section! {
     /// `[node]`.
+    ///
+    /// The key `paused` has no field. It lists the names whose data the node holds for a restore
+    /// without running their actors, or `"*"` for all names.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
