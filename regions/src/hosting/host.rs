@@ -392,7 +392,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         Box::pin(async move {
             let _repair = self.repair.lock().await;
             let (store, _) = self.store().ok_or(NOT_RUNNING)?;
-            self.force_stop().await?;
+            self.force_stop(&store).await?;
             let dropped = drop_unsent(store, number).await;
             let is_dropped = dropped.map_err(|it| format!("{it}; check with `quorate state`"))?;
             is_dropped

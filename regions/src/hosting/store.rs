@@ -1,7 +1,7 @@
 //! The store in which an actor under a lease saves its state. It passes each request on.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
 use quorate::__private::RowStore;
@@ -58,6 +58,8 @@ pub(crate) struct LeaseStore {
     pub(crate) problems: Arc<LeaseProblems>,
     /// `None` for a shard, whose state is its marker.
     pub(crate) rows: Option<Arc<dyn StateRows>>,
+    /// Set when an operator stops the actor, whose end is no failure then.
+    pub(crate) operator_stop: OnceLock<()>,
     send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
 }
 
@@ -77,6 +79,7 @@ impl LeaseStore {
             starts,
             problems,
             rows,
+            operator_stop: OnceLock::new(),
             send: Box::new(send),
         }
     }

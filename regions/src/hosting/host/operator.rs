@@ -85,7 +85,8 @@ impl<A: Actor> HostedSingleton<A> {
     }
 
     /// Stops the actor, and kills it if that takes long. The caller holds `repair`.
-    pub(super) async fn force_stop(&self) -> Result<(), &'static str> {
+    pub(super) async fn force_stop(&self, store: &LeaseStore) -> Result<(), &'static str> {
+        let _ = store.operator_stop.set(());
         let actor = self.local();
         if !self.is_paused
             && timeout(KILL_AFTER, self.shut_down()).await.is_err()
@@ -131,7 +132,7 @@ impl<A: Actor> LeasedSingleton<A> {
         if !may_write().await? {
             return Ok(false);
         }
-        host.force_stop()
+        host.force_stop(store)
             .await
             .map_err(|why| SaveError::Failed(why.to_owned()))?;
         store.load().await?;

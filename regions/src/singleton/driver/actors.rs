@@ -325,7 +325,8 @@ async fn run_actor(
             format!("the actor did not start: the start took longer than {START_MAX:?}")
         }
     };
-    let was_valid = cell.is_valid();
+    // The manager takes each end under a valid lease that it has not ordered for a failure.
+    let was_valid = cell.is_valid() && store.operator_stop.get().is_none();
     reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
 }
 
