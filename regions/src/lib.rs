@@ -119,7 +119,7 @@
 //!
 //! - `lease` uses no module but `id`: no store, no network, no actor.
 //! - Pure modules take `now` and return commands. They read no clock, random source or socket.
-//! - No lease depends on a wall clock. A node reads it only for reminders, lifetimes and a metric.
+//! - No lease depends on a wall clock. A node reads it only for reminders and lifetimes.
 //! - Every queue has a bound, and there is no unsafe code.
 
 #![forbid(unsafe_code)]

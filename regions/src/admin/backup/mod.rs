@@ -28,7 +28,7 @@ use crate::config::Config;
 use crate::format::{self, FormatVersion};
 use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
 use crate::id::name_of;
-use crate::os::wall_clock;
+
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
 use crate::singleton::RegisteredResource;
@@ -142,12 +142,12 @@ impl NodeBackups {
         })
     }
 
-    fn note_backup(&self, names: BTreeSet<String>) {
+    fn note_backup(&self, time: WallTime, names: BTreeSet<String>) {
         describe_gauge!(
             LAST_BACKUP,
             "The time at which the last backup of this name was complete."
         );
-        let seconds = WallTime::from(wall_clock::now()).0 / 1_000;
+        let seconds = time.0 / 1_000;
         for name in names.into_iter().filter(|it| self.names.contains_key(it)) {
             gauge!(LAST_BACKUP, "name" => name).set(seconds as f64);
         }
@@ -173,9 +173,9 @@ impl AdminNode {
         Ok(match format::decode(request).map_err(unknown)?.1 {
             BackupRequest::Survey(wanted) => encoded(&own.survey(self, &wanted)),
             BackupRequest::KeepAlive => encoded(&Ok(())),
-            BackupRequest::End(names) => {
+            BackupRequest::End(time, names) => {
                 own.runs.end(run);
-                own.note_backup(names);
+                own.note_backup(time, names);
                 encoded(&Ok(()))
             }
             BackupRequest::Pause(number, parts, limit) => {

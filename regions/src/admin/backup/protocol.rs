@@ -28,8 +28,8 @@ pub(crate) enum BackupRequest {
     Survey(BTreeSet<String>),
     /// `()`.
     KeepAlive,
-    /// `()`. The command ends, and has written a whole backup of these names.
-    End(BTreeSet<String>),
+    /// `()`. The command ends at this time, and has written a whole backup of these names.
+    End(WallTime, BTreeSet<String>),
     /// [`BusyActor`]. Begins the pause with this number, and takes the step `Drain`.
     Pause(u64, Vec<Part>, Duration),
     /// [`BusyActor`].

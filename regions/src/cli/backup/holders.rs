@@ -16,7 +16,7 @@ use crate::admin::backup::protocol::{
 use crate::admin::{INSPECTOR, Inspector};
 use crate::format::{self, FormatVersion};
 use crate::lease::RegionSet;
-use crate::os::random;
+use crate::os::{random, wall_clock};
 use crate::{Client, Config, FindError, MemberStatus};
 
 /// Time limit for one request, which may have to stop actors.
@@ -190,7 +190,8 @@ impl Holders {
 
     /// Tells the nodes that the command ends, with a whole backup of these names.
     pub(super) async fn end(&self, names: BTreeSet<String>) {
-        self.tell_all(&BackupRequest::End(names)).await;
+        self.tell_all(&BackupRequest::End(wall_clock::now().into(), names))
+            .await;
     }
 
     /// Drops the cut of a part that is not needed any more. After a failure, it ends with the command.
