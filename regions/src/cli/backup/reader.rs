@@ -146,9 +146,11 @@ impl<R: Read> BackupReader<R> {
 
     fn check_end(&mut self, counts: Counts) -> Result<(), String> {
         self.lines.expect_line()?;
-        if self.lines.text != checksum_line(self.digest.clone()).as_bytes()
-            || counts != self.items.counts
-        {
+        let checksum = checksum_line(self.digest.clone());
+        if self.lines.text.len() < checksum.len() && !self.lines.has_line_end() {
+            return Err(self.lines.cut_off());
+        }
+        if self.lines.text != checksum.as_bytes() || counts != self.items.counts {
             return Err(
                 "the backup is damaged or was edited: its checksum does not fit its lines"
                     .to_owned(),
@@ -240,14 +242,17 @@ impl<R: Read> Lines<R> {
     }
 
     fn parse<T: serde::de::DeserializeOwned>(&self) -> Result<T, String> {
-        let has_line_end = self.span.end - self.span.start > self.text.len() as u64;
         serde_json::from_slice(&self.text).map_err(|_| {
-            if has_line_end {
+            if self.has_line_end() {
                 self.damaged()
             } else {
                 self.cut_off()
             }
         })
+    }
+
+    fn has_line_end(&self) -> bool {
+        self.span.end - self.span.start > self.text.len() as u64
     }
 
     fn add_to(&self, digest: &mut Context) {
