@@ -6,6 +6,7 @@
 //! A test of a cluster runs in virtual time, by [`simulate`](tests::simulate), unless it needs the
 //! kernel, processes, threads, the command `quorate`, HTTP or a database.
 
+pub mod backup;
 pub mod cluster;
 pub mod disks;
 pub mod formation;

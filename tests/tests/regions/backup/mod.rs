@@ -1,0 +1,17 @@
+//! The commands `backup`, `verify`, `export` and `restore` (B1 to B12).
+//!
+//! `cart` is the actor, and `world` the cluster. `files` and `fuzz` read `sample.jsonl`, a backup
+//! of a child with a table, a reminder, an idempotency key and an unsent message.
+
+mod cart;
+mod exact;
+mod files;
+mod fuzz;
+mod large;
+mod lost_cluster;
+mod names;
+mod output;
+mod pending_work;
+mod refusals;
+mod replacing;
+mod world;
