@@ -1,0 +1,208 @@
+//! An account whose state says what its table and the other accounts must have.
+
+use std::cell::{Cell, RefCell};
+
+use quorate::testing::random_below;
+use quorate::{ReadError, Table};
+use quorate_regions::prelude::*;
+use serde::Deserialize;
+
+pub(super) const ACCOUNTS: usize = 8;
+const NOTE_KEYS: usize = 6;
+
+static NOTES: Table<u8, String> = Table::new("notes");
+/// Has the books while the account has no state.
+static RESCUED: Table<u8, Books> = Table::new("rescued");
+
+thread_local! {
+    /// The books of each save that an account has begun on any node, in the order of their stamps.
+    static SAVES: RefCell<Vec<Books>> = RefCell::default();
+    /// Whether the accounts refuse some credits.
+    pub(super) static REFUSES: Cell<bool> = const { Cell::new(true) };
+}
+
+#[message]
+#[derive(Clone, Debug, Default, Deserialize, PartialEq)]
+pub(super) struct Books {
+    pub(super) number: u8,
+    /// Orders all saves, also those that a crash has lost.
+    pub(super) stamp: u32,
+    /// The balance of the durable sends.
+    pub(super) cents: i32,
+    /// The balance of the calls between accounts, whose sum a crash may change.
+    pub(super) cash: i32,
+    /// The number of messages for each account.
+    pub(super) sent: [u32; ACCOUNTS],
+    pub(super) received: [u32; ACCOUNTS],
+    /// The stamp in each entry of the table.
+    pub(super) notes: [Option<u32>; NOTE_KEYS],
+}
+
+#[message]
+#[derive(Clone, Debug, Default, Deserialize, PartialEq)]
+pub(super) struct Transfer {
+    pub(super) from: u8,
+    pub(super) to: u8,
+    pub(super) cents: i32,
+    /// Its place among the transfers between these two accounts, counted from 1.
+    pub(super) place: u32,
+    /// Lets a few unsent messages need rows.
+    padding: String,
+}
+
+/// The stamp of a confirmed save.
+pub(super) type Saved = Result<u32, SaveError>;
+
+#[actor]
+pub(super) struct Account(Books);
+
+#[actor]
+impl Account {
+    #[init]
+    pub(super) async fn open(
+        number: u8,
+        #[saved] saved: Option<Books>,
+        cx: &mut Context<Self>,
+    ) -> Result<Self, ReadError> {
+        let books = match saved {
+            Some(books) => books,
+            None => cx.get(RESCUED, &0).await?.unwrap_or_default(),
+        };
+        Ok(Self(Books { number, ..books }))
+    }
+
+    pub(super) async fn pay(
+        &mut self,
+        payee: ActorRef<Account>,
+        to: u8,
+        cx: &mut Context<Self>,
+    ) -> Saved {
+        let (cents, sent) = (any_amount(), &mut self.0.sent[usize::from(to)]);
+        *sent += 1;
+        let transfer = Transfer {
+            from: self.0.number,
+            to,
+            cents,
+            place: *sent,
+            padding: " ".repeat(1_500),
+        };
+        self.0.cents -= cents;
+        let stamp = self.0.stamp_anew();
+        let saving = cx.save(&self.0);
+        match random_below(2) {
+            0 => saving.send(payee.credit(transfer)).await?,
+            _ => saving.send(payee.credit_pipelined(transfer)).await?,
+        }
+        Ok(stamp)
+    }
+
+    #[pipelined]
+    pub(super) async fn pay_pipelined(
+        &mut self,
+        payee: ActorRef<Account>,
+        to: u8,
+        cx: &mut Context<Self>,
+    ) -> Saved {
+        self.pay(payee, to, cx).await
+    }
+
+    /// Refuses now and then, so that some money is under way even while all actors rest.
+    pub(super) async fn credit(
+        &mut self,
+        transfer: Transfer,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        if REFUSES.get() && random_below(8) == 0 {
+            return Err(SaveError::Failed("not now".to_owned()));
+        }
+        self.0.received[usize::from(transfer.from)] += 1;
+        self.0.cents += transfer.cents;
+        self.0.stamp_anew();
+        cx.save(&self.0).await
+    }
+
+    #[pipelined]
+    pub(super) async fn credit_pipelined(
+        &mut self,
+        transfer: Transfer,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        self.credit(transfer, cx).await
+    }
+
+    /// Saves the debit, works for a while, and then calls the payee.
+    pub(super) async fn pay_cash(
+        &mut self,
+        payee: ActorRef<Account>,
+        cx: &mut Context<Self>,
+    ) -> Saved {
+        let amount = any_amount();
+        let stamp = self.add_cash(-amount, cx).await?;
+        tokio::time::sleep(Duration::from_millis(random_below(200))).await;
+        let added = payee.add_cash(amount).await;
+        added.map_err(|it| SaveError::Failed(it.to_string()))??;
+        Ok(stamp)
+    }
+
+    #[pipelined]
+    pub(super) async fn add_cash(&mut self, amount: i32, cx: &mut Context<Self>) -> Saved {
+        self.0.cash += amount;
+        let stamp = self.0.stamp_anew();
+        cx.save(&self.0).await.map(|()| stamp)
+    }
+
+    /// Rewrites about half of the notes, and removes a few.
+    #[pipelined]
+    pub(super) async fn write_notes(&mut self, cx: &mut Context<Self>) -> Saved {
+        let before = self.0.notes;
+        for note in &mut self.0.notes {
+            match random_below(6) {
+                0 => *note = None,
+                1..4 => *note = Some(self.0.stamp),
+                _ => {}
+            }
+        }
+        let stamp = self.0.stamp_anew();
+        let mut saving = cx.save(&self.0);
+        for (key, (old, new)) in (0..).zip(before.into_iter().zip(self.0.notes)) {
+            saving = match new {
+                _ if new == old => saving,
+                // Two notes of this length need rows.
+                Some(stamp) => saving.put(NOTES, &key, &format!("{stamp:2100}")),
+                None => saving.remove(NOTES, &key),
+            };
+        }
+        saving.await.map(|()| stamp)
+    }
+
+    /// Forgets the state and the notes, and keeps the books in a new table.
+    pub(super) async fn clear(&mut self, cx: &mut Context<Self>) -> Saved {
+        self.0.notes.fill(None);
+        let stamp = self.0.stamp_anew();
+        cx.forget().put(RESCUED, &0, &self.0).await.map(|()| stamp)
+    }
+
+    pub(super) fn books(&self) -> Books {
+        self.0.clone()
+    }
+}
+
+impl Books {
+    /// Returns whether an account has tried to save exactly these books.
+    pub(super) fn were_saved(&self) -> bool {
+        SAVES.with_borrow(|saves| saves.get(self.stamp as usize) == Some(self))
+    }
+
+    fn stamp_anew(&mut self) -> u32 {
+        SAVES.with_borrow_mut(|saves| {
+            self.stamp = saves.len() as u32;
+            saves.push(self.clone());
+        });
+        self.stamp
+    }
+}
+
+/// The range is wide, so that two errors in a sum seldom cancel each other.
+fn any_amount() -> i32 {
+    1 + random_below(10_000) as i32
+}

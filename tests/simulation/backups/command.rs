@@ -1,0 +1,106 @@
+//! Runs `quorate` on the machine of a node, because the test's own has no distance to any region.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::io::{self, Write};
+use std::path::Path;
+use std::pin::pin;
+use std::time::Duration;
+
+use quorate::testing::note;
+use quorate_regions::ClusterBuilder;
+use quorate_regions::cli::{self, Exit};
+use quorate_regions::testing::TestNode;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::time::sleep;
+
+thread_local! {
+    /// The runtime of the last start of each node.
+    static RUNTIMES: RefCell<BTreeMap<String, Handle>> = RefCell::default();
+}
+
+/// The output of a command, which can be watched while the command runs.
+struct Terminal(watch::Sender<String>);
+
+/// Must be called by the program of each node.
+pub(super) fn note_runtime(node: &ClusterBuilder) {
+    let node = &node.config().node;
+    let name = format!("{}/{}", node.region, node.name);
+    RUNTIMES.with_borrow_mut(|it| it.insert(name, Handle::current()));
+}
+
+/// Returns the output of a command, which dies with its node. An exact backup stalls after its
+/// pause, as with a slow pipe, so that the data changes under its cuts.
+pub(super) async fn run(
+    node: &TestNode,
+    command: &str,
+    file: &Path,
+    stall: Duration,
+) -> Result<String, String> {
+    note(format_args!("`{command}` begins on {}", node.name()));
+    let mut words: Vec<OsString> = vec![
+        "quorate".into(),
+        "--config".into(),
+        node.config_file().into(),
+    ];
+    words.extend(command.split(' ').map(Into::into).chain([file.into()]));
+    let runtime = RUNTIMES.with_borrow(|it| it[node.name()].clone());
+    let task = runtime.spawn(async move {
+        let mut terminal = Terminal(watch::Sender::default());
+        let mut output = terminal.0.subscribe();
+        let mut running = pin!(cli::run(words, &mut terminal, true));
+        let is_marked = |it: &String| it.contains("the moment is marked");
+        let marked = async { drop(output.wait_for(is_marked).await) };
+        let exit = tokio::select! {
+            exit = &mut running => exit,
+            () = marked => {
+                sleep(stall).await;
+                running.await
+            }
+        };
+        let output = output.borrow().clone();
+        if exit == Exit::Well {
+            Ok(output)
+        } else {
+            Err(output)
+        }
+    });
+    let outcome = task
+        .await
+        .unwrap_or_else(|_| Err("the command has died".to_owned()));
+    let (Ok(output) | Err(output)) = &outcome;
+    let colours = ["\x1b[31m", "\x1b[32m", "\x1b[0m"];
+    let output = colours
+        .iter()
+        .fold(output.clone(), |text, it| text.replace(it, ""));
+    for line in output.lines().filter(|it| !it.starts_with("read ")) {
+        note(format_args!("`{command}` on {}: {line}", node.name()));
+    }
+    outcome
+}
+
+/// Returns the output of a command that needs no cluster.
+pub(super) async fn read(command: &str, file: &Path) -> String {
+    let (words, mut output) = (
+        ["quorate".into(), command.into(), OsString::from(file)],
+        Vec::new(),
+    );
+    let exit = cli::run(words, &mut output, false).await;
+    let output = String::from_utf8(output).unwrap();
+    assert_eq!(exit, Exit::Well, "`{command}` has failed: {output}");
+    output
+}
+
+impl Write for Terminal {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0
+            .send_modify(|it| it.push_str(&String::from_utf8_lossy(bytes)));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
