@@ -5,6 +5,7 @@
 //! - `history`, `observer`: check the replies, and the instances that have acted.
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `bank`: the same for tables and durable sends.
+//! - `backups`: the same for backups and restores.
 //! - `moves`, `settling`: directed scenarios for planned moves and for new regions.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
@@ -12,6 +13,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::large_futures, reason = "the world boxes its test")]
 
+mod backups;
 mod bank;
 mod history;
 mod journal;

@@ -1,0 +1,175 @@
+//! Backups under saves, kills and moves keep the rules of `docs/internals/backup.md`.
+//!
+//! - `account`: the actor, which pays by durable sends and by calls.
+//! - `bank`: the cluster and its customers; it takes and checks each backup.
+//! - `command`: runs `quorate`; `export` reads a backup through it.
+//! - `restore`: brings a backup into a new cluster.
+
+mod account;
+mod bank;
+mod command;
+mod export;
+mod restore;
+
+use std::cell::Cell;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate::testing::{Simulation, SimulationError, random_below};
+use quorate_regions::lease::Mutation;
+use quorate_regions::testing::{Faults, TestNode};
+use tokio::time::sleep;
+
+use self::bank::Bank;
+use crate::planted::is_found;
+use crate::sweeps::{REGIONS, pause, some_faults};
+use crate::{Outcome, observer, one_of};
+
+/// A stall of the command in which the cleaner reaches the rows of a forgotten account.
+const STALL: Duration = Duration::from_secs(3);
+/// The time in which random faults begin.
+const FAULTS_TIME: Duration = Duration::from_secs(25);
+/// The most exact backups that may fail while shards still move after a fault.
+const FAILURES_MAX: usize = 4;
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn backups_have_confirmed_states_and_exact_ones_the_right_sum() {
+    Simulation::new().seeds(1).run(async || {
+        let bank = open(one_of(&[&[1, 1, 1], &[1, 1, 1], &[2, 1, 1]])).await?;
+        bank.during(without_faults(&bank)).await?;
+        observer::check()?;
+        bank.is_faultless.set(false);
+        bank.during(with_lost_node(&bank)).await?;
+        bank.during(with_faults(&bank)).await?;
+        join_all(bank.cluster.nodes().map(TestNode::kill)).await;
+        let file = bank.restorable.take();
+        restore::into_new_cluster(&file.ok_or("no exact backup has money under way")?).await?;
+        Ok(observer::check()?)
+    });
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn finds_a_cut_without_old_records() {
+    is_found(
+        Mutation::CutLosesRecords,
+        faultless,
+        "differ from its state",
+    );
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn finds_a_cut_without_old_rows() {
+    is_found(Mutation::CutLosesRows, faultless, "differ from its state");
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn finds_a_cleaning_under_a_cut() {
+    is_found(Mutation::CleansUnderCut, faultless, "differ from its state");
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
+fn finds_a_cut_of_busy_actors() {
+    // Few handlers outlast the round trips before the mark, which are shortest from the east.
+    let scenario = async || {
+        let bank = open(&[1, 1, 1]).await?;
+        let backups = async {
+            for _ in 0..20 {
+                let east = bank.cluster.node("east", 0);
+                bank.exact_backup(east, Duration::ZERO).await?;
+            }
+            Ok(())
+        };
+        bank.during(backups).await
+    };
+    is_found(Mutation::CutsBusyActors, scenario, "a wrong sum");
+}
+
+async fn faultless() -> Outcome {
+    let bank = open(&[1, 1, 1]).await?;
+    bank.during(without_faults(&bank)).await
+}
+
+async fn open(sizes: &[usize]) -> Result<Bank, SimulationError> {
+    observer::watch_panics();
+    let bank = Bank::start(sizes, |it| it).await?;
+    bank.cluster.settle().await?;
+    bank.open_accounts().await;
+    Ok(bank)
+}
+
+/// Each region takes an exact backup beside an ordinary one, and all must succeed.
+async fn without_faults(bank: &Bank) -> Outcome {
+    for region in REGIONS {
+        pause(1).await;
+        let node = bank.cluster.node(region, 0);
+        tokio::try_join!(bank.exact_backup(node, STALL), bank.backup(node))?;
+    }
+    Ok(())
+}
+
+/// A node dies or hands its shards off during two backups. Only the exact one may fail, and
+/// must then succeed without that node.
+async fn with_lost_node(bank: &Bank) -> Outcome {
+    let [node, victim] = two_nodes(bank);
+    let lose = async {
+        // The commands need about this long to find the holders, and then a second to read.
+        sleep(Duration::from_millis(400 + random_below(800))).await;
+        match random_below(2) {
+            0 => victim.kill().await,
+            _ => drop(victim.leave().await),
+        }
+    };
+    let exact = bank.exact_backup(node, Duration::ZERO);
+    let (ordinary, exact, ()) = tokio::join!(bank.backup(node), exact, lose);
+    ordinary?;
+    if exact.is_err() {
+        insist_on_exact_backup(bank).await?;
+    }
+    Ok(victim.restart().await?)
+}
+
+/// Any backup may fail during random faults, and each kind must succeed right after them.
+async fn with_faults(bank: &Bank) -> Outcome {
+    let kinds = some_faults() | Faults::KILLS | Faults::PLANNED_STOPS;
+    let is_over = Cell::new(false);
+    let disturb = async {
+        let faults = bank.cluster.disturb(kinds);
+        sleep(FAULTS_TIME).await;
+        (faults.stop().await, is_over.set(true)).0
+    };
+    let keep_taking = async |is_exact: bool| {
+        while !is_over.get() {
+            let node = bank.cluster.any_node().await;
+            if is_exact {
+                drop(bank.exact_backup(node, Duration::ZERO).await);
+            } else {
+                drop(bank.backup(node).await);
+            }
+            pause(2).await;
+        }
+    };
+    tokio::join!(disturb, keep_taking(true), keep_taking(false)).0?;
+    bank.backup(bank.cluster.any_node().await).await?;
+    insist_on_exact_backup(bank).await
+}
+
+async fn insist_on_exact_backup(bank: &Bank) -> Outcome {
+    for _ in 0..=FAILURES_MAX {
+        let node = bank.cluster.any_node().await;
+        if bank.exact_backup(node, Duration::ZERO).await.is_ok() {
+            return Ok(());
+        }
+    }
+    Err("no exact backup succeeds after a fault".into())
+}
+
+/// Returns nodes of two random regions.
+fn two_nodes(bank: &Bank) -> [&TestNode; 2] {
+    let first = random_below(3);
+    [first, first + 1 + random_below(2)].map(|it| bank.cluster.node(REGIONS[it as usize % 3], 0))
+}
