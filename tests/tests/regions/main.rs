@@ -7,6 +7,8 @@
 //! kernel, processes, threads, the command `quorate`, HTTP or a database.
 
 pub mod backup;
+#[path = "../../released/backup_1/mod.rs"]
+pub mod backup_1;
 pub mod cluster;
 pub mod disks;
 pub mod formation;
