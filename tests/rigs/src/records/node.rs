@@ -6,13 +6,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Instant, SystemTime};
 
+use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 use quorate_regions::{ClusterSupervisor, Role};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 
 use super::Outcome;
-use super::protocol::{Calls, Order, Report};
+use super::protocol::{Calls, Contents, Order, Report};
 use crate::three_regions::process::die_with_the_parent;
 
 /// The size of a cart's archive.
@@ -24,7 +25,14 @@ const RETRY_PAUSE: Duration = Duration::from_millis(20);
 const READERS: u64 = 256;
 /// The most log entries by which a voter lags. While calls go on, some are always on their way.
 const UNAPPLIED_MAX: u64 = 100;
+const NUDGE_EVERY: Duration = Duration::from_secs(5);
+/// The time limit of a call that only `once` repeats.
+const PATIENCE: Duration = Duration::from_mins(5);
+/// The only region whose actors take durable messages. Elsewhere those stay unsent.
+pub(super) const NEW_REGION: &str = "north";
 
+static LINES: Table<u64, String> = Table::new("lines");
+static TAKES_MESSAGES: AtomicBool = AtomicBool::new(false);
 static CARTS: Name<Cart> = Name::new("carts");
 static TILL: Name<Cart> = Name::new("till");
 static IMPORTS: Name<ClusterSupervisor<Cart, u8>> = Name::new("imports");
@@ -76,6 +84,40 @@ impl Cart {
         Ok(self.0.count)
     }
 
+    /// Saves entries, a reminder and a durable message.
+    pub async fn stock(
+        &mut self,
+        key: u64,
+        receiver: ActorRef<Cart>,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        let mut saving = cx.save_with_reply(&self.0).send(receiver.receive(key));
+        for (number, line) in lines(key) {
+            saving = saving.put(LINES, &number, &line);
+        }
+        saving
+            .remind_every("nudge", NUDGE_EVERY, |me| me.nudge(key))
+            .await
+    }
+
+    #[allow(clippy::unused_self, reason = "a durable message is a method")]
+    pub fn receive(&mut self, sender: u64) -> Result<(), String> {
+        if !TAKES_MESSAGES.load(Ordering::Relaxed) {
+            return Err("the message is to stay unsent".to_owned());
+        }
+        report(&Report::Delivered(sender));
+        Ok(())
+    }
+
+    /// Returns the epoch, the count and the entries.
+    pub async fn contents(
+        &mut self,
+        cx: &mut Context<Self>,
+    ) -> Result<(u64, u32, Vec<(u64, String)>), ReadError> {
+        let lines = cx.range(LINES, ..).collect().await?;
+        Ok((cx.epoch().unwrap_or_default(), self.0.count, lines))
+    }
+
     #[allow(clippy::unused_self, reason = "a reminder is a method")]
     pub fn nudge(&mut self, key: u64) {
         report(&Report::Reminded(key));
@@ -115,7 +157,9 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
             tokio::time::sleep(FLUSH_EVERY).await;
         }
     });
-    let builder = Cluster::builder(Config::load(file)?);
+    let config = Config::load(file)?;
+    TAKES_MESSAGES.store(config.node.region.as_str() == NEW_REGION, Ordering::Relaxed);
+    let builder = Cluster::builder(config);
     let mut builder = builder.keyed(CARTS, |_| Cart::spec().stop_after_idle(IDLE));
     if has_all_kinds {
         builder = builder.singleton(TILL, Cart::spec());
@@ -129,6 +173,7 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
         ]
     });
     let carts = cluster.keyed(CARTS);
+    let actor = |key| actor_of(&carts, others.as_ref(), key);
     report(&Report::Done);
     let (mut orders, stops) = (BufReader::new(tokio::io::stdin()).lines(), Arc::default());
     let mut callers = JoinSet::new();
@@ -164,6 +209,30 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
                 let ends = callers.collect::<JoinSet<_>>().join_all().await;
                 ends.into_iter().collect::<Result<(), _>>()?;
             }
+            Order::Stock(keys) => {
+                for key in 0..keys {
+                    actor(key)
+                        .stock(key, actor(keys - 1))
+                        .once("stock")
+                        .timeout(PATIENCE)
+                        .await??;
+                }
+            }
+            Order::Count(keys) => {
+                let request = now().as_nanos().to_string();
+                for key in 0..keys {
+                    actor(key)
+                        .add(key, false, None)
+                        .once(&request)
+                        .timeout(PATIENCE)
+                        .await??;
+                }
+            }
+            Order::Inspect(keys) => {
+                for key in 0..keys {
+                    inspect(&actor(key), key).await?;
+                }
+            }
             Order::Join(members) => {
                 let spec = Listener::spec(members, Arc::default()).group(LISTENERS);
                 for _ in 0..members {
@@ -194,8 +263,7 @@ async fn call(
     let rounds = if calls.repeats { usize::MAX } else { 1 };
     for index in std::iter::repeat_n(own, rounds).flatten() {
         let (key, begun) = (calls.first + index * calls.step, Instant::now());
-        let other = others.as_ref().and_then(|it| it.get(key as usize)).cloned();
-        let cart = other.unwrap_or_else(|| carts.get(&name(key)));
+        let cart = actor_of(&carts, others.as_ref(), key);
         let count = loop {
             match cart.add(key, calls.sleeps, calls.remind_at).await {
                 Ok(Ok(count)) => break count,
@@ -211,13 +279,41 @@ async fn call(
     }
 }
 
+fn actor_of(
+    carts: &KeyedActors<Cart>,
+    others: Option<&[ActorRef<Cart>; 2]>,
+    key: u64,
+) -> ActorRef<Cart> {
+    let other = others.and_then(|it| it.get(key as usize)).cloned();
+    other.unwrap_or_else(|| carts.get(&name(key)))
+}
+
+async fn inspect(cart: &ActorRef<Cart>, key: u64) -> Outcome {
+    let request = cart.add(key, false, None).once("inspect");
+    let reply = request.timeout(PATIENCE).await??;
+    let (epoch, count, lines) = cart.contents().timeout(PATIENCE).await??;
+    let contents = Contents {
+        reply,
+        count,
+        lines,
+    };
+    report(&Report::Inspected(key, epoch, contents));
+    Ok(())
+}
+
+/// Returns the entries of a key. The first keys have so many that those leave the record for rows.
+pub(super) fn lines(key: u64) -> Vec<(u64, String)> {
+    let numbers = 0..if key < 6 { 100 } else { 2 };
+    numbers.map(|it| (it, format!("{key:50}{it:50}"))).collect()
+}
+
 /// Makes the requests to a part of the carts. Only `once` repeats a call.
 async fn request(carts: KeyedActors<Cart>, first: u64, keys: u64, each: u64) -> Result<(), String> {
     for number in 1..=each {
         for key in (first..keys).step_by(READERS as usize) {
             let cart = carts.get(&name(key));
             let added = cart.add(key, false, None).once(number.to_string());
-            match added.timeout(Duration::from_mins(5)).await {
+            match added.timeout(PATIENCE).await {
                 Ok(Ok(count)) => report(&Report::Answered(key, number, count.into())),
                 failed => return Err(format!("the request {number} of {key}: {failed:?}")),
             }
@@ -259,7 +355,7 @@ async fn votes(cluster: &Cluster) -> bool {
 }
 
 /// Returns the text of a key. Neighbouring numbers lie far apart on the disks.
-fn name(key: u64) -> String {
+pub(super) fn name(key: u64) -> String {
     format!("{:016x}", key.wrapping_mul(0x9e37_79b9_7f4a_7c15))
 }
 

@@ -25,6 +25,12 @@ pub(super) enum Order {
     Join(u64),
     /// Waits until the group has so many members, and casts to all.
     Broadcast(u64),
+    /// Gives so many actors a table, a periodic reminder and a durable message for the last one.
+    Stock(u64),
+    /// Lets so many actors count exactly one call.
+    Count(u64),
+    /// Reports the contents of so many actors.
+    Inspect(u64),
 }
 
 /// The work of some callers.
@@ -63,4 +69,17 @@ pub(super) enum Report {
     Answered(u64, u64, u64),
     /// The microseconds from a cast to the group until the last member on this node has had it.
     Heard(u64),
+    /// A key whose durable message has arrived.
+    Delivered(u64),
+    /// A key, the epoch of its actor, and its contents.
+    Inspected(u64, u64, Contents),
+}
+
+/// The saved data of an actor, as a caller sees it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Contents {
+    /// The reply to a request that always has the same idempotency key.
+    pub(super) reply: u32,
+    pub(super) count: u32,
+    pub(super) lines: Vec<(u64, String)>,
 }

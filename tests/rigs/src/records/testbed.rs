@@ -15,7 +15,7 @@ use tokio::process::ChildStdout;
 use tokio::sync::mpsc;
 
 use super::Outcome;
-use super::protocol::{Order, Report};
+use super::protocol::{Contents, Order, Report};
 use crate::cluster_file;
 use crate::three_regions::layout::Ports;
 use crate::three_regions::process::{Process, node_command};
@@ -28,7 +28,7 @@ const PATIENCE: Duration = Duration::from_mins(30);
 pub(super) struct Testbed {
     pub(super) keys: u64,
     /// The region of each node.
-    regions: &'static [&'static str],
+    pub(super) regions: &'static [&'static str],
     dir: PathBuf,
     pub(super) addresses: Vec<SocketAddr>,
     nodes: Vec<Option<Node>>,
@@ -60,6 +60,9 @@ pub(super) struct Seen {
     /// The microseconds after which a node's last member has had a message to its group.
     pub(super) heard: Vec<u64>,
     pub(super) reminded: BTreeSet<u64>,
+    pub(super) delivered: BTreeSet<u64>,
+    /// The epoch and the contents of each inspected key.
+    pub(super) inspected: BTreeMap<u64, (u64, Contents)>,
     pub(super) listed: u64,
     pub(super) read: u64,
     broken: Option<String>,
@@ -102,7 +105,7 @@ impl Testbed {
     }
 
     pub(super) fn spawn(&mut self, node: usize) -> Outcome {
-        self.spawn_with(node, &self.config(node), &[])
+        self.spawn_with(node, &self.config(node).to_string(), &[])
     }
 
     /// Starts a node with this file, and these further arguments.
@@ -212,7 +215,7 @@ impl Testbed {
             .set("formation.stable_margin", "200ms")
     }
 
-    fn config(&self, node: usize) -> String {
+    pub(super) fn config(&self, node: usize) -> ConfigBuilder {
         let mut file = self.base_config("records", node);
         for region in self.regions.iter().copied().collect::<BTreeSet<_>>() {
             let nodes = (0..self.listed).filter(|it| self.regions[*it] == region);
@@ -222,7 +225,7 @@ impl Testbed {
         if let Some(group) = &self.lost_group {
             file = file.set("regions.west.lost_group", group.as_str());
         }
-        file.to_string()
+        file
     }
 }
 
@@ -278,6 +281,10 @@ impl Seen {
             Report::Heard(micros) => return self.heard.push(micros),
             Report::Listed(keys) => return self.listed = keys,
             Report::Reminded(key) => return self.reminded.extend([key]),
+            Report::Delivered(key) => return self.delivered.extend([key]),
+            Report::Inspected(key, epoch, it) => {
+                return self.inspected.extend([(key, (epoch, it))]);
+            }
             Report::Done => return,
         };
         if found < least {
