@@ -5,7 +5,9 @@
 //! - `run`: the measurements and the failures, in their order.
 //! - `service`: planned stops, repeated requests and a large group, on the same nodes.
 //! - `grow`: from one region to three and back, while nodes are killed.
+//! - `backup`: restores a lost cluster, and measures backups and restores.
 
+pub mod backup;
 mod grow;
 mod node;
 mod protocol;

@@ -1,0 +1,45 @@
+//! Backs clusters up, deletes their disks, and restores them as the manual says.
+//!
+//! - `command`: runs `quorate` as a process of its own.
+//! - `drill`: checks that all kinds of actors and data come back, in both stores.
+
+mod command;
+mod drill;
+
+use quorate_regions::config::ConfigBuilder;
+
+pub use self::command::{is_command, run_command};
+pub use self::drill::drill;
+use super::Outcome;
+use super::testbed::Testbed;
+
+const THREE_REGIONS: &[&str] = &["east", "south", "west"];
+
+/// Starts all nodes with these arguments and further settings, and waits until they have joined.
+async fn start(
+    testbed: &mut Testbed,
+    arguments: &[&str],
+    configure: impl Fn(ConfigBuilder) -> ConfigBuilder,
+) -> Outcome {
+    for node in all(testbed) {
+        let config = configure(testbed.config(node));
+        testbed.spawn_with(node, &config.to_string(), arguments)?;
+    }
+    for node in all(testbed) {
+        testbed.done(node).await?;
+    }
+    Ok(())
+}
+
+/// Kills all nodes, and deletes their disks.
+async fn destroy(testbed: &mut Testbed) -> Outcome {
+    testbed.kill(&all(testbed)).await?;
+    for node in all(testbed) {
+        std::fs::remove_dir_all(testbed.data(node))?;
+    }
+    Ok(())
+}
+
+fn all(testbed: &Testbed) -> Vec<usize> {
+    (0..testbed.regions.len()).collect()
+}
