@@ -5,6 +5,7 @@
 //! `records service ACTORS` measures planned stops, repeated requests and a group instead.
 //! `records grow CYCLES [SEED]` goes from one region to three and back, and kills nodes meanwhile.
 //! `records restore DATABASE_URL` restores a lost cluster in one region, and in an empty database.
+//! `records backup KEYS...` measures backups and restores.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -32,7 +33,7 @@ async fn rig() -> Outcome {
         return node(file.as_ref(), !rest.is_empty()).await;
     }
     let command = arguments.first().map(String::as_str);
-    let command = command.filter(|it| ["service", "grow", "restore"].contains(it));
+    let command = command.filter(|it| ["service", "grow", "restore", "backup"].contains(it));
     let numbers = arguments.iter().skip(command.is_some().into());
     let numbers: Result<Vec<u64>, _> = numbers.map(|it| it.parse()).collect();
     let dir = tempfile::tempdir()?;
@@ -44,12 +45,15 @@ async fn rig() -> Outcome {
         (Some("restore"), _) if arguments.len() == 2 => {
             backup::drill(dir.path(), &arguments[1]).await
         }
+        (Some("backup"), Ok(sizes)) if sizes.iter().min() >= Some(&KEYS_MIN) => {
+            backup::measure(dir.path(), sizes).await
+        }
         (None, Ok([])) => measure(8, &[1_000, 100_000, 1_000_000]).await,
         (None, Ok([seconds, sizes @ ..])) if sizes.iter().min() >= Some(&KEYS_MIN) => {
             measure(*seconds, sizes).await
         }
         _ => {
-            let usage = "usage: records [SECONDS KEYS...], records service ACTORS, records grow CYCLES [SEED], or records restore DATABASE_URL";
+            let usage = "usage: records [SECONDS KEYS...], records service ACTORS, records grow CYCLES [SEED], records restore DATABASE_URL, or records backup KEYS...";
             return Err(format!("{usage}; with {KEYS_MIN} keys or actors, or more").into());
         }
     };

@@ -2,14 +2,18 @@
 //!
 //! - `command`: runs `quorate` as a process of its own.
 //! - `drill`: checks that all kinds of actors and data come back, in both stores.
+//! - `measure`: times and memory with many keys; `generated` writes the file that fills a cluster.
 
 mod command;
 mod drill;
+mod generated;
+mod measure;
 
 use quorate_regions::config::ConfigBuilder;
 
 pub use self::command::{is_command, run_command};
 pub use self::drill::drill;
+pub use self::measure::measure;
 use super::Outcome;
 use super::testbed::Testbed;
 

@@ -1,0 +1,135 @@
+//! Measures backups and restores of three regions, and the calls beside a backup.
+//!
+//! The run fails when a command fails or misses a key. It only prints times and sizes.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use quorate_regions::config::ConfigBuilder;
+
+use super::command::{Finished, PEAK_MEMORY, Quorate};
+use super::generated::generate;
+use super::{THREE_REGIONS, all, destroy, start};
+use crate::records::Outcome;
+use crate::records::protocol::{Calls, Order};
+use crate::records::run::{beside, median, megabytes, millis, sample};
+use crate::records::testbed::{CALLER, Testbed};
+use crate::three_regions::layout::Ports;
+
+const CALLERS: u64 = 4;
+const CALLED_KEYS: u64 = 512;
+/// Calls with and without a backup take turns so often, because the speed of a machine changes.
+const ROUNDS: usize = 3;
+const WITHOUT_BACKUP: Duration = Duration::from_secs(3);
+
+/// Measures one cluster after another, with these numbers of keys.
+pub async fn measure(dir: &Path, sizes: &[u64]) -> Outcome {
+    let mut ports = Ports::new();
+    for (index, &keys) in sizes.iter().enumerate() {
+        println!("| keys | {keys} |");
+        let dir = &dir.join(index.to_string());
+        let testbed = &mut Testbed::new(dir.clone(), THREE_REGIONS, keys, &mut ports)?;
+        let quorate = &Quorate::new(dir, testbed);
+        fill(dir, testbed, quorate).await?;
+        print("backup", &back_up(quorate, "backup all.jsonl", keys).await?)?;
+        let bytes = fs::metadata(dir.join("all.jsonl"))?.len();
+        println!("| file | {} |", megabytes(bytes));
+        calls_beside_backups(testbed, quorate).await?;
+        destroy(testbed).await?;
+        restore(testbed, quorate).await?;
+        destroy(testbed).await?;
+    }
+    Ok(())
+}
+
+/// Starts the cluster, and copies the record of one call to all other keys.
+async fn fill(dir: &Path, testbed: &mut Testbed, quorate: &Quorate) -> Outcome {
+    start(testbed, &[], |it| it).await?;
+    testbed
+        .order(CALLER, Order::Call(sample(testbed, 1)))
+        .await?;
+    let model = quorate.run("backup -").await?.stdout;
+    generate(&dir.join("all.jsonl"), &model, testbed.keys)?;
+    let restored = quorate.run("restore all.jsonl --name carts").await?;
+    print("restore of a generated file into running nodes", &restored)?;
+    for node in all(testbed) {
+        testbed.order(node, Order::Vote).await?;
+    }
+    Ok(())
+}
+
+async fn calls_beside_backups(testbed: &mut Testbed, quorate: &Quorate) -> Outcome {
+    let keys = testbed.keys;
+    let mut calls = Calls {
+        callers: CALLERS,
+        sleeps: false,
+        ..sample(testbed, CALLED_KEYS)
+    };
+    testbed.order(CALLER, Order::Call(calls)).await?;
+    calls.repeats = true;
+    let (mut rounds, mut failed) = (Vec::new(), 0);
+    for _ in 0..ROUNDS {
+        let wait = async |_: &mut _| {
+            tokio::time::sleep(WITHOUT_BACKUP).await;
+            Ok(())
+        };
+        let backup = async |_: &mut _| back_up(quorate, "backup all.jsonl", keys).await.map(drop);
+        let (without, _) = beside(testbed, calls, wait).await?;
+        let (during, took) = beside(testbed, calls, backup).await?;
+        failed += testbed.seen().errors.len();
+        rounds.push((without, during, took));
+    }
+    let took = median(rounds.iter().map(|it| it.2.as_secs_f64()).collect());
+    println!("| backup beside calls | {took:.1}s; {failed} calls failed |");
+    for percent in [50, 99] {
+        let at = |sorted: &[u64]| sorted[sorted.len() * percent / 100] as f64 / 1_000.0;
+        let without = median(rounds.iter().map(|it| at(&it.0)).collect());
+        let ratio = median(rounds.iter().map(|it| at(&it.1) / at(&it.0)).collect());
+        println!(
+            "| {percent}th percentile of calls | {without:.1} ms; {ratio:.2} times that during a backup |"
+        );
+    }
+    let mut pause = 0;
+    let exact = async |_: &mut _| {
+        let backup = back_up(quorate, "backup all.jsonl --exact", keys).await?;
+        pause = backup.number_after("held for at most")?;
+        print("exact backup beside calls", &backup)
+    };
+    let longest = millis(&beside(testbed, calls, exact).await?.0, 1.0);
+    let failed = testbed.seen().errors.len();
+    println!("| its pause | {pause} ms; longest call {longest}; {failed} calls failed |");
+    Ok(())
+}
+
+/// Restores the last backup into empty, paused nodes.
+async fn restore(testbed: &mut Testbed, quorate: &Quorate) -> Outcome {
+    let epochs_after = quorate.verify("all.jsonl").await?;
+    let paused = |it: ConfigBuilder| {
+        it.set("cluster.epochs_after", epochs_after)
+            .set("node.paused", ["*"])
+    };
+    start(testbed, &[], paused).await?;
+    print("restore", &quorate.run("restore all.jsonl --all").await?)?;
+    back_up(quorate, "backup restored.jsonl", testbed.keys).await?;
+    println!(
+        "| most memory of a node | {} |",
+        megabytes(testbed.peak_memory())
+    );
+    Ok(())
+}
+
+/// Takes a backup, which must have so many actors.
+async fn back_up(quorate: &Quorate, line: &str, keys: u64) -> Outcome<Finished> {
+    let backup = quorate.run(line).await?;
+    match backup.number_after("the backup is complete:")? {
+        actors if actors == keys => Ok(backup),
+        actors => Err(format!("a backup has {actors} of {keys} keys").into()),
+    }
+}
+
+fn print(title: &str, command: &Finished) -> Outcome {
+    let memory = megabytes(1_024 * command.number_after(PEAK_MEMORY)?);
+    println!("| {title} | {:.1?}; {memory} |", command.took);
+    Ok(())
+}
