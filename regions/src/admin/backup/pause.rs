@@ -75,6 +75,7 @@ impl NodeBackups {
             limit: limit.min(PAUSE_MAX),
             parts,
         };
+        tracing::info!(limit = ?pause.limit, "calls wait for a backup of one moment");
         tokio::spawn(async move { timeout(pause.limit, pause.follow(&mut steps)).await });
         self.step(number, PauseStep::Drain).await
     }

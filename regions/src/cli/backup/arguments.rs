@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, Subcommand, ValueEnum};
 
 use crate::admin::backup::protocol::PAUSE_MAX;
 
@@ -73,13 +73,14 @@ pub(in crate::cli) struct BackupArguments {
 
 #[derive(Args)]
 #[allow(clippy::struct_excessive_bools, reason = "each is a flag")]
+#[command(group(ArgGroup::new("chosen").args(["names", "all"]).required(true)))]
 pub(in crate::cli) struct RestoreArguments {
     /// The backup, or - for standard input
     pub(super) file: PathBuf,
     #[command(flatten)]
     pub(super) selection: Selection,
     /// Restore all names; the nodes must be paused
-    #[arg(long, conflicts_with_all = ["names", "keys"], required_unless_present = "names")]
+    #[arg(long, conflicts_with = "keys")]
     pub(super) all: bool,
     /// Also overwrite the actors that have saved data
     #[arg(long, requires = "undo")]
@@ -121,9 +122,9 @@ pub(super) enum PendingWork {
 
 fn pause_limit(text: &str) -> Result<Duration, String> {
     let limit = humantime::parse_duration(text).map_err(|it| it.to_string())?;
-    (limit <= PAUSE_MAX)
+    (!limit.is_zero() && limit <= PAUSE_MAX)
         .then_some(limit)
-        .ok_or_else(|| format!("the longest pause is {PAUSE_MAX:?}"))
+        .ok_or_else(|| format!("the limit must be above zero, and at most {PAUSE_MAX:?}"))
 }
 
 fn pair(text: &str) -> Result<(String, String), &'static str> {

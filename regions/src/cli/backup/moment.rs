@@ -8,6 +8,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::holders::{AskedNode, Holders};
 use crate::admin::backup::protocol::{BackupRequest, BusyActor, Part, PauseStep};
+use crate::cli::print::Printer;
 use crate::os::random;
 
 /// The most pauses of one backup.
@@ -31,11 +32,16 @@ pub(super) struct PausePlan {
 }
 
 /// Returns the number of the cuts, and the time for which calls have waited at most.
-pub(super) async fn mark(holders: &Holders, plan: &PausePlan) -> Result<(u64, Duration), String> {
+pub(super) async fn mark(
+    holders: &Holders,
+    plan: &PausePlan,
+    printer: &mut Printer<'_>,
+) -> Result<(u64, Duration), String> {
     let (parts, limit) = (&plan.parts, plan.limit);
     let mut failure = String::new();
     for count in 0..ATTEMPTS_MAX {
         if count > 0 {
+            printer.progress(format_args!("a pause has found no moment. {failure}"));
             // The calls that have waited must not meet the next pause too.
             sleep(2 * limit).await;
             holders.survey().await;

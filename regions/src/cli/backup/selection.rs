@@ -84,6 +84,15 @@ impl RestoreArguments {
         sources: &BTreeSet<String>,
         served: &BTreeSet<String>,
     ) -> Result<BTreeMap<String, String>, String> {
+        if let Some((old, _)) = self
+            .regions
+            .iter()
+            .find(|(old, _)| !sources.iter().any(|it| region_of(it) == Some(old)))
+        {
+            return Err(format!(
+                "the backup has no regional name of {old:?}, and only those need --region"
+            ));
+        }
         let mut targets = BTreeMap::new();
         for source in sources {
             let moved = self

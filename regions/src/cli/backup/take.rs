@@ -84,7 +84,7 @@ pub(super) async fn backup(
             arguments.selection.key_set(),
         )
     };
-    check_same_cluster(&arguments.file, &header)?;
+    check_replaced(&arguments.file, &header, &all)?;
     let pause = arguments
         .exact
         .then(|| pause_plan(arguments, &survey, &header));
@@ -134,7 +134,7 @@ pub(super) async fn take(
     let unwritten = |error: io::Error| format!("it cannot be written: {error}");
     let (mut jobs, mut moment) = (jobs(header), None);
     if let Some(mut pause) = pause {
-        let (number, time) = moment::mark(holders, &pause).await?;
+        let (number, time) = moment::mark(holders, &pause, writer.printer).await?;
         for (part, _) in &jobs {
             pause.parts.remove(part);
         }
@@ -283,19 +283,31 @@ impl Segment {
     }
 }
 
-/// Refuses to replace the backup of another cluster, which this one may still need for its restore.
-fn check_same_cluster(path: &Path, header: &FileHeader) -> Result<(), String> {
-    if !is_standard(path)
-        && path.is_file()
-        && let Ok(old) = open_stream(path).and_then(BackupReader::new)
-        && old.header.groups.is_disjoint(&header.groups)
+/// Refuses to replace a backup that has data which the new one would lack. A new cluster may still
+/// need the old one's file for its restore.
+fn check_replaced(path: &Path, new: &FileHeader, all: &BTreeSet<String>) -> Result<(), String> {
+    let is_file = !is_standard(path) && path.is_file();
+    let Some(Ok(BackupReader { header: old, .. })) =
+        is_file.then(|| open_stream(path).and_then(BackupReader::new))
+    else {
+        return Ok(());
+    };
+    let why = if old.groups.is_disjoint(&new.groups) {
+        "is the backup of another or an earlier cluster"
+    } else if (old.keys.is_empty() && !new.keys.is_empty())
+        || old
+            .names
+            .keys()
+            .any(|it| all.contains(it) && !new.names.contains_key(it))
     {
-        return Err(format!(
-            "{} is the backup of another or an earlier cluster; move it away, or name another file",
-            path.display()
-        ));
-    }
-    Ok(())
+        "has names or keys that this backup would lack"
+    } else {
+        return Ok(());
+    };
+    Err(format!(
+        "{} {why}; move it away, or name another file",
+        path.display()
+    ))
 }
 
 fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHeader) -> PausePlan {

@@ -75,7 +75,7 @@ fn a_busy_handler_fails_the_backup_with_its_key_and_no_pause_outlasts_its_limit(
         world.prints("backup a.jsonl", "2 actors").await;
         world
             .refuses(
-                "backup a.jsonl --exact --pause-limit 60ms --name carts --key bob",
+                "backup b.jsonl --exact --pause-limit 60ms --name carts --key bob",
                 "\"ann\"",
             )
             .await;

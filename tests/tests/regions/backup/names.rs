@@ -11,6 +11,7 @@ static BANK: Name<Cart> = Name::new("bank");
 
 /// Takes a backup, and returns the first item of each of its actors.
 async fn taken(world: &World, options: &str) -> Vec<u64> {
+    world.folder.write("a.jsonl", "");
     world
         .run(&format!("backup a.jsonl {options}"))
         .await
@@ -121,6 +122,20 @@ fn a_place_is_taken_alone_and_restored_as_another() {
         assert_eq!(taken(&world, "--place eu").await, [1]);
         assert_eq!(taken(&world, "--name carts@us").await, [2]);
         assert_eq!(taken(&world, "--name carts").await, [1, 2]);
+        for narrower in ["--place eu", "--name carts --key anm"] {
+            world
+                .refuses(
+                    &format!("backup a.jsonl {narrower}"),
+                    "that this backup would lack",
+                )
+                .await;
+        }
+        world
+            .refuses(
+                "restore a.jsonl --name carts --region us=eu",
+                "no regional name",
+            )
+            .await;
 
         let restore = "restore a.jsonl --name carts@us --unsent run --rename";
         world

@@ -178,6 +178,7 @@ fn odd_keys_come_back_with_their_tables() {
         }
         let named = keys.map(|it| format!(" --key={it}")).concat();
         for options in ["", " --exact", &named] {
+            world.folder.write("a.jsonl", "");
             world
                 .prints(
                     &format!("backup a.jsonl --name carts{options}"),
