@@ -69,6 +69,9 @@ pub(in crate::cli) struct BackupArguments {
     /// The longest time for which --exact lets calls wait
     #[arg(long, value_name = "TIME", default_value = "2s", requires = "exact", value_parser = pause_limit)]
     pub(super) pause_limit: Duration,
+    /// The most MiB a second, which spares the calls; 0 for no limit
+    #[arg(long, value_name = "MIB", default_value_t = 12)]
+    pub(super) max_rate: u32,
 }
 
 #[derive(Args)]

@@ -307,8 +307,14 @@ impl RestorePlan {
             .map(|(source, target)| (target.clone(), self.header.names[source]))
             .collect();
         let header = take::header(&holders.config, &self.regions, names, self.keys.clone());
-        let amounts =
-            take::take(holders, &header, None, BackupWriter::create(path, printer)?).await?;
+        let amounts = take::take(
+            holders,
+            &header,
+            None,
+            0,
+            BackupWriter::create(path, printer)?,
+        )
+        .await?;
         printer.line(format_args!(
             "the undo file {} has {amounts}",
             path.display()

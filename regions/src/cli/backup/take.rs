@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Seek as _, Write as _};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use tempfile::SpooledTempFile;
@@ -88,7 +89,7 @@ pub(super) async fn backup(
     let pause = arguments
         .exact
         .then(|| pause_plan(arguments, &survey, &header));
-    let summary = take(holders, &header, pause, writer).await?;
+    let summary = take(holders, &header, pause, arguments.max_rate, writer).await?;
     for region in regions
         .regions
         .keys()
@@ -129,6 +130,7 @@ pub(super) async fn take(
     holders: &Arc<Holders>,
     header: &FileHeader,
     pause: Option<PausePlan>,
+    max_rate: u32,
     mut writer: BackupWriter<'_, '_>,
 ) -> Result<String, String> {
     let unwritten = |error: io::Error| format!("it cannot be written: {error}");
@@ -148,6 +150,7 @@ pub(super) async fn take(
     write_line(&mut writer, header).map_err(unwritten)?;
     let (mut readers, (segments, mut finished)) = (JoinSet::new(), mpsc::channel(1));
     let (mut counts, all, mut shown) = (Counts::default(), jobs.len(), Instant::now());
+    let mut next_write = Instant::now();
     while !jobs.is_empty() || !readers.is_empty() || !finished.is_empty() {
         while readers.len() < READERS_MAX
             && let Some((part, keys)) = jobs.pop()
@@ -171,8 +174,9 @@ pub(super) async fn take(
                 shown = Instant::now();
             }
             Some(ended) = readers.join_next() => ended.map_err(|it| it.to_string())??,
-            Some(Segment(mut lines, ItemCheck { counts: more, .. })) = finished.recv() => {
-                lines.rewind().and_then(|()| io::copy(&mut lines, &mut writer)).map_err(unwritten)?;
+            Some(Segment(mut lines, ItemCheck { counts: more, .. })) = segment_at(next_write, &mut finished) => {
+                let bytes = lines.rewind().and_then(|()| io::copy(&mut lines, &mut writer)).map_err(unwritten)?;
+                next_write = Instant::now() + time_for(bytes, max_rate);
                 counts.actors += more.actors;
                 counts.entries += more.entries;
             }
@@ -187,6 +191,21 @@ pub(super) async fn take(
     )
     .map_err(unwritten)?;
     Ok(amounts(counts, writer.finish().map_err(unwritten)?))
+}
+
+/// Returns the next segment, but not before this time. Meanwhile the readers wait.
+async fn segment_at(time: Instant, finished: &mut mpsc::Receiver<Segment>) -> Option<Segment> {
+    if time > Instant::now() {
+        sleep_until(time).await;
+    }
+    finished.recv().await
+}
+
+/// Returns the time that some bytes take at so many MiB a second; 0 stands for no limit.
+fn time_for(bytes: u64, rate: u32) -> Duration {
+    (Duration::from_secs(bytes) / (1 << 20))
+        .checked_div(rate)
+        .unwrap_or_default()
 }
 
 impl PartReader {

@@ -23,7 +23,7 @@ const CALLED_KEYS: u64 = 512;
 const ROUNDS: usize = 3;
 const WITHOUT_BACKUP: Duration = Duration::from_secs(3);
 
-/// Measures one cluster after another, with these numbers of keys.
+/// Measures one cluster after another, with these numbers of keys. Only the first one gets calls.
 pub async fn measure(dir: &Path, sizes: &[u64]) -> Outcome {
     let mut ports = Ports::new();
     for (index, &keys) in sizes.iter().enumerate() {
@@ -33,9 +33,13 @@ pub async fn measure(dir: &Path, sizes: &[u64]) -> Outcome {
         let quorate = &Quorate::new(dir, testbed);
         fill(dir, testbed, quorate).await?;
         print("backup", &back_up(quorate, "backup all.jsonl", keys).await?)?;
+        let unlimited = back_up(quorate, "backup all.jsonl --max-rate 0", keys).await?;
+        print("backup without a limit of its rate", &unlimited)?;
         let bytes = fs::metadata(dir.join("all.jsonl"))?.len();
         println!("| file | {} |", megabytes(bytes));
-        calls_beside_backups(testbed, quorate).await?;
+        if index == 0 {
+            calls_beside_backups(testbed, quorate).await?;
+        }
         destroy(testbed).await?;
         restore(testbed, quorate).await?;
         destroy(testbed).await?;
