@@ -107,7 +107,7 @@ impl Cut {
     }
 
     /// Keeps the record with which a reader has begun an actor, in place of any other. The store
-    /// might show another one later: an expired one, or a save that an earlier holder left in doubt.
+    /// might later show an expired one, or a save that an earlier holder left in doubt.
     pub(crate) fn pin_record(&self, key: &str, record: Record) {
         self.keep(key, key.len() + record.size(), |it| {
             it.record = Some(record);

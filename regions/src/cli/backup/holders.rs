@@ -194,7 +194,7 @@ impl Holders {
             .await;
     }
 
-    /// Drops the cut of a part that is not needed any more. After a failure, it ends with the command.
+    /// Drops the cut of a part that has been read. After a failure, it ends with the command.
     pub(super) async fn close_cut(&self, part: &Part) {
         let request = &BackupRequest::Close(part.clone());
         let holder = self.known().survey.holder(part).cloned();

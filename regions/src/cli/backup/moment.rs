@@ -81,7 +81,7 @@ impl Attempt {
             .await?;
         loop {
             *busy = self.step(PauseStep::Hold).await?;
-            // A step of its own, or a `#[stopped]` hook after a mark could reach a node that drains.
+            // In one step, a `#[stopped]` hook after a mark could reach a node that still drains.
             if busy.is_none() {
                 *busy = self.step(PauseStep::Mark).await?;
             }
