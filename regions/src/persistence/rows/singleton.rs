@@ -51,7 +51,6 @@ pub(crate) struct SingletonRows {
 /// The result of the latest load or save that is confirmed.
 struct FirmState {
     number: u64,
-
     state: Option<StoredState>,
     spaces: Vec<RowSpace>,
 }

@@ -325,7 +325,7 @@ async fn run_actor(
             format!("the actor did not start: the start took longer than {START_MAX:?}")
         }
     };
-    // The manager takes each end under a valid lease that it has not ordered for a failure.
+    // With `was_valid`, the manager would count an operator's stop as a failure.
     let was_valid = cell.is_valid() && store.operator_stop.get().is_none();
     reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
 }
