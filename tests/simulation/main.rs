@@ -6,7 +6,7 @@
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
-//! - `moves`, `settling`: directed scenarios for planned moves and for new regions.
+//! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
 
@@ -15,6 +15,7 @@
 
 mod backups;
 mod bank;
+mod couriers;
 mod history;
 mod journal;
 mod moves;

@@ -414,7 +414,11 @@ impl<A: Actor> Context<A> {
     /// Returns the storage, which the first start of this incarnation makes for `store`.
     pub(crate) fn storage_in(&mut self, store: &Arc<dyn StateStore>) -> &mut Storage {
         let (system, lease) = (self.system().clone(), self.header().lease().cloned());
-        let courier = Some(Courier { system, lease });
+        let courier = Some(Courier {
+            system,
+            lease,
+            is_unattended: false,
+        });
         let make = || Box::new(Storage::new(Arc::clone(store), courier));
         self.owned().storage.get_or_insert_with(make)
     }

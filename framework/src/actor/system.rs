@@ -20,6 +20,7 @@ use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::pipeline;
 use crate::actor::raw_ref::RawRef;
+use crate::actor::saved::FirstAttempts;
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::header::current;
@@ -62,6 +63,7 @@ struct Inner {
     has_peers: AtomicBool,
     /// Has at most an entry for each method of the program, and one for each type of actor.
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
+    first_attempts: FirstAttempts,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
 }
@@ -89,6 +91,7 @@ impl System {
             node_table,
             has_peers: AtomicBool::new(false),
             refused_methods: Mutex::default(),
+            first_attempts: FirstAttempts::default(),
             owner: OnceLock::new(),
         }))
     }
@@ -220,6 +223,10 @@ impl System {
     /// Returns the system for which a message is being read.
     pub(crate) fn receiver() -> Option<Self> {
         RECEIVER.try_with(Self::clone).ok()
+    }
+
+    pub(crate) fn first_attempts(&self) -> &FirstAttempts {
+        &self.0.first_attempts
     }
 
     pub(crate) fn root(&self) -> &dyn RootSupervisor {

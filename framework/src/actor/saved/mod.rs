@@ -69,7 +69,7 @@ pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
 pub use self::sends::MarkQuery;
-pub(crate) use self::sends::{BatchFailure, BatchFault, BatchResult, Courier, Mark};
+pub(crate) use self::sends::{BatchFailure, BatchFault, BatchResult, Courier, FirstAttempts, Mark};
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::stored::StoredState;

@@ -88,9 +88,8 @@ impl Storage {
                 .read_outbox(spaces)
                 .await
                 .map_err(ExitReason::error)?;
-            entries
-                .outbox
-                .load(unsent, millis_of(self.store.clock().now_at_once()));
+            let now = millis_of(self.store.clock().now_at_once());
+            entries.outbox.load(unsent, now, self.courier.as_ref());
             self.start(entries);
         }
         (self.saved, self.needs_load) = (saved, false);

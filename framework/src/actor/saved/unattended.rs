@@ -32,11 +32,11 @@ pub async fn deliver_unsent(
         Some(Courier {
             system,
             lease: Some(lease),
+            is_unattended: true,
         }),
     )
     .await?;
     while let Some(entries) = storage.sending() {
-        entries.outbox.lock().is_unattended = true;
         entries.outbox.needs_write().await;
         save_deliveries(&mut storage).await?;
     }

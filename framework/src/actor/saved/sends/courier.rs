@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
+use super::first_attempts::AttemptStage;
 use super::outbox::{BatchFault, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
 use super::unsent::{ATTEMPT_LASTS, Mark, MarkQuery, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
@@ -40,6 +41,8 @@ pub(crate) struct SharedOutbox {
 pub(crate) struct Courier {
     pub(crate) system: System,
     pub(crate) lease: Option<Lease>,
+    /// Whether the sender does not run (D9).
+    pub(crate) is_unattended: bool,
 }
 
 impl Default for SharedOutbox {
@@ -56,10 +59,27 @@ impl Default for SharedOutbox {
 
 impl SharedOutbox {
     /// Takes the messages of a loaded record. `now` is the time by the clock of the store.
-    pub(crate) fn load(&self, all: Vec<(UnsentMessage, bool)>, now: u64) {
+    pub(crate) fn load(
+        &self,
+        all: Vec<(UnsentMessage, bool)>,
+        now: u64,
+        courier: Option<&Courier>,
+    ) {
+        self.lock().is_unattended = courier.is_some_and(|it| it.is_unattended);
         for (unsent, is_confirmed) in all {
             let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
-            self.lock().load(unsent, is_confirmed, age, random_share());
+            let pause = |first: &UnsentMessage, longest: Duration| {
+                let mut at = self.origin + longest.mul_f64(random_share());
+                if let Some(courier) = courier.filter(|_| age >= CATCH_UP_TIME) {
+                    at = courier.system.first_attempts().plan(
+                        (first, is_confirmed),
+                        courier.is_unattended,
+                        at,
+                    );
+                }
+                at.saturating_duration_since(self.origin)
+            };
+            self.lock().load(unsent, is_confirmed, age, pause);
         }
     }
 
@@ -137,12 +157,18 @@ impl Courier {
     pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
         let (mut under_way, origin) = (JoinSet::new(), shared.origin);
         let mut had_problem = false;
+        let begun = if self.is_unattended {
+            AttemptStage::Unattended
+        } else {
+            AttemptStage::Made
+        };
         loop {
             while under_way.len() < BATCHES_MAX {
                 let Some(batch) = shared.lock().poll_batch(origin.elapsed()) else {
                     break;
                 };
                 let (courier, now) = (self.clone(), millis_of(store.clock().now().await));
+                self.system.first_attempts().note(&batch, begun);
                 under_way.spawn(async move { (courier.send(&batch, now).await, batch) });
             }
             let next = shared
@@ -152,6 +178,7 @@ impl Courier {
             tokio::select! {
                 biased;
                 Some(Ok((result, batch))) = under_way.join_next() => {
+                    self.system.first_attempts().note(&batch, AttemptStage::Made);
                     let mut outbox = shared.lock();
                     outbox.handle_result(origin.elapsed(), &batch, result, random_share());
                     shared.progress.notify_waiters();

@@ -1,19 +1,22 @@
 //! Durable sends: messages that are saved with their sender, and change their receiver once.
 //!
 //! ```text
-//! unsent    a saved message and its number; their entries                      (pure)
-//! outbox    decides which messages are sent, and when they leave the record    (pure)
-//! courier   the task that sends them
+//! unsent           a saved message and its number; their entries                      (pure)
+//! outbox           decides which messages are sent, and when they leave the record    (pure)
+//! courier          the task that sends them
+//! first_attempts   keeps the pause of an old message from one courier to the next
 //! ```
 //! The rules D1 to D8 are in `docs/internals/durable-sends.md`. The receiver decides in
 //! [`receipts`](super::receipts), and [`once`](crate::actor::once) carries the attempts.
 
 mod courier;
+mod first_attempts;
 mod outbox;
 mod unsent;
 
 pub(crate) use self::courier::Courier;
 pub(super) use self::courier::SharedOutbox;
+pub(crate) use self::first_attempts::FirstAttempts;
 pub(crate) use self::outbox::{BatchFailure, BatchFault, BatchResult};
 pub(crate) use self::unsent::Mark;
 pub use self::unsent::MarkQuery;

@@ -61,7 +61,7 @@ pub(crate) struct Outbox {
     unsaved: BTreeMap<Bytes, Option<Arc<UnsentMessage>>>,
     unsaved_since: Duration,
     /// Whether no actor runs, so that the progress has no save to wait for.
-    pub(crate) is_unattended: bool,
+    pub(super) is_unattended: bool,
     problems: BTreeMap<RefName, String>,
     /// The loaded lanes that an earlier courier may have reported, until their first result.
     suspects: BTreeSet<RefName>,
@@ -154,19 +154,21 @@ impl Outbox {
     }
 
     /// Adds the next message of a loaded record, at the time zero. It may have taken the last
-    /// process down, so it waits like one that has failed. `jitter` is between 0 and 1.
+    /// process down, so it waits like one that has failed. `pause` gets the first message of
+    /// each lane and the longest pause, and returns the actual one.
     pub(super) fn load(
         &mut self,
         unsent: UnsentMessage,
         is_confirmed: bool,
         age: Duration,
-        jitter: f64,
+        pause: impl FnOnce(&UnsentMessage, Duration) -> Duration,
     ) {
         let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
         let lane = self.lanes.entry(to.clone()).or_default();
         if lane.waiting.is_empty() {
             lane.stalled_before = age;
         }
+        let pause = (!lane.is_scheduled).then(|| pause(&unsent, PAUSE_MAX.min(age / 2)));
         self.was_behind |= age >= CATCH_UP_TIME;
         if is_confirmed {
             (lane.last, lane.is_releasable) = (Some(unsent), true);
@@ -175,7 +177,9 @@ impl Outbox {
             self.suspects
                 .extend((age >= PROBLEM_AFTER).then(|| to.clone()));
         }
-        self.schedule(PAUSE_MAX.min(age / 2).mul_f64(jitter), &to);
+        if let Some(pause) = pause {
+            self.schedule(pause, &to);
+        }
     }
 
     /// Notes that the save with this number is firm. Returns whether it had a message or a flag.
@@ -436,7 +440,7 @@ mod tests {
                     },
                 },
             };
-            outbox.load(unsent, false, now, 0.0);
+            outbox.load(unsent, false, now, |_, _| now);
         }
         let pauses = [0, 0, 0, 0, 1].map(|confirmed| {
             let batch = outbox.poll_batch(now).unwrap();
