@@ -26,11 +26,25 @@ pub(super) fn export(
 ) -> Result<(), String> {
     let file = open_for_passes(path)?;
     let mut reader = from_start(&file)?;
-    while reader.next()?.is_some() {}
     let (names, keys) = (
-        selection.choose(reader.header.names.keys(), "the backup")?,
+        selection.choose(reader.header.names.keys(), "the backup"),
         selection.key_set(),
     );
+    let mut missing = keys.clone();
+    while let Some(item) = reader.next()? {
+        if let BackupItem::Actor(actor) = item
+            && names
+                .as_ref()
+                .is_ok_and(|it| it.contains(&reader.part.name))
+        {
+            missing.remove(&actor.key);
+        }
+    }
+    // A damaged header has been reported as such by now, and not as a wrong name.
+    let names = names?;
+    if let Some(key) = missing.first() {
+        return Err(format!("the backup has no key {key:?}"));
+    }
     let (mut reader, mut text) = (from_start(&file)?, String::new());
     // The start of the lines of a chosen actor, and the length of the line of its last entry.
     let (mut owner, mut last_bytes) = (None, 0);

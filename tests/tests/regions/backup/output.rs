@@ -78,6 +78,9 @@ fn an_export_has_the_values_of_states_arguments_reminders_entries_and_messages()
         world.run("backup a.jsonl").await.unwrap();
         world.prints("verify a.jsonl", "unsent messages: 1\n").await;
 
+        world
+            .refuses("export a.jsonl --name jobs --key jbo", "has no key \"jbo\"")
+            .await;
         let lines = world.folder.export("a.jsonl --name jobs --key job").await;
         let [actor, first, second, message] = &lines[..] else {
             panic!("{lines:#?}")
