@@ -346,12 +346,18 @@ async fn read(carts: &KeyedActors<Cart>, keys: u64) -> Outcome {
         .collect::<Result<(), _>>()?)
 }
 
+/// The role alone would not do: a node has it while the change still needs the former voters.
 async fn votes(cluster: &Cluster) -> bool {
-    let status = cluster.status().await;
-    let role = status
-        .filter(|it| it.unapplied <= UNAPPLIED_MAX)
-        .and_then(|it| it.role);
-    matches!(role, Some(Role::Leader | Role::Follower { .. }))
+    cluster.status().await.is_some_and(|status| {
+        let own = status
+            .regions
+            .iter()
+            .filter(|it| it.region == status.region);
+        own.flat_map(|it| &it.voters)
+            .any(|it| it.node == status.node && it.answers)
+            && status.unapplied <= UNAPPLIED_MAX
+            && matches!(status.role, Some(Role::Leader | Role::Follower { .. }))
+    })
 }
 
 /// Returns the text of a key. Neighbouring numbers lie far apart on the disks.

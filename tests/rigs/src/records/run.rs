@@ -226,14 +226,7 @@ async fn lose_voter(testbed: &mut Testbed) -> Outcome<String> {
     testbed.kill(FIRST).await?;
     testbed.listed = ALL.len();
     testbed.start(ALL).await?;
-    // A node counts as a voter while its change is still under way, and that change needs the old
-    // voters. So the region first gets further writes, and applies them.
-    for node in EAST {
-        testbed.order(*node, Order::Vote).await?;
-    }
-    testbed
-        .order(CALLER, Order::Call(sample(testbed, 1_000)))
-        .await?;
+
     for node in EAST {
         testbed.order(*node, Order::Vote).await?;
     }
