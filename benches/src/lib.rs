@@ -23,6 +23,7 @@ pub mod framework;
 pub mod frameworks;
 pub mod groups;
 pub mod host;
+#[cfg(feature = "criterion")]
 pub mod remote;
 pub mod runner;
 pub mod tally;
