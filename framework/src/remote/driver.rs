@@ -67,7 +67,7 @@ pub(crate) fn open<P: Send + 'static>(
                     () = close_untrusted => {}
                 }
             }
-            Err(_) => session.close(CloseReason::Disconnected),
+            Err(_) => session.close_unconnected(),
         }
         drop((permit, running));
     });

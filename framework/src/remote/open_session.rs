@@ -80,6 +80,7 @@ pub(crate) struct OpenSession {
     /// Wakes the reader: the session or its system has ended, or a write has ended an idle time.
     pub(super) changed: Notify,
     has_system_ended: AtomicBool,
+    has_failed_to_connect: AtomicBool,
     /// False from just before `ended` is set. Each message reads this, because reading `ended`
     /// takes a lock.
     is_open: AtomicBool,
@@ -106,6 +107,7 @@ impl OpenSession {
             written: Notify::new(),
             changed: Notify::new(),
             has_system_ended: AtomicBool::new(false),
+            has_failed_to_connect: AtomicBool::new(false),
             is_open: AtomicBool::new(true),
             ended: watch::Sender::new(None),
         })
@@ -222,6 +224,17 @@ impl OpenSession {
 
     pub(super) fn has_system_ended(&self) -> bool {
         self.has_system_ended.load(Ordering::Relaxed)
+    }
+
+    /// Ends a session that will never have a connection.
+    pub(super) fn close_unconnected(&self) {
+        // Relaxed: the answer to a caller orders the store before its load.
+        self.has_failed_to_connect.store(true, Ordering::Relaxed);
+        self.close(CloseReason::Disconnected);
+    }
+
+    pub(super) fn has_failed_to_connect(&self) -> bool {
+        self.has_failed_to_connect.load(Ordering::Relaxed)
     }
 
     /// Notes that the connection has taken bytes.

@@ -146,6 +146,10 @@ impl NodeLink for SessionLink {
     fn is_up(&self) -> bool {
         self.session.is_open()
     }
+
+    fn has_failed_to_connect(&self) -> bool {
+        self.session.has_failed_to_connect()
+    }
 }
 
 /// A sender in the queue for the credit of an actor. Dropping it lets the next sender move up.

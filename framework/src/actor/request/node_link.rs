@@ -122,6 +122,11 @@ pub(crate) trait NodeLink: Send + Sync + 'static {
 
     /// Returns false once the session has ended. A session never resumes.
     fn is_up(&self) -> bool;
+
+    /// Returns true if the session has ended without a connection, so that no request has left.
+    fn has_failed_to_connect(&self) -> bool {
+        false
+    }
 }
 
 /// A call that waits in a session. Dropping it frees its place there.

@@ -234,6 +234,7 @@ impl<'a, M: Method> Queued<'a, M> {
                 Poll::Ready(Ok(Ok((body, system)))) => {
                     Step::Done(system.receive(|| decode::<M>(&body)))
                 }
+                Poll::Ready(Ok(Err(_))) if link.has_failed_to_connect() => self.not_reached(method),
                 Poll::Ready(Ok(Err(failure))) => self.refused(Some(method), failure),
                 Poll::Ready(Err(_)) => Step::Done(Err(CallError::NodeDown)),
             },
@@ -421,10 +422,15 @@ impl<'a, M: Method> Queued<'a, M> {
             Err(SendError::Overloaded) => Step::Done(Err(CallError::Overloaded)),
             Err(SendError::Encode(error)) => Step::Done(Err(CallError::not_encoded(&error))),
             Err(SendError::Gone) => self.refused(Some(method), Failure::Refused(Refusal::Gone)),
-            Err(SendError::Down) => match &self.to.to {
-                To::Redirected(_) => self.refused(Some(method), Failure::Refused(Refusal::Gone)),
-                To::Local(_) | To::Remote(_) => Step::Done(Err(CallError::NodeDown)),
-            },
+            Err(SendError::Down) => self.not_reached(method),
+        }
+    }
+
+    /// Handles a message that has not left, because the node of its actor is down.
+    fn not_reached(&mut self, method: M) -> Step<M> {
+        match &self.to.to {
+            To::Redirected(_) => self.refused(Some(method), Failure::Refused(Refusal::Gone)),
+            To::Local(_) | To::Remote(_) => Step::Done(Err(CallError::NodeDown)),
         }
     }
 

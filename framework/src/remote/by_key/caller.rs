@@ -214,4 +214,8 @@ impl NodeLink for EarlyLink {
     fn is_up(&self) -> bool {
         self.session.is_up()
     }
+
+    fn has_failed_to_connect(&self) -> bool {
+        self.session.has_failed_to_connect()
+    }
 }

@@ -3,7 +3,9 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use quorate::prelude::*;
-use quorate::remote::{ConnectOptions, ListenOptions, Listener, NodeFinder, Peer, SESSIONS_MAX};
+use quorate::remote::{
+    ActorAddress, ConnectOptions, ListenOptions, Listener, NodeFinder, Peer, SESSIONS_MAX,
+};
 use quorate::testing::wait_for;
 
 const LOOPBACK: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
@@ -216,6 +218,25 @@ async fn refs_to_ever_more_nodes_open_no_more_sessions_than_allowed() {
     assert_eq!(published, Ok(Ok(SESSIONS_MAX as u64 - 1)));
     let published = hub.publish("last", "hello").await.expect("the hub runs");
     assert!(published.is_err(), "there is no room for its session");
+}
+
+/// A node may leave between its answer with an address and the first call to that address.
+#[tokio::test]
+async fn a_call_follows_its_actor_when_the_former_node_is_never_reached() {
+    let (former, user) = (System::new("former"), System::new("user"));
+    user.find_nodes_by(NodeFinder::new(|_| async { None }));
+    let address = ActorAddress::of(&former.spawn(Inbox::spec()).await.unwrap());
+    let successor = user.spawn(Inbox::spec()).await.unwrap();
+    let (redirector, inbox) = ActorRef::<Inbox>::redirected();
+    // The session tries to connect only when this task waits, so both calls are in its buffer.
+    let direct: ActorRef<Inbox> = address.unwrap().into_ref(&user).unwrap();
+    redirector.set(&direct, 1);
+    let moving = async {
+        assert_eq!(direct.texts().await, Err(CallError::NodeDown));
+        redirector.set(&successor, 2);
+    };
+    let (followed, ()) = tokio::join!(inbox.texts(), moving);
+    assert_eq!(followed, Ok(Vec::new()));
 }
 
 #[tokio::test]
