@@ -94,6 +94,18 @@ impl Cart {
         to.add(item).await.unwrap().unwrap();
     }
 
+    /// Shares an item, and has the other cart share the next one with this cart, for ever.
+    pub async fn rally(
+        &mut self,
+        me: ActorRef<Cart>,
+        other: ActorRef<Cart>,
+        cx: &mut Context<Self>,
+    ) {
+        self.share(other.clone(), 1, Duration::from_millis(50), cx)
+            .await;
+        other.rally(other.clone(), me).cast().unwrap();
+    }
+
     /// Sets a reminder that adds an item, and has a name such as `add-7`.
     pub async fn plan(&mut self, item: u32, after: Duration, cx: &mut Context<Self>) {
         cx.save(&self.saved)

@@ -51,6 +51,24 @@ fn a_running_handler_finishes_its_calls_and_held_messages_keep_their_order() {
 }
 
 #[test]
+fn actors_that_keep_each_other_busy_come_to_rest_and_go_on() {
+    simulate(async || {
+        let world = World::alone(till_and_carts).await;
+        let (till, bob) = (world.till(), world.cart("bob"));
+        till.rally(till.clone(), bob.clone()).await.unwrap();
+        world.run("backup a.jsonl --exact").await.unwrap();
+        let actors = world.folder.export("a.jsonl").await;
+        let [first, second] =
+            [0, 1].map(|it| actors[it]["state"]["items"].as_array().unwrap().len());
+        assert_eq!(first, second);
+        until("further items", async || {
+            (items(&bob).await.len() > first + 2).then_some(())
+        })
+        .await;
+    });
+}
+
+#[test]
 fn a_busy_handler_fails_the_backup_with_its_key_and_no_pause_outlasts_its_limit() {
     simulate(async || {
         let world = World::alone(only_carts).await;

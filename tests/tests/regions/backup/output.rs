@@ -78,9 +78,9 @@ fn an_export_has_the_values_of_states_arguments_reminders_entries_and_messages()
         world.run("backup a.jsonl").await.unwrap();
         world.prints("verify a.jsonl", "unsent messages: 1\n").await;
 
-        world
-            .refuses("export a.jsonl --name jobs --key jbo", "has no key \"jbo\"")
-            .await;
+        // The reason goes to the standard error, so that it is not taken for exported data.
+        let mistyped = world.run("export a.jsonl --name jobs --key jbo").await;
+        assert_eq!(mistyped, Err(String::new()));
         let lines = world.folder.export("a.jsonl --name jobs --key job").await;
         let [actor, first, second, message] = &lines[..] else {
             panic!("{lines:#?}")
