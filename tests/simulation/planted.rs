@@ -2,7 +2,9 @@
 
 use quorate::testing::Simulation;
 use quorate_regions::lease::Mutation;
+use quorate_regions::testing::Faults;
 
+use crate::workload::Program;
 use crate::{Outcome, sweeps};
 
 /// Asserts that some seed of the scenario fails with the fault, and for this reason.
@@ -17,13 +19,17 @@ pub(crate) fn is_found_by(
     scenario: impl AsyncFn() -> Outcome + Sync,
     reason: &str,
 ) {
-    let failure = Simulation::new()
-        .seeds(200)
-        .replays(0)
-        .find_failure(async || {
-            plant();
-            scenario().await
-        });
+    let search = |seeds| {
+        Simulation::new()
+            .seeds(seeds)
+            .replays(0)
+            .find_failure(async || {
+                plant();
+                scenario().await
+            })
+    };
+    // Most faults are found by the first seed, and a search would play others beside it.
+    let failure = search(1).or_else(|| search(200));
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));
     assert!(failure.reason().contains(reason), "{failure}");
     println!(
@@ -36,7 +42,9 @@ pub(crate) fn is_found_by(
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
 fn a_reply_before_its_save() {
-    is_found(Mutation::RepliesBeforeSave, sweeps::faults, "was lost");
+    let kinds = || Faults::CUTS | Faults::KILLS;
+    let scenario = async || sweeps::disturbed(&[1, 1, 1], Program::Keys, kinds).await;
+    is_found(Mutation::RepliesBeforeSave, scenario, "was lost");
 }
 
 #[test]

@@ -53,11 +53,16 @@ pub(crate) async fn faults() -> Outcome {
         Program::PlacedKeys,
         Program::Children,
     ]);
+    disturbed(sizes, program, some_faults).await
+}
+
+/// A cluster has a minute of random faults of these kinds.
+pub(crate) async fn disturbed(sizes: &[usize], program: Program, kinds: fn() -> Faults) -> Outcome {
     let cluster = start(sizes, program).await?;
     let workload = Workload::new(&cluster, program);
     workload
         .during(async {
-            let faults = cluster.disturb(some_faults());
+            let faults = cluster.disturb(kinds());
             sleep(Duration::from_mins(1)).await;
             Ok(faults.end().await?)
         })
