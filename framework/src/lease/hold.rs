@@ -17,6 +17,9 @@ pub enum Hold {
     /// Timers, and messages of senders without a lease. Other messages overtake those, because a
     /// running handler may wait for them.
     NewWork,
+    /// Also the casts of senders with a lease, unless a call of such a sender waits behind them.
+    /// Actors that keep each other busy by casts then come to rest.
+    NewWorkAndCasts,
     /// All handlers and starts.
     AllWork,
 }

@@ -231,28 +231,44 @@ impl<T> Mailbox<T> {
     }
 
     /// Lets urgent messages overtake the others, unless one of those is a barrier. Returns false if
-    /// none is urgent; the batch has all messages then.
+    /// no urgent one is awaited; the batch has all messages then.
     pub(crate) fn bring_forward(
         &self,
         batch: &mut Batch<T>,
         is_urgent: impl Fn(&T) -> bool,
+        is_awaited: impl Fn(&mut T) -> bool,
         is_barrier: impl Fn(&T) -> bool,
     ) -> bool {
-        if batch.iter().next().is_some_and(&is_urgent) {
-            return true;
-        }
         let mut earlier = std::mem::replace(&mut batch.messages, NodeList::EMPTY);
-        self.take(batch);
-        let mut all: Vec<_> =
-            std::iter::from_fn(|| earlier.pop().or_else(|| batch.messages.pop())).collect();
-        let has_urgent = all.iter().any(|it| is_urgent(it));
-        if has_urgent && !all.iter().any(|it| is_barrier(it)) {
-            all.sort_by_key(|it| !is_urgent(it));
+        if let Some(mut first) = earlier.pop() {
+            let is_next = is_urgent(&first) && is_awaited(&mut first);
+            earlier.push(first);
+            if is_next {
+                batch.messages = earlier;
+                return true;
+            }
         }
-        for message in all.into_iter().rev() {
+        self.take(batch);
+        // Each actor type compiles this function, so it does without a sort.
+        let (mut newest_first, mut has_awaited, mut has_barrier) = (NodeList::EMPTY, false, false);
+        while let Some(mut message) = earlier.pop().or_else(|| batch.messages.pop()) {
+            has_awaited |= is_urgent(&message) && is_awaited(&mut message);
+            has_barrier |= is_barrier(&message);
+            newest_first.push(message);
+        }
+        let mut overtaking = NodeList::EMPTY;
+        while let Some(message) = newest_first.pop() {
+            if has_awaited && !has_barrier && is_urgent(&message) {
+                overtaking.push(message);
+            } else {
+                batch.messages.push(message);
+            }
+        }
+        let mut overtaking = overtaking.reversed();
+        while let Some(message) = overtaking.pop() {
             batch.messages.push(message);
         }
-        has_urgent
+        has_awaited
     }
 
     /// Takes all messages into an empty batch, and gives back the room of those that it has begun,

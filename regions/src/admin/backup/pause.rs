@@ -109,9 +109,15 @@ impl NodeBackups {
 
 impl Pause {
     async fn follow(mut self, steps: &mut mpsc::Receiver<StepRequest>) {
+        // A handler may wait for the effect of a cast, and a chain of casts may never end.
+        let mut drains = [Hold::NewWork, Hold::NewWorkAndCasts];
         while let Some((step, done)) = steps.recv().await {
             let busy = match step {
-                PauseStep::Drain => self.rest(Hold::NewWork, self.limit / 3, false).await,
+                PauseStep::Drain => {
+                    let hold = drains[0];
+                    drains.reverse();
+                    self.rest(hold, self.limit / 3, false).await
+                }
                 PauseStep::Hold => self.rest(Hold::AllWork, self.limit / 6, false).await,
                 PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6, true).await,
                 PauseStep::Resume => return drop(done.send(self.keep_cuts().map(|()| None))),

@@ -321,11 +321,16 @@ fn has_work_in_hold<A: Actor>(
         return finishes;
     }
     let is_leased = |item: &Item<A>| matches!(item, Item::Message { ext: Some(ext), .. } if ext.token != FencingToken::NONE);
+    let is_awaited = |item: &mut Item<A>| match item {
+        Item::Message { envelope, .. } => hold == Hold::NewWork || A::port(envelope).is_call(),
+        _ => false,
+    };
     // The successor of an actor must not overtake the news of its end.
     let is_end = |item: &Item<A>| !matches!(item, Item::Message { .. });
     // A mailbox that is full of held messages would keep the others out.
-    let has_work =
-        cx.has_asked() || mailbox.bring_forward(inbox, is_leased, is_end) || !mailbox.has_room();
+    let has_work = cx.has_asked()
+        || mailbox.bring_forward(inbox, is_leased, is_awaited, is_end)
+        || !mailbox.has_room();
     if !has_work {
         // No call can overtake the held messages, because an actor with a lease never runs inline.
         mailbox.wait_for_message();
