@@ -53,6 +53,7 @@ pub use crate::message::{
     IntoArchived, Message, Text, decode, decode_reply, encode, encode_reply, shape,
 };
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
+pub use crate::runtime::erased::erased;
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,

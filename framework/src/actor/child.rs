@@ -19,6 +19,7 @@ use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{Begun, Header, HeaderRef, NotBegun};
 use crate::id::Key;
+use crate::runtime::erased::erased;
 
 /// A child of a supervisor.
 pub(crate) trait Child: Send + Sync + 'static {
@@ -190,8 +191,8 @@ impl Report {
     /// Runs a task on the supervisor's runtime.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         match &self.to {
-            ReportTo::Queue(_) => drop(tokio::spawn(task)),
-            ReportTo::Root(root) => drop(root.runtime().spawn(task)),
+            ReportTo::Queue(_) => drop(tokio::spawn(erased(task))),
+            ReportTo::Root(root) => drop(root.runtime().spawn(erased(task))),
         }
     }
 
@@ -390,7 +391,13 @@ pub(crate) fn begin_when_vacant(
     if let Ok(begun) = header.begin(shutdown_requests) {
         return run(begun, &report);
     }
-    let (header, spawner) = (header.clone(), report.clone());
+    begin_later(header.clone(), report, shutdown_requests, Box::new(run));
+}
+
+type BoxedRun = Box<dyn FnOnce(Begun, &Report) + Send>;
+
+fn begin_later(header: HeaderRef, report: Report, shutdown_requests: u32, run: BoxedRun) {
+    let spawner = report.clone();
     spawner.spawn(async move {
         loop {
             header.vacant().await;

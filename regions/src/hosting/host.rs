@@ -9,7 +9,7 @@ mod operator;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::{RowStore, StoredTypes, drop_unsent};
+use quorate::__private::{RowStore, StoredTypes, drop_unsent, erased};
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StateStore as _, StoredState,
@@ -337,7 +337,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
             // is about to restart.
             let system = self.system.clone();
             self.runtime
-                .spawn(async move { system.terminate(&actor).await });
+                .spawn(erased(async move { system.terminate(&actor).await }));
         }
     }
 

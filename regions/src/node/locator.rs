@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::__private::CastLimits;
+use quorate::__private::{CastLimits, erased};
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name, Redirector, System};
 use tokio::runtime::Handle;
@@ -83,7 +83,7 @@ impl Locator {
         let keyed = KeyedName::new(name, NamedRecords::new(hosted, holders), system.clone());
         // The first success looks for all other shards, which spares their first calls the search.
         let mut regions = self.regions.clone();
-        self.runtime.spawn(async move {
+        self.runtime.spawn(erased(async move {
             tokio::select! {
                 () = directories.found.notified() => {}
                 // The channel closes when the node or the client ends.
@@ -94,7 +94,7 @@ impl Locator {
                     search.begin(redirector);
                 }
             }
-        });
+        }));
         Ok(keyed)
     }
 
@@ -197,7 +197,7 @@ impl HolderSearch {
     fn begin<A: Actor>(self: &Arc<Self>, redirector: Redirector<A>) {
         if !self.is_running.swap(true, Ordering::SeqCst) {
             let runtime = &self.directories.locator.runtime;
-            runtime.spawn(Arc::clone(self).run(redirector));
+            runtime.spawn(erased(Arc::clone(self).run(redirector)));
         }
     }
 

@@ -6,6 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use quorate::{SaveError, StateStore, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
@@ -105,7 +106,11 @@ impl ShardRecords {
 
     /// Runs a task that ends when the records are closed.
     pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
-        let (mut access, work) = (self.access.subscribe(), Box::pin(work));
+        self.spawn_erased(Box::pin(work));
+    }
+
+    fn spawn_erased(&self, work: BoxFuture<'static, ()>) {
+        let mut access = self.access.subscribe();
         tokio::spawn(async move {
             tokio::select! {
                 biased;

@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use quorate::__private::erased;
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use quorate::{ExitReason, StartError, StateStore as _, System};
@@ -237,7 +238,7 @@ impl<A: Actor> ShardActors<A> {
         entry.insert(begun.clone());
         drop(known);
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let result = tokio::time::timeout(START_MAX, starting.finished()).await;
             if result.is_err() && !actors.system.terminate(&actor).await {
                 actors.note_blocking(&key, ActorRef::id(&actor));
@@ -270,7 +271,7 @@ impl<A: Actor> ShardActors<A> {
             if store.due().borrow().is_some_and(|it| it.has_outbox) {
                 actors.deliver_outbox(&key);
             }
-        });
+        }));
         Ok(begun)
     }
 
@@ -320,7 +321,7 @@ impl<A: Actor> ShardActors<A> {
         self.lease.end();
         self.data.records.close();
         let actors = Arc::clone(self);
-        tokio::spawn(async move { actors.shut_down().await });
+        tokio::spawn(erased(async move { actors.shut_down().await }));
     }
 
     /// Stops all actors, and waits until they have ended. Their shutdown policies apply while the

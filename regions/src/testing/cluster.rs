@@ -86,7 +86,7 @@ impl TestCluster {
         }
         raise_open_files_limit();
         let mut site = Site::new(Arc::new(program))?;
-        let regions = site.prepare(regions, configure)?;
+        let regions = site.prepare(regions, Box::new(configure))?;
         let cluster = Self { regions, site };
         for &(a, b, time) in round_trips {
             cluster.set_round_trip(a, b, time);
@@ -115,7 +115,7 @@ impl TestCluster {
         }
         self.regions.extend(
             self.site
-                .prepare(regions, |it| it.set("cluster.form", false))?,
+                .prepare(regions, Box::new(|it| it.set("cluster.form", false)))?,
         );
         Ok(())
     }

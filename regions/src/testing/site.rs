@@ -47,7 +47,7 @@ impl Site {
     pub(super) fn prepare(
         &mut self,
         sizes: &[(&str, usize)],
-        configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
+        configure: Box<dyn FnOnce(ConfigBuilder) -> ConfigBuilder + '_>,
     ) -> Result<TestRegions, TestClusterError> {
         let (mut common, mut nodes) = (self.common.clone(), Vec::new());
         for &(region, size) in sizes {

@@ -72,6 +72,7 @@ use crate::header::policy::{Policy, SharedPolicy};
 use crate::header::signals::Signal;
 use crate::header::{HasHeader, Header, HeaderRef};
 use crate::id::ActorId;
+use crate::runtime::erased::erased;
 use crate::runtime::inline::HandlerTime;
 use crate::runtime::mailbox::{Batch, HasMailbox, Mailbox, MessageNode, Permit, Reserve, Schedule};
 use crate::runtime::scheduler::Scheduler;
@@ -371,7 +372,7 @@ impl<A: Actor> ActorCell<A> {
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
             let room = self.reserve();
-            runtime.spawn(async move { Self::send_granted(room.await, item) });
+            runtime.spawn(erased(async move { Self::send_granted(room.await, item) }));
         }
     }
 }

@@ -24,6 +24,7 @@ use crate::actor::redirect::RedirectTarget;
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
+use crate::runtime::erased::erased;
 use crate::runtime::panics;
 
 /// The most casts that one ref holds.
@@ -183,7 +184,7 @@ impl<A: Actor> HeldCasts<A> {
         } else {
             drop(queue);
             let task = Arc::clone(self).send_all(Arc::clone(target), cast);
-            self.limits.system.runtime().spawn(task);
+            self.limits.system.runtime().spawn(erased(task));
         }
         Ok(())
     }

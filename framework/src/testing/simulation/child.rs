@@ -4,11 +4,12 @@
 use std::cell::RefCell;
 use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::pin::Pin;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::{SimulationOutcome, log};
+use super::log;
 use crate::runtime::inline::{self, InlinePolicy};
 use crate::world::{self, SimulatedHost};
 
@@ -39,6 +40,9 @@ pub(super) struct RunOrder {
     pub(super) is_traced: bool,
 }
 
+/// A test without its type, so that the world is compiled only once. It yields its error.
+type RunningTest<'a> = Pin<Box<dyn Future<Output = Option<String>> + 'a>>;
+
 impl RunOrder {
     pub(super) fn give_to(&self, command: &mut Command) {
         let Self {
@@ -60,10 +64,10 @@ impl RunOrder {
     }
 
     /// Runs the world on a new thread, which has drawn no random number yet, and watches it.
-    pub(super) fn play<T: SimulationOutcome>(
+    pub(super) fn play<'a>(
         &self,
         time_limit: Duration,
-        test: &(impl AsyncFn() -> T + Sync),
+        test: &(dyn Fn() -> RunningTest<'a> + Sync),
     ) -> ! {
         print!("{BEGIN}");
         print_panics();
@@ -87,7 +91,7 @@ impl RunOrder {
                     )));
                 }
             };
-            let error = world::run(self.seed, async { test().await.into_error() }, on_tick);
+            let error = world::run(self.seed, test(), on_tick);
             check_threads(true);
             error
         };

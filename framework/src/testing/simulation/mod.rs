@@ -126,7 +126,9 @@ impl Simulation {
         );
         let number = SIMULATIONS.replace(SIMULATIONS.get() + 1);
         match RunOrder::of_this_process() {
-            Some(order) if order.simulation == number => order.play(self.time_limit, &test),
+            Some(order) if order.simulation == number => order.play(self.time_limit, &|| {
+                Box::pin(async { test().await.into_error() })
+            }),
             Some(_) => None,
             None => self.sweep(&TestProgram::current(number)),
         }

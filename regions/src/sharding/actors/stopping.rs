@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate::__private::erased;
 use quorate::prelude::*;
 use quorate::{ActorId, Shutdown, StartError};
 use tokio::time::{sleep, timeout};
@@ -131,7 +132,7 @@ impl<A: Actor> ShardActors<A> {
         }
         let (actors, key) = (Arc::clone(self), key.to_owned());
         // A task of its own, because the actor may turn out to block after this has returned.
-        let ending = tokio::spawn(async move { actors.end(&key, &running).await });
+        let ending = tokio::spawn(erased(async move { actors.end(&key, &running).await }));
         match timeout(STOP_PATIENCE, ending).await {
             Ok(Ok(ended)) => ended,
             Ok(Err(_)) | Err(_) => Err(NotStopped),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::{EarlyCalls, is_in_actor, is_in_stopping_actor};
+use quorate::__private::{EarlyCalls, erased, is_in_actor, is_in_stopping_actor};
 use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -44,7 +44,7 @@ pub(super) fn key_redirector<A: Actor>(
             lookup.is_for_stopping.store(true, Ordering::SeqCst);
         }
         if !lookup.is_running.swap(true, Ordering::SeqCst) {
-            runtime.spawn(Arc::clone(&lookup).run(redirector));
+            runtime.spawn(erased(Arc::clone(&lookup).run(redirector)));
         }
     });
     redirector.move_with(shard);

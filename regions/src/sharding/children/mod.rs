@@ -27,7 +27,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{MarkQuery, SharedLog, StoredTypes};
+use quorate::__private::{MarkQuery, SharedLog, StoredTypes, erased};
 use quorate::prelude::*;
 use quorate::{ExitReason, System};
 use tokio::sync::{oneshot, watch};
@@ -183,11 +183,11 @@ impl<A: Actor> ShardChildren<A> {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             shape: arguments.shape,
             is_readable: self.data().types.reads_arguments(arguments.clone().into()),
-            task: Some(tokio::spawn(Arc::clone(self).run(
+            task: Some(tokio::spawn(erased(Arc::clone(self).run(
                 id.to_owned(),
                 arguments,
                 origin,
-            ))),
+            )))),
             failure: None,
             _pin: pin,
         };
