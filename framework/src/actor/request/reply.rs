@@ -104,7 +104,7 @@ impl<T> ReplyPort<T> {
 
     /// Answers the call. The reply is dropped when the caller waits no more. When the lease of the
     /// actor has expired, the caller gets [`CallError::LeaseExpired`] instead.
-    #[inline]
+    #[inline(always)]
     pub fn send(self, reply: T) {
         if self.is_call() {
             self.answer(reply);
