@@ -241,6 +241,11 @@ impl Client {
         )
         .await
     }
+
+    #[cfg(feature = "cli")]
+    pub(crate) fn explorer(&self) -> &Explorer {
+        &self.connection.nodes
+    }
 }
 
 impl fmt::Debug for Client {

@@ -65,4 +65,16 @@ impl Explorer {
         let session = session.map_err(|error| error.to_string())?;
         Ok(session.node().name.to_string())
     }
+
+    /// Returns the name of the node at this address, and one of its named actors.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn lookup<A: quorate::Actor>(
+        &self,
+        node: &crate::config::HostPort,
+        name: quorate::Name<A>,
+    ) -> Option<(String, quorate::ActorRef<A>)> {
+        let session = self.sessions.get(node, NODE_TIMEOUT).await.ok()?;
+        let actor = session.lookup(name).await.ok()?;
+        Some((session.node().name.to_string(), actor))
+    }
 }

@@ -51,6 +51,21 @@ fn backups_have_confirmed_states_and_exact_ones_the_right_sum() {
 
 #[test]
 #[ignore = "needs an optimised build; .ci/run runs it"]
+fn a_backup_reads_from_holders_whose_region_has_no_majority() {
+    Simulation::new().run(async || {
+        let bank = open(&[2, 1, 1]).await?;
+        // The region's only voter.
+        bank.cluster.node("east", 0).kill().await;
+        sleep(Duration::from_secs(10)).await;
+        let south = bank.cluster.node("south", 0);
+        bank.backup(south).await?;
+        bank.exact_backup(south, Duration::ZERO).await?;
+        Outcome::Ok(())
+    });
+}
+
+#[test]
+#[ignore = "needs an optimised build; .ci/run runs it"]
 fn finds_a_cut_without_old_records() {
     is_found(
         Mutation::CutLosesRecords,

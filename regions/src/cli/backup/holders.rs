@@ -60,6 +60,8 @@ pub(super) struct ClusterData {
     pub(super) nodes: Vec<(AskedNode, NodeData)>,
     /// A line for each of the other members.
     pub(super) silent: String,
+    /// The nodes of regions that list no members. They count only as holders.
+    unlisted: Vec<(AskedNode, NodeData)>,
 }
 
 #[derive(Clone)]
@@ -92,13 +94,8 @@ impl Holders {
         let deadline = Instant::now() + 3 * SURVEY_TIMEOUT;
         loop {
             let survey = self.survey().await;
-            let newest = survey
-                .nodes
-                .iter()
-                .map(|(_, it)| &it.regions)
-                .max_by_key(|it| it.version);
             let is_late = Instant::now() >= deadline;
-            match newest.cloned() {
+            match survey.regions().cloned() {
                 Some(set)
                     if is_late
                         || (survey.silent.is_empty()
@@ -138,13 +135,12 @@ impl Holders {
                     }
                 }
             }
+            survey.unlisted = self.survey_unlisted(&survey).await;
             let mut known = self.known();
-            known.asked.extend(
-                survey
-                    .nodes
-                    .iter()
-                    .map(|(it, _)| (it.name.clone(), it.clone())),
-            );
+            let answered = survey
+                .answers()
+                .map(|(it, _)| (it.name.clone(), it.clone()));
+            known.asked.extend(answered);
             known.survey = Arc::new(survey);
         }
         Arc::clone(&self.known().survey)
@@ -224,8 +220,43 @@ impl Holders {
             }
             _ => error.to_string(),
         })?;
+        let name = format!("{}/{}", member.region, member.node);
+        self.survey_through(name, inspector).await
+    }
+
+    /// Asks the nodes that discovery finds in silent regions. A region without a majority lists no
+    /// members, but its nodes keep their global leases.
+    async fn survey_unlisted(&self, survey: &ClusterData) -> Vec<(AskedNode, NodeData)> {
+        let explorer = self.client.explorer();
+        let mut regions = explorer.contacts();
+        regions.retain(|(region, _)| {
+            let votes = survey
+                .regions()
+                .is_some_and(|it| it.regions.contains_key(region));
+            votes && !survey.has_region(region.as_str())
+        });
+        let mut asking = Vec::new();
+        for address in regions.iter().flat_map(|(_, it)| it.borrow().targets()) {
+            asking.push(timeout(SURVEY_TIMEOUT, async move {
+                let (name, inspector) = explorer.lookup(&address, INSPECTOR).await?;
+                self.survey_through(name, inspector).await.ok()
+            }));
+        }
+        join_all(asking)
+            .await
+            .into_iter()
+            .flatten()
+            .flatten()
+            .collect()
+    }
+
+    async fn survey_through(
+        &self,
+        name: String,
+        inspector: ActorRef<Inspector>,
+    ) -> Result<(AskedNode, NodeData), String> {
         let node = AskedNode {
-            name: format!("{}/{}", member.region, member.node),
+            name,
             inspector,
             run: self.run,
         };
@@ -240,13 +271,24 @@ impl Holders {
 }
 
 impl ClusterData {
+    /// Returns the answers of the members and of the unlisted nodes.
+    pub(super) fn answers(&self) -> impl Iterator<Item = &(AskedNode, NodeData)> {
+        self.nodes.iter().chain(&self.unlisted)
+    }
+
+    /// Returns the newest set of regions that a member knows.
+    fn regions(&self) -> Option<&RegionSet> {
+        let sets = self.nodes.iter().map(|(_, it)| &it.regions);
+        sets.max_by_key(|it| it.version)
+    }
+
     fn holder(&self, part: &Part) -> Option<&AskedNode> {
         let holds = |it: &NodeData| {
             it.names
                 .get(&part.name)
                 .is_some_and(|it| it.held.contains(&part.shard))
         };
-        Some(&self.nodes.iter().find(|(_, it)| holds(it))?.0)
+        Some(&self.answers().find(|(_, it)| holds(it))?.0)
     }
 
     /// Returns the kind of a name that some node can run.

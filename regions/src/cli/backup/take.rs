@@ -330,7 +330,7 @@ fn check_replaced(path: &Path, new: &FileHeader, all: &BTreeSet<String>) -> Resu
 }
 
 fn pause_plan(arguments: &BackupArguments, survey: &ClusterData, header: &FileHeader) -> PausePlan {
-    let served = survey.nodes.iter().flat_map(|(_, it)| &it.names);
+    let served = survey.answers().flat_map(|(_, it)| &it.names);
     let running =
         served.filter(|(name, it)| !it.held.is_empty() && !arguments.selection.skips(name));
     let names = running
