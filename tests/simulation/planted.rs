@@ -19,17 +19,11 @@ pub(crate) fn is_found_by(
     scenario: impl AsyncFn() -> Outcome + Sync,
     reason: &str,
 ) {
-    let search = |seeds| {
-        Simulation::new()
-            .seeds(seeds)
-            .replays(0)
-            .find_failure(async || {
-                plant();
-                scenario().await
-            })
-    };
-    // Most faults are found by the first seed, and a search would play others beside it.
-    let failure = search(1).or_else(|| search(200));
+    let search = Simulation::new().seeds(200).one_at_a_time().replays(0);
+    let failure = search.find_failure(async || {
+        plant();
+        scenario().await
+    });
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));
     assert!(failure.reason().contains(reason), "{failure}");
     println!(

@@ -63,6 +63,7 @@ pub struct Simulation {
     seeds: u64,
     replays: u64,
     time_limit: Duration,
+    runs_at_once: usize,
 }
 
 impl Simulation {
@@ -72,12 +73,19 @@ impl Simulation {
             seeds: 1,
             replays: 1,
             time_limit: Duration::from_hours(1),
+            runs_at_once: parallelism().get(),
         }
     }
 
     /// Plays the seeds from 0 to `count - 1`, as many at once as the machine has cores.
     pub fn seeds(mut self, count: u64) -> Self {
         self.seeds = count;
+        self
+    }
+
+    /// Plays the seeds one after another. A search that expects a failure then wastes no run.
+    pub fn one_at_a_time(mut self) -> Self {
+        self.runs_at_once = 1;
         self
     }
 
@@ -146,7 +154,7 @@ impl Simulation {
             rest.next().filter(|_| failures.is_empty())
         };
         std::thread::scope(|scope| {
-            for _ in 0..parallelism().get() {
+            for _ in 0..self.runs_at_once {
                 scope.spawn(|| {
                     while let Some(seed) = next_seed() {
                         match program.try_seed(seed, seed - seeds.start < replays) {
