@@ -1,0 +1,126 @@
+//! [`Channel`]: the queue of a stream, as its two ends share it. No item is dropped and no task is
+//! woken under its lock.
+
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::task::{Context, Poll, Waker};
+
+use tokio::sync::Notify;
+
+use super::producer::{OpenStream, Producer};
+use super::queue::ItemQueue;
+use super::{NextItem, StreamError};
+
+pub(crate) struct Channel<T> {
+    state: Mutex<State<T>>,
+    /// Wakes the senders that wait for room.
+    room: Notify,
+    ended: Notify,
+    pub(crate) producer: Arc<Producer>,
+    /// The method that has made the stream.
+    pub(crate) method: &'static str,
+    /// The key of the stream at its producer.
+    key: u64,
+    /// The number under which the stream was offered to other nodes.
+    pub(crate) number: OnceLock<u64>,
+}
+
+struct State<T> {
+    queue: ItemQueue<T>,
+    is_claimed: bool,
+    reader: Option<Waker>,
+    is_room_awaited: bool,
+}
+
+impl<T> Channel<T> {
+    pub(super) fn new(producer: Arc<Producer>, key: u64, capacity: usize) -> Self {
+        Self {
+            state: Mutex::new(State {
+                queue: ItemQueue::new(capacity),
+                is_claimed: false,
+                reader: None,
+                is_room_awaited: false,
+            }),
+            room: Notify::new(),
+            ended: Notify::new(),
+            method: producer.actor.header().handling(),
+            producer,
+            key,
+            number: OnceLock::new(),
+        }
+    }
+
+    /// Returns true for the first caller, which is the reader (S5).
+    pub(crate) fn claim(&self) -> bool {
+        !std::mem::replace(&mut self.state().is_claimed, true)
+    }
+
+    /// Tells the sender that the reader is gone (S3).
+    pub(crate) fn cancel(&self) {
+        self.change(ItemQueue::cancel);
+    }
+
+    pub(crate) fn poll_next(&self, task: &mut Context<'_>) -> Poll<NextItem<T>> {
+        let mut state = self.state();
+        let next = state.queue.pop();
+        if next.is_pending() {
+            let earlier = state.reader.replace(task.waker().clone());
+            drop((state, earlier));
+        } else if std::mem::take(&mut state.is_room_awaited) {
+            drop(state);
+            self.room.notify_waiters();
+        }
+        next
+    }
+
+    pub(super) fn inspect<R>(&self, look: impl FnOnce(&ItemQueue<T>) -> R) -> R {
+        look(&self.state().queue)
+    }
+
+    /// Changes the queue, and wakes the tasks that this concerns.
+    pub(super) fn change<R>(&self, change: impl FnOnce(&mut ItemQueue<T>) -> R) -> R {
+        let mut state = self.state();
+        let was_open = !state.queue.has_ended();
+        let result = change(&mut state.queue);
+        let (reader, ends) = (state.reader.take(), was_open && state.queue.has_ended());
+        drop(state);
+        if ends {
+            self.producer.forget(self.key);
+            self.room.notify_waiters();
+            self.ended.notify_waiters();
+        }
+        if let Some(reader) = reader {
+            reader.wake();
+        }
+        result
+    }
+
+    /// Waits until the queue has had room, or has ended.
+    pub(super) async fn room(&self) {
+        let room = self.room.notified();
+        {
+            let mut state = self.state();
+            if !state.queue.is_full() || state.queue.has_ended() {
+                return;
+            }
+            state.is_room_awaited = true;
+        }
+        room.await;
+    }
+
+    pub(super) async fn ended(&self) {
+        let ended = self.ended.notified();
+        if !self.inspect(ItemQueue::has_ended) {
+            ended.await;
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State<T>> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<T: Send> OpenStream for Channel<T> {
+    fn cut(&self, error: StreamError) {
+        self.change(|queue| queue.cut(0, error));
+    }
+}

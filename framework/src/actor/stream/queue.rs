@@ -1,0 +1,109 @@
+//! [`ItemQueue`]: a bounded list of items, and then one end (S1, S2). Pure code.
+//!
+//! Items and the end have consecutive *places*. The reader stops before a place that is *held*,
+//! because a pipelined method has filled it and its saves are not confirmed yet.
+
+use std::collections::VecDeque;
+use std::task::Poll;
+
+use super::{NextItem, StreamEnd, StreamError, StreamSendError};
+
+pub(super) struct ItemQueue<T> {
+    items: VecDeque<T>,
+    capacity: usize,
+    /// The place of the first item.
+    first: u64,
+    /// Sorted.
+    held: VecDeque<u64>,
+    end: Option<StreamEnd>,
+}
+
+impl<T> ItemQueue<T> {
+    pub(super) fn new(capacity: usize) -> Self {
+        Self {
+            items: VecDeque::new(),
+            capacity: capacity.max(1),
+            first: 0,
+            held: VecDeque::new(),
+            end: None,
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.items.len() >= self.capacity
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.end.is_some()
+    }
+
+    /// Adds an item, and returns its place.
+    pub(super) fn push(&mut self, item: T, is_held: bool) -> Result<u64, StreamSendError<T>> {
+        if self.has_ended() {
+            return Err(StreamSendError::Closed(item));
+        }
+        if self.is_full() {
+            return Err(StreamSendError::Full(item));
+        }
+        let place = self.next_place(is_held);
+        self.items.push_back(item);
+        Ok(place)
+    }
+
+    /// Adds the end, and returns its place. Only the first end counts.
+    pub(super) fn end(&mut self, end: StreamEnd, is_held: bool) -> Option<u64> {
+        (!self.has_ended()).then(|| {
+            self.end = Some(end);
+            self.next_place(is_held)
+        })
+    }
+
+    pub(super) fn release(&mut self, place: u64) {
+        if let Ok(index) = self.held.binary_search(&place) {
+            self.held.remove(index);
+        }
+    }
+
+    /// Ends the stream at the first held place from `from` on. Returns the items that this drops.
+    pub(super) fn cut(&mut self, from: u64, error: StreamError) -> VecDeque<T> {
+        let kept = self.held.partition_point(|it| *it < from);
+        let Some(place) = self.held.drain(kept..).next() else {
+            self.end(Err(error), false);
+            return VecDeque::new();
+        };
+        self.end = Some(Err(error));
+        self.items.split_off((place - self.first) as usize)
+    }
+
+    /// Ends a stream that has lost its reader, and returns all items.
+    pub(super) fn cancel(&mut self) -> VecDeque<T> {
+        self.held.clear();
+        self.end = Some(Err(StreamError::Abandoned));
+        std::mem::take(&mut self.items)
+    }
+
+    pub(super) fn pop(&mut self) -> Poll<NextItem<T>> {
+        if self.held.front() == Some(&self.first) {
+            return Poll::Pending;
+        }
+        if let Some(item) = self.items.pop_front() {
+            self.first += 1;
+            return Poll::Ready(Ok(Some(item)));
+        }
+        self.end
+            .clone()
+            .map_or(Poll::Pending, |end| Poll::Ready(end.map(|()| None)))
+    }
+
+    fn next_place(&mut self, is_held: bool) -> u64 {
+        let place = self.first + self.items.len() as u64;
+        if is_held {
+            self.held.push_back(place);
+        }
+        place
+    }
+}
