@@ -1,0 +1,138 @@
+//! [`StreamSender`]: the end of a stream at which its actor adds items.
+
+use std::fmt;
+use std::sync::Arc;
+
+use tokio::task::coop::consume_budget;
+
+use super::queue::ItemQueue;
+use super::{Channel, StreamError, StreamSendError};
+use crate::actor::pipeline::{self, Effect, Pipeline};
+use crate::actor::request::CallError;
+use crate::actor::request::reply::why_dropped;
+use crate::header::exit::ExitReason;
+
+/// The sending end of a [`ReplyStream`](crate::ReplyStream), from
+/// [`Context::channel`](crate::Context::channel). Any task may use it.
+///
+/// Only [`finish`](Self::finish) tells the reader that the stream is complete. After a drop, the
+/// reader gets the items so far and then an error.
+///
+/// The items of a `#[pipelined]` method leave when its saves are confirmed, and take up room in
+/// the stream until then.
+pub struct StreamSender<T>(pub(super) Arc<Channel<T>>);
+
+impl<T: Send + 'static> StreamSender<T> {
+    /// Sends an item without waiting. Use this in handlers, so that no reader can block the actor.
+    ///
+    /// # Errors
+    /// The item was not sent, see [`StreamSendError`].
+    pub fn try_send(&self, item: T) -> Result<(), StreamSendError<T>> {
+        if let Err(expired) = self.0.producer.check_lease() {
+            self.fail(expired);
+        }
+        let gate = pipeline::running();
+        let place = self.0.change(|queue| queue.push(item, gate.is_some()))?;
+        if let Some(gate) = gate {
+            self.release_by(&gate, place);
+        }
+        Ok(())
+    }
+
+    /// Sends an item, and waits while the stream is full.
+    ///
+    /// # Errors
+    /// [`StreamSendError::Closed`]. The item was not sent.
+    ///
+    /// # Cancel safety
+    /// When this is dropped while it waits, the item was not sent.
+    pub async fn send(&self, mut item: T) -> Result<(), StreamSendError<T>> {
+        consume_budget().await;
+        loop {
+            item = match self.try_send(item) {
+                Err(StreamSendError::Full(item)) => item,
+                sent => return sent,
+            };
+            // The stream may be full of this method's own items, which wait for its end (G4).
+            if let Some(flushing) = pipeline::flush()
+                && flushing.await.is_err()
+            {
+                self.fail(StreamError::Abandoned);
+            }
+            self.0.room().await;
+        }
+    }
+
+    /// Ends the stream as complete. The reader gets all items, and then `None`.
+    pub fn finish(self) {
+        let (gate, end) = (pipeline::running(), self.0.producer.check_lease());
+        let place = self.0.change(|queue| queue.end(end, gate.is_some()));
+        if let Some((gate, place)) = gate.zip(place) {
+            self.release_by(&gate, place);
+        }
+    }
+
+    #[cold]
+    fn release_by(&self, gate: &Pipeline, place: u64) {
+        let channel = Arc::clone(&self.0);
+        let release = move |saved: Result<(), CallError>| match channel
+            .producer
+            .check_lease()
+            .and(saved.map_err(end_for))
+        {
+            Ok(()) => channel.change(|queue| queue.release(place)),
+            Err(error) => drop(channel.change(|queue| queue.cut(place, error))),
+        };
+        gate.hold(Effect::Answer(Box::new(release)), false);
+    }
+}
+
+impl<T> StreamSender<T> {
+    /// Waits until the reader is gone, or the stream has ended with its actor.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time.
+    pub async fn closed(&self) {
+        self.0.ended().await;
+    }
+
+    /// Returns whether [`closed`](Self::closed) would return at once.
+    pub fn is_closed(&self) -> bool {
+        self.0.inspect(ItemQueue::has_ended)
+    }
+
+    /// Returns the number of items that the reader has not taken.
+    pub(crate) fn waiting(&self) -> usize {
+        self.0.inspect(ItemQueue::len)
+    }
+
+    pub(crate) fn fail(&self, error: StreamError) {
+        self.0.change(|queue| queue.end(Err(error), false));
+    }
+}
+
+impl<T> Drop for StreamSender<T> {
+    fn drop(&mut self) {
+        if !self.is_closed() {
+            let producer = &self.0.producer;
+            let ending = producer.actor.ending().map(StreamError::Interrupted);
+            let known = ending.or(producer.check_lease().err());
+            self.fail(known.unwrap_or_else(|| end_for(why_dropped())));
+        }
+    }
+}
+
+impl<T> fmt::Debug for StreamSender<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StreamSender")
+    }
+}
+
+/// Returns the end of a stream in the case in which a caller would get this error.
+fn end_for(error: CallError) -> StreamError {
+    match error {
+        CallError::Exited(reason) => StreamError::Interrupted(reason),
+        CallError::LeaseExpired => StreamError::Interrupted(ExitReason::LeaseExpired),
+        _ => StreamError::Abandoned,
+    }
+}
