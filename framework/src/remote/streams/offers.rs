@@ -1,0 +1,118 @@
+//! [`Offers`]: the streams that have left in a message, until a reader claims them (S5).
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::task::AbortHandle;
+
+use super::lock;
+use crate::actor::request::node_link::Encode;
+use crate::actor::stream::{Channel, NextItem, Producer, StreamEnd};
+use crate::message::codec::{Codec, Coded};
+use crate::message::schema::OwnSchema;
+use crate::message::{Encodable, encode};
+
+/// The time after which a stream without a reader is cancelled. Its message may be lost.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The most streams of one node that wait for their readers.
+const OFFERS_MAX: usize = 1 << 18;
+
+/// A stream, and the task that withdraws it.
+type Offer = (Arc<dyn OfferedStream>, AbortHandle);
+
+/// The offers of one node, by their random numbers.
+#[derive(Default)]
+pub(in crate::remote) struct Offers(Mutex<BTreeMap<u64, Offer>>);
+
+/// A channel of any type that can travel.
+pub(super) trait OfferedStream: Any + Send + Sync {
+    fn claim(&self) -> bool;
+    fn cancel(&self);
+    fn producer(&self) -> &Producer;
+    fn method(&self) -> &'static str;
+    fn schema(&self) -> &'static OwnSchema;
+
+    /// Takes the next item, and gives its encoder to `write`.
+    fn poll_write(
+        &self,
+        task: &mut Context<'_>,
+        write: &mut dyn FnMut(Encode<'_>) -> StreamEnd,
+    ) -> Poll<NextItem<()>>;
+}
+
+impl Offers {
+    /// Offers a stream, unless it is offered already. Returns false if there is no room.
+    pub(super) fn add(&self, number: u64, stream: Arc<dyn OfferedStream>) -> bool {
+        let mut offers = lock(&self.0);
+        if offers.len() >= OFFERS_MAX {
+            return offers.contains_key(&number);
+        }
+        offers.entry(number).or_insert_with(|| {
+            let system = stream.producer().system.clone();
+            let timer = stream.producer().system.runtime().spawn(async move {
+                tokio::time::sleep(CLAIM_TIMEOUT).await;
+                system.nodes().offers.withdraw(number);
+            });
+            (stream, timer.abort_handle())
+        });
+        true
+    }
+
+    pub(super) fn get(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
+        lock(&self.0)
+            .get(&number)
+            .map(|(stream, _)| Arc::clone(stream))
+    }
+
+    /// Returns the stream if it has no other reader.
+    pub(super) fn claim(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
+        let (stream, timer) = lock(&self.0).remove(&number)?;
+        timer.abort();
+        stream.claim().then_some(stream)
+    }
+
+    /// Cancels a stream, unless it has a reader.
+    pub(super) fn withdraw(&self, number: u64) {
+        if let Some(stream) = self.claim(number) {
+            stream.cancel();
+        }
+    }
+}
+
+impl<T: Encodable> OfferedStream for Channel<T> {
+    fn claim(&self) -> bool {
+        self.claim()
+    }
+
+    fn cancel(&self) {
+        self.cancel();
+    }
+
+    fn producer(&self) -> &Producer {
+        &self.producer
+    }
+
+    fn method(&self) -> &'static str {
+        self.method
+    }
+
+    fn schema(&self) -> &'static OwnSchema {
+        T::Codec::SCHEMA.own()
+    }
+
+    fn poll_write(
+        &self,
+        task: &mut Context<'_>,
+        write: &mut dyn FnMut(Encode<'_>) -> StreamEnd,
+    ) -> Poll<NextItem<()>> {
+        self.poll_next(task).map(|next| {
+            next?
+                .map(|item| write(&mut |buf| encode(&Coded::<T, T::Codec>::new(&item), buf)))
+                .transpose()
+        })
+    }
+}
