@@ -1,0 +1,271 @@
+//! The task that reads a claimed stream on its actor's node, and sends the items to the reader.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::Infallible;
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll};
+
+use rkyv::util::AlignedVec;
+use tokio::sync::watch;
+use tokio::task::coop::consume_budget;
+
+use super::offers::OfferedStream;
+use super::{BATCH, LIMITED_BATCH, SESSION_STREAMS_MAX, batch, cast_head, lock, window};
+use crate::actor::request::node_link::{Encode, RequestId, archived};
+use crate::actor::request::reply::RemotePort;
+use crate::actor::request::{CallError, Failure, Refusal};
+use crate::actor::stream::{StreamEnd, StreamError};
+use crate::actor::system::System;
+use crate::message::schema::{Conversion, Layout, Mismatch};
+use crate::message::{Body, EncodeError};
+use crate::remote::frame::{Reply, RequestHead};
+use crate::remote::open_session::OpenSession;
+use crate::remote::outgoing::{AppendError, Outgoing};
+
+/// Streams wait while so many of their bytes are in the send buffer, where calls queue behind them.
+const BUFFERED_BYTES_MAX: usize = 512 << 10;
+
+/// The streams that this end of a session sends.
+#[derive(Default)]
+pub(super) struct SentStreams {
+    /// All credit that each stream has got so far. Removing an entry cancels its stream.
+    granted: Mutex<BTreeMap<u64, watch::Sender<u64>>>,
+    /// The lock is fair, so the streams take turns.
+    buffered: tokio::sync::Mutex<Buffered>,
+}
+
+/// The frames of streams in the send buffer.
+#[derive(Default)]
+struct Buffered {
+    /// The offset of each frame's end in the connection, and its length.
+    frames: VecDeque<(u64, usize)>,
+    bytes: usize,
+}
+
+/// A claimed stream. Dropping this cancels it.
+struct Transfer {
+    stream: Arc<dyn OfferedStream>,
+    session: Arc<OpenSession>,
+    number: u64,
+    /// Set if the reader has another version of the items' type.
+    conversion: Option<Conversion>,
+}
+
+impl SentStreams {
+    pub(super) fn grant(&self, number: u64, bytes: u32) {
+        if let Some(granted) = lock(&self.granted).get(&number) {
+            granted.send_modify(|it| *it = it.saturating_add(bytes.into()));
+        }
+    }
+
+    pub(super) fn remove(&self, number: u64) {
+        lock(&self.granted).remove(&number);
+    }
+
+    fn add(&self, number: u64) -> Option<watch::Receiver<u64>> {
+        let (mut all, first) = (
+            lock(&self.granted),
+            watch::Sender::new(window::FIRST_BYTES as u64),
+        );
+        (all.len() < SESSION_STREAMS_MAX).then(|| all.entry(number).or_insert(first).subscribe())
+    }
+}
+
+/// Handles a claim, which has the reader's schema of the items.
+pub(super) fn begin(
+    session: &Arc<OpenSession>,
+    system: &System,
+    head: &RequestHead,
+    schema: &[u8],
+) {
+    let (number, request) = (head.target, head.request);
+    let mut port = RemotePort::new(Arc::clone(session) as _, RequestId(request));
+    let Some(stream) = system.nodes().offers.claim(number) else {
+        return port.fail(Failure::Refused(Refusal::Gone));
+    };
+    let mut transfer = Transfer {
+        stream,
+        session: Arc::clone(session),
+        number,
+        conversion: None,
+    };
+    let granted = transfer
+        .compare(schema)
+        .and_then(|()| session.streams.sent.add(number).ok_or(StreamError::TooMany));
+    let mut granted = match granted {
+        Ok(granted) => granted,
+        Err(error) => return port.fail(failure(error)),
+    };
+    tokio::spawn(async move {
+        let sending = transfer.run(request, granted.clone());
+        tokio::select! {
+            biased;
+            _ = granted.wait_for(|_| false) => {}
+            () = transfer.session.until_closed() => {}
+            end = sending => if let Err(error) = end {
+                port.fail(failure(error));
+            }
+        }
+        port.defuse();
+    });
+}
+
+impl Transfer {
+    fn compare(&mut self, reader: &[u8]) -> Result<(), StreamError> {
+        let own = self.stream.schema();
+        if own.text.as_bytes() != reader {
+            let reader = Layout::parse(&String::from_utf8_lossy(reader));
+            let conversion = reader.and_then(|it| Conversion::between(&own.layout, &it));
+            self.conversion = Some(conversion.map_err(|why| self.report(why))?);
+        }
+        Ok(())
+    }
+
+    /// Sends all items, and the reply to the claim if the stream is complete.
+    async fn run(&self, request: u64, mut granted: watch::Receiver<u64>) -> StreamEnd {
+        let (token, mut spent) = (self.stream.producer().actor.header().token(), 0);
+        let (singleton, epoch) = (token.singleton, token.epoch);
+        loop {
+            granted
+                .wait_for(|it| *it > spent)
+                .await
+                .map_err(|_| StreamError::Abandoned)?;
+            let mut items = AlignedVec::new();
+            let end = poll_fn(|task| {
+                let length = (*granted.borrow() - spent).min(batch::FULL_BYTES as u64);
+                self.poll_batch(&mut items, length as usize, task)
+            })
+            .await;
+            if !items.is_empty() {
+                spent += batch::cost(items.len()) as u64;
+                let kind = if spent < *granted.borrow() {
+                    BATCH
+                } else {
+                    LIMITED_BATCH
+                };
+                let head = RequestHead {
+                    singleton,
+                    epoch,
+                    ..cast_head(kind, self.number)
+                };
+                self.append(|outgoing| {
+                    outgoing.request(&head, |frame| {
+                        frame.extend_from_slice(&items);
+                        Ok(())
+                    })
+                })
+                .await;
+            }
+            if let Some(end) = end {
+                end?;
+                let head = Reply {
+                    request,
+                    singleton,
+                    epoch,
+                };
+                self.append(|outgoing| outgoing.reply(&head, |_| Ok(())))
+                    .await;
+                return Ok(());
+            }
+            consume_budget().await;
+        }
+    }
+
+    /// Adds items until the batch has this length. Ready as soon as there is an item, or the end.
+    fn poll_batch(
+        &self,
+        items: &mut AlignedVec<16>,
+        length: usize,
+        task: &mut Context<'_>,
+    ) -> Poll<Option<StreamEnd>> {
+        while items.len() < length {
+            match self
+                .stream
+                .poll_write(task, &mut |item| self.write(item, items))
+            {
+                Poll::Ready(Ok(Some(()))) => {}
+                Poll::Ready(end) => return Poll::Ready(Some(end.map(drop))),
+                Poll::Pending if items.is_empty() => return Poll::Pending,
+                Poll::Pending => break,
+            }
+        }
+        Poll::Ready(None)
+    }
+
+    fn write(&self, item: Encode<'_>, items: &mut AlignedVec<16>) -> Result<(), StreamError> {
+        let failed = |error: EncodeError| StreamError::Failed(CallError::reply_not_encoded(&error));
+        let Some(conversion) = &self.conversion else {
+            return batch::push(items, item).map_err(failed);
+        };
+        let own = Body::from_buf(archived(item).map_err(failed)?);
+        let converted = conversion.apply(&own).map_err(|why| self.report(why))?;
+        batch::push(items, |buf| buf.append_archive(&converted)).map_err(failed)
+    }
+
+    /// Appends a frame to the send buffer, as soon as that has room for streams.
+    async fn append(&self, frame: impl Fn(&mut Outgoing) -> Result<(), AppendError<Infallible>>) {
+        let mut buffered = self.session.streams.sent.buffered.lock().await;
+        loop {
+            let written = self.session.written.notified();
+            if self
+                .session
+                .append(|outgoing| buffered.add(outgoing, &frame))
+                .is_ok()
+            {
+                return;
+            }
+            written.await;
+        }
+    }
+
+    fn report(&self, why: Mismatch) -> StreamError {
+        let (producer, why) = (self.stream.producer(), why.in_reply());
+        producer.system.report_mismatch(
+            producer.actor.header().type_name(),
+            self.stream.method(),
+            &why,
+        );
+        let text = format!("an item comes from another version of the program: {why}");
+        StreamError::Failed(CallError::Unencodable(text.into()))
+    }
+}
+
+impl Drop for Transfer {
+    fn drop(&mut self) {
+        self.session.streams.sent.remove(self.number);
+        self.stream.cancel();
+    }
+}
+
+impl Buffered {
+    fn add<E>(
+        &mut self,
+        outgoing: &mut Outgoing,
+        frame: impl Fn(&mut Outgoing) -> Result<(), AppendError<E>>,
+    ) -> Result<(), AppendError<E>> {
+        let (written, before) = (outgoing.written_bytes(), outgoing.waiting_bytes());
+        while let Some((_, length)) = self.frames.pop_front_if(|(end, _)| *end <= written) {
+            self.bytes -= length;
+        }
+        if self.bytes >= BUFFERED_BYTES_MAX {
+            return Err(AppendError::Overloaded);
+        }
+        frame(outgoing)?;
+        let after = outgoing.waiting_bytes();
+        self.frames
+            .push_back((written + after as u64, after - before));
+        self.bytes += after - before;
+        Ok(())
+    }
+}
+
+/// Returns the answer to the claim of a stream that is cut off.
+fn failure(error: StreamError) -> Failure {
+    match error {
+        StreamError::Interrupted(reason) => Failure::Lost(CallError::Exited(reason)),
+        StreamError::Abandoned => Failure::Lost(CallError::NoReply),
+        StreamError::TooMany => Failure::Refused(Refusal::Full),
+        StreamError::Failed(error) => Failure::Lost(error),
+    }
+}
