@@ -1,0 +1,82 @@
+//! [`SubscriptionError`]: the reasons why a subscription cannot go on without a gap.
+
+use std::fmt;
+
+use super::{NoEvents, Position};
+use crate::actor::request::CallError;
+use crate::actor::saved::ReadError;
+
+/// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
+/// before it have arrived once and in order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum SubscriptionError {
+    /// The next event is not in the table any more, or its number was skipped.
+    Pruned {
+        /// The position after the gap. Subscribe from here to go on without the missing events.
+        resume: Position,
+    },
+    /// The position is of another history: the actor was forgotten, has expired, or was restored
+    /// from a backup. Discard what you have built from its events, and subscribe anew.
+    Replaced,
+    /// The method has returned [`Events::refused`](crate::Events::refused) with this text.
+    Refused(String),
+    /// The actor cannot read the next event from its table.
+    Read(ReadError),
+    /// The actor is gone for good, the versions of the program do not fit, or the actor has not
+    /// answered a new subscription within 30 s.
+    Failed(CallError),
+}
+
+impl SubscriptionError {
+    pub(super) fn of(answer: NoEvents) -> Self {
+        match answer {
+            NoEvents::Pruned(resume) => Self::Pruned { resume },
+            NoEvents::Replaced => Self::Replaced,
+            NoEvents::Refused(why) => Self::Refused(why),
+            NoEvents::Unread(error) => Self::Read(error),
+        }
+    }
+
+    /// Returns whether a later attempt may succeed.
+    pub(super) fn may_pass(&self) -> bool {
+        use CallError::{
+            Exited, Full, Gone, LeaseExpired, NoReply, NodeDown, NotSaved, Overloaded, Timeout,
+        };
+        match self {
+            Self::Read(error) => matches!(error, ReadError::Unavailable(_)),
+            Self::Failed(error) => matches!(
+                error,
+                Timeout
+                    | Gone
+                    | Exited(_)
+                    | Full
+                    | Overloaded
+                    | NodeDown
+                    | NoReply
+                    | LeaseExpired
+                    | NotSaved(_)
+            ),
+            Self::Pruned { .. } | Self::Replaced | Self::Refused(_) => false,
+        }
+    }
+}
+
+impl fmt::Display for SubscriptionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Pruned { resume } => write!(
+                f,
+                "the next events are not in the history any more; it continues after {resume}"
+            ),
+            Self::Replaced => f.write_str(
+                "the history was forgotten or restored since this position; subscribe anew",
+            ),
+            Self::Refused(why) => write!(f, "the subscription was refused: {why}"),
+            Self::Read(error) => error.fmt(f),
+            Self::Failed(error) => write!(f, "the subscription has failed: {error}"),
+        }
+    }
+}
+
+impl std::error::Error for SubscriptionError {}

@@ -1,0 +1,59 @@
+//! [`Events`]: the reply from which a subscription reads. The wire format has these types.
+
+use super::Position;
+use crate::actor::saved::ReadError;
+use crate::actor::stream::ReplyStream;
+
+/// The events after a position, as [`Context::events`](crate::Context::events) returns them. Give
+/// the method that replies with them to [`System::subscribe`](crate::System::subscribe).
+#[quorate::message]
+#[derive(Debug)]
+pub struct Events<T>(pub(crate) Result<EventPage<T>, NoEvents>);
+
+#[doc(hidden)]
+#[quorate::message]
+#[derive(Debug)]
+pub struct EventPage<T> {
+    /// The position before the first event.
+    pub(crate) after: Position,
+    pub(crate) events: Vec<T>,
+    /// Set if the page ends with the newest event.
+    pub(crate) live: Option<LiveEvents<T>>,
+}
+
+#[doc(hidden)]
+#[quorate::message]
+#[derive(Debug)]
+pub struct LiveEvents<T> {
+    /// A random number. Streams with the same one get the same events.
+    pub(crate) feed: u64,
+    pub(crate) stream: ReplyStream<LiveEvent<T>>,
+}
+
+#[doc(hidden)]
+#[quorate::message]
+#[derive(Debug)]
+pub struct LiveEvent<T> {
+    pub(crate) position: Position,
+    /// The stored size, by which a relay bounds its memory.
+    pub(crate) bytes: u32,
+    pub(crate) event: T,
+}
+
+#[doc(hidden)]
+#[quorate::message]
+#[derive(Debug)]
+pub enum NoEvents {
+    Pruned(Position),
+    Replaced,
+    Refused(String),
+    Unread(ReadError),
+}
+
+impl<T> Events<T> {
+    /// Returns the reply for a subscriber that may not read, which gets
+    /// [`SubscriptionError::Refused`](crate::SubscriptionError::Refused).
+    pub fn refused(why: impl Into<String>) -> Self {
+        Self(Err(NoEvents::Refused(why.into())))
+    }
+}
