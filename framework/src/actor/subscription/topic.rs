@@ -1,0 +1,255 @@
+//! [`Topic`]: the equal subscriptions of one node. Those that need the same page at the same time
+//! share one call, which is repeated with jitter until the actor answers (S15, S16).
+
+use std::any::{Any, TypeId};
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::relay::{Missed, Relay, WeakRelay};
+use super::{EventPage, Events, Position, SubscriptionError};
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::raw_ref::To;
+use crate::actor::recipient::Recipient;
+use crate::actor::request::node_link::archived;
+use crate::actor::request::{CallError, Method, Request};
+use crate::actor::system::System;
+use crate::header::exit::ExitReason;
+use crate::header::policy::Backoff;
+use crate::id::random;
+use crate::runtime::erased::erased;
+use crate::runtime::log_limiter::log_limited;
+use crate::runtime::sync::{Mutex, lock};
+
+/// The pause after a stream was cut off, and after each failed attempt.
+const PAUSE: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(2)).jitter(95);
+
+/// The time without an answer after which a new subscription fails, and an older one is logged.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The topics of a system: a [`TopicMap`] for each type of event.
+#[derive(Default)]
+pub(crate) struct Topics(Mutex<HashMap<TypeId, Box<dyn Any + Send>>>);
+
+type TopicMap<T> = HashMap<TopicKey<T>, Weak<Topic<T>>>;
+
+/// The actor with its method, whether the ref follows that actor, and the archived arguments.
+type TopicKey<T> = (Recipient<Position, Events<T>>, bool, Vec<u8>);
+
+pub(super) struct Topic<T: 'static> {
+    system: System,
+    method: Recipient<Position, Events<T>>,
+    /// `None` if the arguments cannot be compared, as those of an actor with `local`.
+    key: Option<TopicKey<T>>,
+    /// The calls under way. Each has a subscriber that waits for it.
+    calls: Mutex<HashMap<Position, watch::Sender<Progress<T>>>>,
+    /// The newest relay, with the number of its feed.
+    relay: Mutex<Option<(u64, WeakRelay<T>)>>,
+}
+
+/// A reply of the actor, for all subscribers that have waited for it.
+#[derive(Clone)]
+pub(super) struct SharedPage<T> {
+    pub(super) after: Position,
+    pub(super) events: Arc<Vec<T>>,
+    pub(super) relay: Option<Relay<T>>,
+}
+
+/// The outcome of the last attempt. Its channel closes when no further attempt follows.
+type Progress<T> = Result<SharedPage<T>, SubscriptionError>;
+
+impl Topics {
+    fn with<T: 'static, R>(&self, work: impl FnOnce(&mut TopicMap<T>) -> R) -> R
+    where
+        TopicMap<T>: Send,
+    {
+        let mut maps = lock(&self.0);
+        let map = maps
+            .entry(TypeId::of::<T>())
+            .or_insert_with(|| Box::new(TopicMap::<T>::new()));
+        work(
+            map.downcast_mut()
+                .expect("each map has the type of its key"),
+        )
+    }
+}
+
+impl<T: Clone + Send + Sync + 'static> Topic<T> {
+    /// Returns the topic of equal subscriptions, or a new one.
+    pub(super) fn of<A: Actor, M: Method<Actor = A, Reply = Events<T>>>(
+        system: &System,
+        actor: &ActorRef<A>,
+        request: impl Fn(&ActorRef<A>, Position) -> Request<'_, M> + Send + Sync + 'static,
+    ) -> Arc<Self> {
+        let sample = request(actor, Position::NOW).into_parts().1;
+        let arguments = M::WIRE.and_then(|wire| archived(|buf| (wire.encode)(&sample, buf)).ok());
+        let method = Recipient::new(actor, request);
+        let follows = matches!(ActorRef::raw(actor).to, To::Redirected(_));
+        let key = arguments.map(|it| (method.clone(), follows, it.to_vec()));
+        let new = Arc::new(Self {
+            system: system.clone(),
+            method,
+            key: key.clone(),
+            calls: Mutex::default(),
+            relay: Mutex::default(),
+        });
+        let Some(key) = key else { return new };
+        let known = system.topics().with(|topics| {
+            let entry = topics.entry(key).or_default();
+            let known = entry.upgrade();
+            // An equal ref may lead through a session that has ended.
+            if known.as_ref().is_none_or(|it| it.method.is_closed()) {
+                *entry = Arc::downgrade(&new);
+            }
+            known
+        });
+        known.filter(|it| !it.method.is_closed()).unwrap_or(new)
+    }
+
+    /// Returns the page with which a subscription begins.
+    pub(super) async fn first_page(self: &Arc<Self>, after: Position) -> Progress<T> {
+        let mut progress = self.join_call(after, Missed::Behind);
+        let _ = timeout(PATIENCE, progress.wait_for(|_| false)).await;
+        progress.borrow().clone()
+    }
+
+    pub(super) async fn page(self: &Arc<Self>, after: Position, missed: Missed) -> Progress<T> {
+        let mut progress = self.join_call(after, missed);
+        let _ = progress.wait_for(|_| false).await;
+        progress.borrow().clone()
+    }
+
+    /// The call has a task, because the subscriber that begins it may stop polling.
+    fn join_call(
+        self: &Arc<Self>,
+        after: Position,
+        missed: Missed,
+    ) -> watch::Receiver<Progress<T>> {
+        let mut calls = lock(&self.calls);
+        if let Some(call) = calls.get(&after) {
+            return call.subscribe();
+        }
+        let (report, progress) = watch::channel(Err(SubscriptionError::Failed(CallError::Timeout)));
+        calls.insert(after, report.clone());
+        drop(calls);
+        let call = SharedCall {
+            topic: Arc::clone(self),
+            after,
+            report,
+        };
+        self.system.runtime().spawn(erased(call.run(missed)));
+        progress
+    }
+
+    async fn attempt(&self, asked: Position) -> Progress<T> {
+        let Events(answer) = self
+            .method
+            .call(asked)
+            .await
+            .map_err(SubscriptionError::Failed)?;
+        let EventPage {
+            after,
+            events,
+            live,
+        } = answer.map_err(SubscriptionError::of)?;
+        if asked.history.is_some() && after.number != asked.number {
+            let why = "its method must pass the position on to `cx.events` unchanged";
+            return Err(SubscriptionError::Refused(why.to_owned()));
+        }
+        let relay = live.map(|live| {
+            let mut newest = lock(&self.relay);
+            let running = newest.as_ref().filter(|(feed, _)| *feed == live.feed);
+            running
+                .and_then(|(_, relay)| relay.upgrade())
+                .unwrap_or_else(|| {
+                    let (relay, weak) = Relay::start(
+                        live.stream,
+                        after.number.saturating_add(events.len() as u64),
+                    );
+                    *newest = Some((live.feed, weak));
+                    relay
+                })
+        });
+        Ok(SharedPage {
+            after,
+            events: Arc::new(events),
+            relay,
+        })
+    }
+}
+
+impl<T> Drop for Topic<T> {
+    fn drop(&mut self) {
+        let Some(key) = &self.key else { return };
+        let mut maps = lock(&self.system.topics().0);
+        let topics = maps
+            .get_mut(&TypeId::of::<T>())
+            .and_then(|it| it.downcast_mut::<TopicMap<T>>());
+        let unused = topics.filter(|it| it.get(key).is_some_and(|topic| topic.strong_count() == 0));
+        let entry = unused.and_then(|it| it.remove_entry(key));
+        drop((maps, entry));
+    }
+}
+
+/// The attempts for one page. Dropping this gives the last outcome to the subscribers.
+struct SharedCall<T: 'static> {
+    topic: Arc<Topic<T>>,
+    after: Position,
+    report: watch::Sender<Progress<T>>,
+}
+
+impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
+    async fn run(self, missed: Missed) {
+        let (topic, since, mut is_logged) = (&self.topic, Instant::now(), false);
+        for failures in u32::from(missed == Missed::CutOff).. {
+            if failures > 0 {
+                sleep(PAUSE.delay(failures, random())).await;
+            }
+            if self.give_up_if_unwanted() {
+                return;
+            }
+            let outcome = topic.attempt(self.after).await;
+            let passing = outcome.as_ref().err().filter(|it| it.may_pass()).cloned();
+            drop(self.report.send_replace(outcome));
+            let Some(error) = passing else { return };
+            let is_late = since.elapsed() >= PATIENCE;
+            // An actor is also gone for a moment while its supervisor restarts.
+            let is_gone = matches!(
+                error,
+                SubscriptionError::Failed(CallError::Gone | CallError::Exited(ExitReason::Gone))
+            );
+            if (is_gone && is_late) || topic.method.is_closed() || topic.system.is_shutting_down() {
+                return;
+            }
+            if is_late && !std::mem::replace(&mut is_logged, true) {
+                log_limited!(
+                    target: "quorate::subscription", WARN,
+                    "a subscription has waited 30 s for its actor, and keeps trying; check that the actor can start",
+                    to = ?topic.method, %error
+                );
+            }
+        }
+    }
+
+    /// Decides under the lock, so that no subscriber joins a call that makes no further attempt.
+    fn give_up_if_unwanted(&self) -> bool {
+        let mut calls = lock(&self.topic.calls);
+        self.report.is_closed() && calls.remove(&self.after).is_some()
+    }
+}
+
+impl<T> Drop for SharedCall<T> {
+    fn drop(&mut self) {
+        let mut calls = lock(&self.topic.calls);
+        if calls
+            .get(&self.after)
+            .is_some_and(|it| it.same_channel(&self.report))
+        {
+            calls.remove(&self.after);
+        }
+    }
+}
