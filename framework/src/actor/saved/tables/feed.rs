@@ -1,0 +1,192 @@
+//! [`Feeds`]: sends the new entries of tables to their followers, once they are saved (S14).
+//!
+//! A feed only ever sends the next event. In any other case it finishes its streams, and the
+//! subscribers learn from their next page what has happened.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+
+use super::StoredTable;
+use super::key::sealed::Decode as _;
+use super::layout::value_head;
+use crate::actor::saved::Storage;
+use crate::actor::saved::change::Change;
+use crate::actor::saved::entries::EntryChange;
+use crate::actor::stream::StreamSender;
+use crate::actor::subscription::{LiveEvent, Position};
+use crate::actor::system::System;
+use crate::id::random;
+use crate::message::{Body, Storable};
+
+/// The bounds of the events that wait for one follower, or for their saves.
+pub(super) const FOLLOWER_EVENTS_MAX: usize = 32_768;
+const FOLLOWER_BYTES_MAX: usize = 8 << 20;
+
+/// The tables of one actor that have followers.
+#[derive(Default)]
+pub(in crate::actor::saved) struct Feeds(Vec<Feed>);
+
+struct Feed {
+    table: &'static str,
+    id: u64,
+    last: Position,
+    /// The keys and values of the write that is under way, or that waits for a reply.
+    unsaved: Vec<(Option<u64>, Bytes)>,
+    followers: Vec<Box<dyn Follower>>,
+}
+
+/// The stream to one node.
+trait Follower: Send + Sync {
+    /// Returns false if the event was not sent.
+    fn send(&mut self, position: Position, value: &Bytes) -> bool;
+    fn is_closed(&self) -> bool;
+    fn finish(self: Box<Self>);
+}
+
+struct TypedFollower<V> {
+    sender: StreamSender<LiveEvent<V>>,
+    system: System,
+    /// The first bytes of a stored `V`.
+    head: [[u8; 8]; 2],
+    /// The sizes of the events that wait, and their sum.
+    sizes: VecDeque<usize>,
+    bytes: usize,
+}
+
+/// Returns the id of an actor's history. It changes when the tables are forgotten or restored.
+pub(in crate::actor::saved) fn history_of(storage: &Storage) -> u64 {
+    storage
+        .saved
+        .extras
+        .spaces
+        .tables()
+        .map_or(0, |space| (space.0 >> 64) as u64 | 1)
+}
+
+impl Feeds {
+    /// Sends the events after `last` to a further stream. Returns the id of the feed.
+    pub(super) fn follow<V: Storable>(
+        &mut self,
+        table: &'static str,
+        last: Position,
+        sender: StreamSender<LiveEvent<V>>,
+        system: System,
+    ) -> u64 {
+        self.finish_unless(|feed| feed.table != table || feed.last == last);
+        let index = self
+            .0
+            .iter()
+            .position(|it| it.table == table)
+            .unwrap_or_else(|| {
+                self.0.push(Feed {
+                    table,
+                    id: random(),
+                    last,
+                    unsaved: Vec::new(),
+                    followers: Vec::new(),
+                });
+                self.0.len() - 1
+            });
+        let Feed { id, followers, .. } = &mut self.0[index];
+        // Only before the list grows, so that many new followers do not take quadratic time.
+        if followers.len() == followers.capacity() {
+            followers.retain(|it| !it.is_closed());
+        }
+        let head = value_head(V::STORED_SCHEMA.own());
+        followers.push(Box::new(TypedFollower {
+            sender,
+            system,
+            head,
+            sizes: VecDeque::new(),
+            bytes: 0,
+        }));
+        *id
+    }
+
+    /// Notes the events among the changes of a save that begins.
+    pub(in crate::actor::saved) fn collect(&mut self, changes: &[Change]) {
+        for feed in &mut self.0 {
+            for change in changes {
+                if let Change::Entry(EntryChange::Put(entry)) = change
+                    && let Some(table) =
+                        StoredTable::of_entry(&entry.key).filter(|it| it.0 == feed.table)
+                {
+                    feed.unsaved.push((
+                        u64::decode(&mut table.own_part(&entry.key)),
+                        entry.value.clone(),
+                    ));
+                }
+            }
+        }
+    }
+
+    /// Sends the collected events after their write. A pipelined method sends into its gate.
+    pub(in crate::actor::saved) fn publish(&mut self, history: u64) {
+        self.finish_unless(|feed| feed.publish(history) && !feed.followers.is_empty());
+    }
+
+    fn finish_unless(&mut self, mut stays: impl FnMut(&mut Feed) -> bool) {
+        let ended = self.0.extract_if(.., |feed| !stays(feed));
+        ended.flat_map(|it| it.followers).for_each(Follower::finish);
+    }
+}
+
+impl Feed {
+    /// Returns false if the write has done anything else than to continue the history.
+    fn publish(&mut self, history: u64) -> bool {
+        if self
+            .last
+            .history
+            .replace(history)
+            .is_some_and(|it| it != history && it != 0)
+        {
+            return false;
+        }
+        for (key, value) in self.unsaved.drain(..) {
+            let Some(number) = key.filter(|it| it.checked_sub(1) == Some(self.last.number)) else {
+                return false;
+            };
+            self.last.number = number;
+            self.followers
+                .extract_if(.., |it| !it.send(self.last, &value))
+                .for_each(Follower::finish);
+        }
+        true
+    }
+}
+
+impl<V: Storable> Follower for TypedFollower<V> {
+    fn send(&mut self, position: Position, value: &Bytes) -> bool {
+        let taken = self.sizes.len() - self.sender.waiting();
+        self.bytes -= self.sizes.drain(..taken).sum::<usize>();
+        self.bytes += value.len();
+        self.sizes.push_back(value.len());
+
+        let archive = value
+            .strip_prefix(self.head.as_flattened())
+            .filter(|_| self.bytes <= FOLLOWER_BYTES_MAX);
+        let read = |archive| {
+            self.system
+                .read_saved(|| V::decode_stored(&Body::new(value.slice_ref(archive))).ok())
+        };
+        let bytes = value.len() as u32;
+        archive.and_then(read).is_some_and(|event| {
+            self.sender
+                .try_send(LiveEvent {
+                    position,
+                    bytes,
+                    event,
+                })
+                .is_ok()
+        })
+    }
+
+    fn is_closed(&self) -> bool {
+        self.sender.is_closed()
+    }
+
+    fn finish(self: Box<Self>) {
+        self.sender.finish();
+    }
+}

@@ -1,0 +1,101 @@
+//! A table as the history of an actor: reads the page of events after a position (S13).
+
+use std::ops::Bound;
+
+use super::feed::{FOLLOWER_EVENTS_MAX, history_of};
+use super::{ReadError, Table};
+use crate::actor::Actor;
+use crate::actor::context::Context;
+use crate::actor::subscription::{EventPage, Events, LiveEvents, NoEvents, Position};
+use crate::message::Storable;
+
+/// The bounds of a page. The actor takes no other message while it reads one.
+const PAGE_EVENTS_MAX: usize = 8_192;
+const PAGE_BYTES: usize = 1 << 20;
+
+impl<A: Actor> Context<A> {
+    /// Returns the events after a position, for [`System::subscribe`](crate::System::subscribe).
+    ///
+    /// The events are the values of `table`, whose keys count up by one from 1. `last` is the key
+    /// of the newest event, or 0 if there has been none. Keep it in the saved state, and publish
+    /// with `cx.save(&state).put(table, &state.last, &event)`. Subscribers get an event as soon as
+    /// its save is confirmed, and never before.
+    ///
+    /// To prune the history, remove its oldest entries.
+    ///
+    /// # Cancel safety
+    /// May be dropped at any time.
+    pub async fn events<V: Storable>(
+        &mut self,
+        table: Table<u64, V>,
+        after: Position,
+        last: u64,
+    ) -> Events<V> {
+        Events(self.event_page(table, after, last).await)
+    }
+
+    async fn event_page<V: Storable>(
+        &mut self,
+        table: Table<u64, V>,
+        asked: Position,
+        last: u64,
+    ) -> Result<EventPage<V>, NoEvents> {
+        let no_store =
+            || NoEvents::Refused("its actor has no store; give the spec one by `store`".to_owned());
+        let history = history_of(self.storage().ok_or_else(no_store)?);
+        let mut after = match asked.history {
+            None => last.saturating_sub(asked.number),
+            Some(of) if (of == history || of == 0) && asked.number <= last => asked.number,
+            Some(_) => return Err(NoEvents::Replaced),
+        };
+
+        let (first, events) = self
+            .consecutive(table, after, last)
+            .await
+            .map_err(NoEvents::Unread)?;
+        let before_first = first.map_or(last, |it| it - 1);
+        if before_first != after && asked.history.is_some() {
+            return Err(NoEvents::Pruned(Position::at(history, before_first)));
+        }
+        after = before_first;
+
+        let mut live = None;
+        if after + events.len() as u64 == last {
+            let ((sender, stream), system) =
+                (self.channel(FOLLOWER_EVENTS_MAX), self.system().clone());
+            let feeds = &mut self.storage().ok_or_else(no_store)?.feeds;
+            let feed = feeds.follow(table.name, Position::at(history, last), sender, system);
+            live = Some(LiveEvents { feed, stream });
+        }
+        Ok(EventPage {
+            after: Position::at(history, after),
+            events,
+            live,
+        })
+    }
+
+    /// Returns the first key above `after`, and a page of the values from there up to a gap.
+    async fn consecutive<V: Storable>(
+        &mut self,
+        table: Table<u64, V>,
+        after: u64,
+        last: u64,
+    ) -> Result<(Option<u64>, Vec<V>), ReadError> {
+        let keys = (Bound::Excluded(after), Bound::Included(last));
+        let mut entries = self.range(table, keys).limit(PAGE_EVENTS_MAX);
+        let (mut first, mut values) = (None, Vec::new());
+        while entries.read_bytes < PAGE_BYTES {
+            match entries.next().await {
+                Ok(Some((key, value)))
+                    if key - *first.get_or_insert(key) == values.len() as u64 =>
+                {
+                    values.push(value);
+                }
+                Err(error) if values.is_empty() => return Err(error),
+                // The next page begins with the gap or the error.
+                _ => break,
+            }
+        }
+        Ok((first, values))
+    }
+}
