@@ -1,0 +1,72 @@
+//! Pipes: a task whose result comes back to its actor as a message (S10, S11).
+
+use std::sync::Arc;
+
+use tracing::Instrument as _;
+
+use super::{Context, TooManyTasks};
+use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
+use crate::actor::cell::ActorCell;
+use crate::actor::cell::envelope::{Item, MessageExt};
+use crate::actor::request::reply::ReplyPort;
+use crate::actor::request::{Method, Request};
+use crate::header::open_work::{OpenWork, WorkKind};
+use crate::runtime::erased::erased;
+use crate::runtime::mailbox::MessageNode;
+use crate::runtime::memory::pool_box::PoolBox;
+
+impl<A: Actor> Context<A> {
+    /// Runs a future beside the actor, and then sends its output to one of the actor's methods:
+    /// `cx.pipe(download(url), |me, page| me.downloaded(page))`.
+    ///
+    /// The actor handles other messages meanwhile, so that method must look at the state again.
+    /// The message waits for room in the mailbox. An actor with a pipe does not end as idle, and a
+    /// shutdown or a planned move waits for the pipe, within the actor's `shutdown` time.
+    ///
+    /// A pipe is a [task](Self::spawn), and is dropped when its incarnation ends. For work that
+    /// must finish, also save a [reminder](Self::remind).
+    ///
+    /// # Errors
+    /// [`TooManyTasks`]. The future was dropped.
+    pub fn pipe<T: Send + 'static, M: Method<Actor = A>>(
+        &mut self,
+        future: impl Future<Output = T> + Send + 'static,
+        message: impl FnOnce(&ActorRef<A>, T) -> Request<'_, M> + Send + 'static,
+    ) -> Result<(), TooManyTasks> {
+        self.pipe_reply(future, ReplyPort::none(), message)
+    }
+
+    /// Like [`pipe`](Self::pipe), and the second method answers the caller that waits at `reply`.
+    ///
+    /// That method runs even after the caller's deadline, because the future has had its effects.
+    ///
+    /// # Errors
+    /// [`TooManyTasks`]. The future was dropped, and the caller gets
+    /// [`NoReply`](crate::CallError::NoReply).
+    pub fn pipe_reply<T: Send + 'static, M: Method<Actor = A>>(
+        &mut self,
+        future: impl Future<Output = T> + Send + 'static,
+        reply: ReplyPort<M::Reply>,
+        message: impl FnOnce(&ActorRef<A>, T) -> Request<'_, M> + Send + 'static,
+    ) -> Result<(), TooManyTasks> {
+        let (me, cell) = (self.me(), Arc::clone(&self.cell));
+        let work = OpenWork::new(cell.header_ref(), WorkKind::Pipe);
+        let incarnation = cell.header.incarnation();
+        let pipe = async move {
+            let output = future.await;
+            let envelope = message(&me, output).into_parts().1.into_envelope(reply);
+            let room = cell.reserve().await;
+            let ext = Some(PoolBox::new(MessageExt {
+                token: cell.header.token(),
+                stamp: cell.stamp(),
+                incarnation,
+                bounce: None,
+                once: None,
+                pipe: Some(Box::new(work)),
+            }));
+            ActorCell::send_granted(room, MessageNode::new(Item::Message { envelope, ext }));
+        };
+        self.spawn(erased(pipe.in_current_span()))
+    }
+}

@@ -1,0 +1,99 @@
+//! The two ways in which a handler makes a stream: from another stream, or as a channel.
+
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::Arc;
+
+use futures_core::Stream;
+use tokio::task::coop::consume_budget;
+use tracing::Instrument as _;
+
+use super::Context;
+use crate::actor::Actor;
+use crate::actor::stream::{Producer, ReplyStream, StreamError, StreamSendError, StreamSender};
+use crate::header::open_work::{OpenWork, WorkKind};
+use crate::runtime::erased::erased;
+
+/// The number of items by which a source may run ahead of its reader.
+const SOURCE_ITEMS_MAX: usize = 64;
+
+impl<A: Actor> Context<A> {
+    /// Returns a stream with the items of `source`, which a [task](Self::spawn) of the actor polls.
+    ///
+    /// The source waits while 64 items are unread, and is dropped as soon as the reader is gone. A
+    /// shutdown or a planned move lets the source finish, within the actor's `shutdown` time and
+    /// unless it waits for its reader. So use a [`channel`](Self::channel) for an endless stream.
+    ///
+    /// Beyond [`TASKS_MAX`](crate::TASKS_MAX) tasks, the stream ends with [`StreamError::TooMany`].
+    pub fn stream<T: Send + 'static>(
+        &mut self,
+        source: impl Stream<Item = T> + Send + 'static,
+    ) -> ReplyStream<T> {
+        let (sender, stream) = self.channel(SOURCE_ITEMS_MAX);
+        if self.tasks_with_room().is_err() {
+            sender.fail(StreamError::TooMany);
+            return stream;
+        }
+        let work = OpenWork::new(self.cell.header_ref(), WorkKind::Answer);
+        let _ = self.spawn(erased(forward(source, sender, work).in_current_span()));
+        stream
+    }
+
+    /// Returns a sender and its stream, in which up to `capacity` items wait. 0 counts as 1.
+    ///
+    /// The stream ends with this incarnation, and keeps the actor from ending as idle. Beyond
+    /// [`STREAMS_MAX`](crate::STREAMS_MAX) open streams, it ends with [`StreamError::TooMany`].
+    pub fn channel<T: Send + 'static>(
+        &mut self,
+        capacity: usize,
+    ) -> (StreamSender<T>, ReplyStream<T>) {
+        let cell = Arc::clone(&self.cell);
+        let make = || Producer::new(&cell.header_ref(), cell.system());
+        self.owned()
+            .producer
+            .get_or_insert_with(make)
+            .open(capacity)
+    }
+
+    #[cold]
+    pub(crate) fn has_streams_or_pipes(&self) -> bool {
+        let producer = self.owned.as_ref().and_then(|it| it.producer.as_ref());
+        self.header().has_pipes() || producer.is_some_and(|it| it.has_streams())
+    }
+
+    pub(super) fn abandon_streams(&mut self) {
+        if let Some(producer) = self.owned.as_mut().and_then(|it| it.producer.take()) {
+            producer.cut_all(&StreamError::Abandoned);
+        }
+    }
+}
+
+async fn forward<T: Send + 'static>(
+    source: impl Stream<Item = T>,
+    sender: StreamSender<T>,
+    mut work: OpenWork,
+) {
+    let (mut source, header) = (pin!(source), work.header.clone());
+    let items = async {
+        while let Some(item) = poll_fn(|task| source.as_mut().poll_next(task)).await {
+            match sender.try_send(item) {
+                Ok(()) => {}
+                Err(StreamSendError::Closed(_)) => break,
+                Err(StreamSendError::Full(item)) => {
+                    // No end of the actor waits for a reader (S4).
+                    drop(work);
+                    let _ = sender.send(item).await;
+                    work = OpenWork::new(header.clone(), WorkKind::Answer);
+                }
+            }
+            consume_budget().await;
+        }
+        work
+    };
+    let _work = tokio::select! {
+        biased;
+        () = sender.closed() => return,
+        work = items => work,
+    };
+    sender.finish();
+}
