@@ -6,6 +6,8 @@ use std::sync::Arc;
 use crate::actor::request::{CallError, CastError};
 use crate::actor::saved::ReadError;
 use crate::actor::start_error::StartError;
+use crate::actor::stream::StreamError;
+use crate::actor::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
 use crate::supervision::pool::PoolError;
 
@@ -31,6 +33,10 @@ pub enum Error {
     SelfWait,
     /// An entry of a table was not read.
     Read(ReadError),
+    /// A stream was cut off.
+    Stream(StreamError),
+    /// A subscription has ended.
+    Subscription(SubscriptionError),
 }
 
 impl fmt::Display for Error {
@@ -40,6 +46,8 @@ impl fmt::Display for Error {
             Self::Call(error) => error.fmt(f),
             Self::Pool(error) => error.fmt(f),
             Self::Read(error) => error.fmt(f),
+            Self::Stream(error) => error.fmt(f),
+            Self::Subscription(error) => error.fmt(f),
             Self::Cast(text) | Self::Remote(text) => f.write_str(text),
             Self::SelfWait => f.write_str(
                 "the shutdown has begun, but a handler cannot wait for the end of its own system: \
@@ -62,6 +70,8 @@ impl std::error::Error for Error {
             Self::Call(error) => Some(error),
             Self::Pool(error) => Some(error),
             Self::Read(error) => Some(error),
+            Self::Stream(error) => Some(error),
+            Self::Subscription(error) => Some(error),
             Self::Cast(_) | Self::Remote(_) | Self::Stuck(_) | Self::SelfWait => None,
         }
     }
@@ -88,6 +98,18 @@ impl From<PoolError> for Error {
 impl From<ReadError> for Error {
     fn from(error: ReadError) -> Self {
         Self::Read(error)
+    }
+}
+
+impl From<StreamError> for Error {
+    fn from(error: StreamError) -> Self {
+        Self::Stream(error)
+    }
+}
+
+impl From<SubscriptionError> for Error {
+    fn from(error: SubscriptionError) -> Self {
+        Self::Subscription(error)
     }
 }
 

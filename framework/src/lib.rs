@@ -168,6 +168,12 @@ pub use crate::actor::saved::{
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start_error::StartError;
+pub use crate::actor::stream::{
+    ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
+};
+pub use crate::actor::subscription::{
+    Events, InvalidPosition, Position, Subscription, SubscriptionError,
+};
 pub use crate::actor::system::{Starting, System};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::error::Error;

@@ -25,7 +25,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 40] = [
+const PURE: [&str; 43] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/entries/spaces",
     "framework/src/actor/saved/entries/tail",
@@ -34,6 +34,7 @@ const PURE: [&str; 40] = [
     "framework/src/actor/saved/sends/outbox",
     "framework/src/actor/saved/sends/unsent",
     "framework/src/actor/saved/tables/key",
+    "framework/src/actor/stream/queue",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
@@ -46,6 +47,8 @@ const PURE: [&str; 40] = [
     "framework/src/remote/header",
     "framework/src/remote/series",
     "framework/src/remote/session",
+    "framework/src/remote/streams/batch",
+    "framework/src/remote/streams/window",
     "framework/src/message/schema",
     "framework/src/message/shape",
     "regions/src/admin/scope_plan",

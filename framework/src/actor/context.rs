@@ -2,51 +2,35 @@
 //!
 //! A context belongs to one incarnation. Its monitors, links and tasks end with that incarnation.
 
+mod pipes;
+mod streams;
+mod tasks;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::mem::ManuallyDrop;
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 
 use tokio::task::JoinSet;
 
+pub use self::tasks::{TASKS_MAX, TooManyTasks};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::exit_hooks::{ExitHook, ExitHooks, IncarnationId};
 use crate::actor::cell::sampler::Sampler;
 use crate::actor::names::Name;
-use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::saved::{Courier, StateStore, Storage};
+use crate::actor::stream::Producer;
 use crate::actor::system::System;
-use crate::header::current::{self, Current};
-use crate::header::exit::{ExitReason, log_failure};
+use crate::header::Header;
+use crate::header::current;
+use crate::header::exit::ExitReason;
 use crate::header::link::{self, LinkEnd, LinkError};
 use crate::header::monitor::{Down, MonitorId, Watcher};
-use crate::header::{Header, panics};
 use crate::lease::Lease;
 use crate::lease::fencing::FencingToken;
-
-/// The greatest number of tasks that one incarnation may run at a time, see [`Context::spawn`].
-pub const TASKS_MAX: usize = 1_024;
-
-/// The actor already runs [`TASKS_MAX`] tasks. The future was dropped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct TooManyTasks;
-
-impl fmt::Display for TooManyTasks {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the task was not started: the actor already runs {TASKS_MAX} tasks. Wait \
-             for some of them, or spawn an actor"
-        )
-    }
-}
-
-impl std::error::Error for TooManyTasks {}
 
 /// Gives handlers and hooks access to their actor: its address, monitors, links, tasks and end.
 pub struct Context<A: Actor> {
@@ -79,6 +63,8 @@ struct Owned {
     /// Created with the first task.
     tasks: Option<JoinSet<()>>,
     storage: Option<Box<Storage>>,
+    /// Created with the first stream.
+    producer: Option<Arc<Producer>>,
     exit_hooks: ExitHooks,
 }
 
@@ -89,6 +75,7 @@ impl Owned {
             monitors: HashMap::new(),
             tasks: None,
             storage: None,
+            producer: None,
             exit_hooks: ExitHooks::new(who),
         }
     }
@@ -152,63 +139,6 @@ impl<A: Actor> Context<A> {
     /// Finds an actor of this system by its name.
     pub fn whereis<B: Actor>(&self, name: Name<B>) -> Option<ActorRef<B>> {
         self.system().whereis(name)
-    }
-
-    /// Runs a future beside the actor's handlers, as a task that ends with this incarnation.
-    ///
-    /// The task acts on behalf of the actor. Its requests carry the actor's epoch, and it is
-    /// stopped when the actor's lease expires. It may call the actor. When the incarnation ends,
-    /// the task is dropped at its next await.
-    ///
-    /// The task of a `#[pipelined]` method begins when the saves so far are confirmed, or never.
-    ///
-    /// A panic ends only the task. It is logged at once, as an error.
-    ///
-    /// # Errors
-    /// [`TooManyTasks`] when [`TASKS_MAX`] tasks run already. The future was dropped.
-    pub fn spawn(
-        &mut self,
-        future: impl Future<Output = ()> + Send + 'static,
-    ) -> Result<(), TooManyTasks> {
-        let header = self.cell.header_ref();
-        let current = Current::of(&header);
-        let tasks = self.owned().tasks.get_or_insert_with(JoinSet::new);
-        while tasks.try_join_next().is_some() {}
-        if tasks.len() >= TASKS_MAX {
-            return Err(TooManyTasks);
-        }
-        let permission = pipeline::permission();
-        tasks.spawn(async move {
-            if permission.await.is_err() {
-                return;
-            }
-            let mut task = pin!(current.scope_beside(future));
-            let polled = std::future::poll_fn(|cx| {
-                let _running = current.lease().and_then(Lease::begin_code);
-                if current.is_valid() {
-                    panics::poll_caught(task.as_mut(), cx)
-                } else {
-                    Poll::Ready(Ok(()))
-                }
-            });
-            if let Err(reason) = polled.await {
-                log_failure!(&header, ERROR, "a task of an actor panicked", %reason);
-            }
-        });
-        Ok(())
-    }
-
-    /// Ends the tasks of this incarnation, and waits until none runs.
-    pub(crate) async fn end_tasks(&mut self) {
-        if let Some(mut tasks) = self.owned.as_mut().and_then(|owned| owned.tasks.take()) {
-            tasks.shutdown().await;
-        }
-    }
-
-    /// Whether [`end_tasks`](Self::end_tasks) may have to wait.
-    #[inline]
-    pub(crate) fn has_tasks(&self) -> bool {
-        self.owned.as_ref().is_some_and(|it| it.tasks.is_some())
     }
 
     /// Ends the actor after this message with [`ExitReason::Normal`].
@@ -437,9 +367,10 @@ impl<A: Actor> Context<A> {
         self.after_save = self.after_save.max(AfterSave::ResetAlarm);
     }
 
-    /// Ends the tasks, monitors and registrations of the actor that is made anew.
+    /// Ends the streams, tasks, monitors and registrations of the actor that is made anew.
     pub(crate) async fn begin_anew(&mut self) {
         (self.after_save, self.goes_on, self.traps_exits) = (AfterSave::Nothing, false, false);
+        self.abandon_streams();
         self.end_tasks().await;
         let who = self.incarnation();
         if let Some(owned) = &mut self.owned {

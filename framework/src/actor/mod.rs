@@ -12,6 +12,7 @@
 //! request/                     the sender's side: calls, casts, reply ports
 //! once/                        calls that may be repeated, on both sides
 //! pipeline/                    methods whose replies and casts wait for their saves
+//! stream/, subscription/       replies with many items; events that outlast a move
 //! cell/                        the receiver's side: state, message loop, incarnations
 //! context, handler             the rights of a handler; the future of one async method
 //! spec, start_fn, start_error  how an actor is started
@@ -36,6 +37,8 @@ pub(crate) mod saved;
 pub(crate) mod spec;
 pub(crate) mod start_error;
 pub(crate) mod start_fn;
+pub(crate) mod stream;
+pub(crate) mod subscription;
 pub(crate) mod system;
 
 use std::future::Future;

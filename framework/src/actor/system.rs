@@ -23,6 +23,7 @@ use crate::actor::raw_ref::RawRef;
 use crate::actor::saved::FirstAttempts;
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
+use crate::actor::subscription::Topics;
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
@@ -64,6 +65,7 @@ struct Inner {
     /// Has at most an entry for each method of the program, and one for each type of actor.
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
     first_attempts: FirstAttempts,
+    topics: Topics,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
 }
@@ -92,6 +94,7 @@ impl System {
             has_peers: AtomicBool::new(false),
             refused_methods: Mutex::default(),
             first_attempts: FirstAttempts::default(),
+            topics: Topics::default(),
             owner: OnceLock::new(),
         }))
     }
@@ -227,6 +230,10 @@ impl System {
 
     pub(crate) fn first_attempts(&self) -> &FirstAttempts {
         &self.0.first_attempts
+    }
+
+    pub(crate) fn topics(&self) -> &Topics {
+        &self.0.topics
     }
 
     pub(crate) fn root(&self) -> &dyn RootSupervisor {

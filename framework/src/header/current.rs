@@ -183,6 +183,15 @@ impl Current {
         }
     }
 
+    pub(crate) fn header(&self) -> &Header {
+        &self.header
+    }
+
+    /// Returns why the incarnation ends, once it does.
+    pub(crate) fn ending(&self) -> Option<ExitReason> {
+        self.header.ending(self.incarnation)
+    }
+
     /// The lease that the incarnation's effects are bound to.
     pub(crate) fn lease(&self) -> Option<&Lease> {
         self.header.lease()

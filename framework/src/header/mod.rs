@@ -7,7 +7,7 @@
 //! policy, parent       how the actor is restarted and stopped; its supervisor
 //! current, deadlock    the actor on whose behalf this thread runs; the calls that it waits for
 //! label, header_ref    its name in reports; references to a header
-//! busy                 its part in a hold of its lease
+//! busy, open_work      its part in a hold of its lease; the work that its stop waits for
 //! address, ref_name    its number and its name for other nodes
 //! ```
 //!
@@ -29,6 +29,7 @@ pub(crate) mod link;
 #[cfg(all(test, quorate_loom))]
 mod loom_tests;
 pub(crate) mod monitor;
+pub(crate) mod open_work;
 pub(crate) mod panics;
 mod parent;
 pub(crate) mod policy;
@@ -102,6 +103,7 @@ struct Rare {
     /// See [`Endpoint::number`](crate::actor::request::node_link::Endpoint::number).
     number: OnceLock<u64>,
     named: OnceLock<Named>,
+    work: open_work::WorkCounts,
 }
 
 /// A lease, and the highest epoch that its system has heard of for each singleton.

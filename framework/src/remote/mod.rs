@@ -74,6 +74,7 @@
 //! peer                             looking up actors on another node
 //! refs, node_table                 refs in messages, and the sessions that they lead through
 //! schemas                          the types of methods, which the ends tell each other
+//! streams/                         the items of streams, and the credit for them
 //! by_key                           calls that travel with the request for their actor
 //! tls, socket, peer_check          certificates, the connection below a session, who may connect
 //! refusal_log, tls_name            the log of refused peers, and the names in their certificates
@@ -121,6 +122,7 @@ mod series;
 pub mod session;
 mod session_link;
 mod socket;
+mod streams;
 mod tcp;
 #[cfg(feature = "tls")]
 mod tls;

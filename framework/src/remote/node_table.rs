@@ -25,6 +25,7 @@ use super::refs::Resolvers;
 use super::session::Heartbeat;
 use super::session_link::SessionLink;
 use super::socket::Connection;
+use super::streams::Offers;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
@@ -80,6 +81,7 @@ pub(crate) struct NodeTable {
     /// The argument of [`System::set_busy_poll`].
     busy_poll: OnceLock<Duration>,
     pub(super) resolvers: Resolvers,
+    pub(super) offers: Offers,
     pub(super) key_opener: OnceLock<KeyOpener>,
     pub(super) ended_sessions: EndedSessions,
     /// Refs in messages that lead nowhere.
@@ -156,30 +158,38 @@ impl NodeTable {
     /// Returns a link to a node: that of an open session, or of one that is opened now. Messages
     /// wait in its buffer until it is open.
     pub(super) fn link(&self, system: &System, node: NodeId) -> Arc<dyn NodeLink> {
+        let reason = ExitReason::NodeDown;
+        match self.session_with(system, &node) {
+            Some(session) => session,
+            None => Arc::new(DeadEnd { node, reason }),
+        }
+    }
+
+    /// As [`link`](Self::link). `None` if there is no way to the node.
+    pub(super) fn session_with(&self, system: &System, node: &NodeId) -> Option<Arc<SessionLink>> {
         let mut sessions = self.sessions();
-        if let Some(session) = open_session(&sessions, &node) {
-            return session;
+        if let Some(session) = open_session(&sessions, node) {
+            return Some(session);
         }
         let finder = self.finder.get().filter(|_| has_room(&mut sessions));
         let Some(finder) = finder else {
             drop(sessions);
             self.log_unreachable(
-                &node,
+                node,
                 "this node has no session with it, and cannot open one",
             );
-            let reason = ExitReason::NodeDown;
-            return Arc::new(DeadEnd { node, reason });
+            return None;
         };
         system.set_has_peers();
         let connection = connect(system.clone(), finder.clone(), node.clone());
         let session = driver::open(system, node.clone(), Heartbeat::default(), connection, ());
         let session = SessionLink::new(session);
-        sessions.insert(node, Arc::downgrade(&session));
+        sessions.insert(node.clone(), Arc::downgrade(&session));
         drop(sessions);
         system
             .runtime()
             .spawn(close_when_idle(Arc::clone(&session)));
-        session
+        Some(session)
     }
 
     fn log_unreachable(&self, node: &NodeId, why: &str) {

@@ -19,6 +19,7 @@ use super::handshake::Features;
 use super::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
 use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::session_link::SessionLink;
+use super::streams::SessionStreams;
 use super::writer::Writer;
 use crate::actor::request::node_link::{
     Answer, Encode, Endpoint, ReplySender, RequestId, SendError,
@@ -74,6 +75,7 @@ pub(crate) struct OpenSession {
     /// Until then: the frames of `outgoing` in [`Form::Address`]. Locked after `outgoing`.
     fallback: Mutex<Outgoing>,
     pub(super) writer: Writer,
+    pub(super) streams: SessionStreams,
     pub(super) metrics: SessionMetrics,
     /// Wakes senders that wait for room: bytes were written, or the session has got credit.
     pub(crate) written: Notify,
@@ -104,6 +106,7 @@ impl OpenSession {
             ref_form: OnceLock::new(),
             fallback: Mutex::default(),
             writer: Writer::new(),
+            streams: SessionStreams::default(),
             written: Notify::new(),
             changed: Notify::new(),
             has_system_ended: AtomicBool::new(false),
@@ -387,7 +390,10 @@ impl OpenSession {
         })
     }
 
-    fn append<E>(&self, mut append: impl FnMut(&mut Outgoing) -> Result<(), E>) -> Result<(), E> {
+    pub(super) fn append<E>(
+        &self,
+        mut append: impl FnMut(&mut Outgoing) -> Result<(), E>,
+    ) -> Result<(), E> {
         let mut outgoing = self.outgoing();
         let was_empty = outgoing.is_empty();
         if let Some(form) = self.ref_form.get() {

@@ -46,6 +46,7 @@ pub struct Outgoing {
     batch: AlignedVec<16>,
     /// Bytes that the writer has taken and not brought back.
     in_flight: usize,
+    written: u64,
     /// The bytes by which the last request or reply has passed [`OUTGOING_BYTES_MAX`]. They must
     /// not take the room of the answers.
     excess: usize,
@@ -78,6 +79,11 @@ impl Outgoing {
     /// Returns the bytes that wait or are being written.
     pub fn waiting_bytes(&self) -> usize {
         self.batch.len() + self.in_flight
+    }
+
+    /// Returns the bytes that were written since the start.
+    pub(super) fn written_bytes(&self) -> u64 {
+        self.written
     }
 
     /// Appends a request. `encode` writes the archive of the arguments.
@@ -178,6 +184,7 @@ impl Outgoing {
     pub fn written(&mut self, count: usize) {
         assert!(count <= self.in_flight, "no more is written than was taken");
         self.in_flight -= count;
+        self.written += count as u64;
     }
 
     /// Returns true when there is nothing to take.

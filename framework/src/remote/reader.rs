@@ -17,7 +17,7 @@ use super::incoming::Incoming;
 use super::open_session::{OpenSession, PeerWatch};
 use super::session::{Action, CloseReason, Pulse};
 use super::socket::Connection;
-use super::{code, convert};
+use super::{code, convert, streams};
 use crate::actor::request::node_link::ReplySender;
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::system::System;
@@ -203,9 +203,13 @@ impl Reader {
         }
         self.last_call = self.last_call.max(head.request);
         self.had_call |= head.request > 0;
-        if self.session.is_open() {
-            self.delivery.handle_request(head, &Body::new(archive));
+        if !self.session.is_open() {
+            return;
         }
+        if head.id == streams::ID {
+            return streams::handle(&self.session, &self.system, head, &archive);
+        }
+        self.delivery.handle_request(head, &Body::new(archive));
     }
 
     fn answer_caller(&mut self, caller: ReplySender, head: &Reply, archive: Bytes) {

@@ -51,7 +51,7 @@ pub struct ActorAddress {
 
 impl ActorAddress {
     /// Stands for an address that is not known. No actor has the number 0.
-    const NONE: Self = Self {
+    pub(super) const NONE: Self = Self {
         node: String::new(),
         incarnation: 0,
         target: 0,
@@ -69,11 +69,7 @@ impl ActorAddress {
             To::Remote(remote) => (remote.link.node().clone(), remote.target),
             To::Redirected(_) => return None,
         };
-        Some(Self {
-            node: node.name.as_ref().to_owned(),
-            incarnation: node.incarnation,
-            target,
-        })
+        Some(Self::at(&node, target))
     }
 
     /// Returns the address with the actor's name, by which its reader can tell it from the
@@ -92,11 +88,26 @@ impl ActorAddress {
 
     /// Returns the address of the actor with this number in `system`.
     pub(super) fn own(system: &System, target: u64) -> Self {
+        Self::at(system.node(), target)
+    }
+
+    pub(super) fn at(node: &NodeId, target: u64) -> Self {
         Self {
-            node: system.node().name.as_ref().to_owned(),
-            incarnation: system.node().incarnation,
+            node: node.name.as_ref().to_owned(),
+            incarnation: node.incarnation,
             target,
         }
+    }
+
+    /// Returns the node, and the number there.
+    pub(super) fn into_parts(self) -> (NodeId, u64) {
+        (
+            NodeId {
+                name: self.node.into(),
+                incarnation: self.incarnation,
+            },
+            self.target,
+        )
     }
 
     /// Returns the actor's number, if the actor is on this node.
@@ -107,11 +118,7 @@ impl ActorAddress {
 
     /// Returns a ref that leads to this address only. It keeps its name for the next reader.
     fn into_raw<A: Actor>(self, system: &System, named: Option<Named>) -> Option<RawRef<A>> {
-        let node = NodeId {
-            name: self.node.into(),
-            incarnation: self.incarnation,
-        };
-        let target = self.target;
+        let (node, target) = self.into_parts();
         let link: Arc<dyn NodeLink> = if target != 0 && node != *system.node() {
             system.nodes().link(system, node)
         } else if let Some(endpoint) = system.nodes().exported(target) {

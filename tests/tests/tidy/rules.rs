@@ -4,7 +4,8 @@ use crate::sources::{Source, read, sources};
 
 /// The letter of the citations, the places that cite, and the page that must list each rule, as
 /// `**R1.` or `**R1**`.
-const PAGES: [(char, &[&str], &str); 9] = [
+const PAGES: [(char, &[&str], &str); 10] = [
+    ('S', &["framework/src"], "docs/internals/streams.md"),
     (
         'B',
         &["framework/src", "regions/src", "tests/tests"],

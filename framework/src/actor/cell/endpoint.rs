@@ -167,6 +167,7 @@ impl<A: Actor> ActorCell<A> {
             incarnation,
             bounce: None,
             once: Some(Arc::clone(call)),
+            pipe: None,
         })
     }
 

@@ -14,6 +14,7 @@ use crate::actor::once::OnceDelivery;
 use crate::actor::request::Refusal;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
+use crate::header::open_work::OpenWork;
 use crate::lease::fencing::FencingToken;
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::oneshot;
@@ -53,6 +54,8 @@ pub(crate) struct MessageExt<A: Actor> {
     pub(crate) bounce: Option<oneshot::Sender<(A::Envelope, Refusal)>>,
     /// Set for a call with a key.
     pub(crate) once: Option<Arc<OnceDelivery>>,
+    /// Set for the result of a pipe.
+    pub(crate) pipe: Option<Box<OpenWork>>,
 }
 
 impl<A: Actor> MessageExt<A> {
@@ -73,6 +76,7 @@ impl<A: Actor> MessageExt<A> {
                 incarnation,
                 bounce,
                 once: None,
+                pipe: None,
             })
         })
     }

@@ -19,6 +19,10 @@ fn refuse_now<A: Actor>(item: Item<A>, refusal: &Refusal) {
     let Item::Message { mut envelope, ext } = item else {
         return;
     };
+    // The first method of a pipe has run, so its caller must not send the call again.
+    if ext.as_ref().is_some_and(|it| it.pipe.is_some()) && A::port(&mut envelope).is_call() {
+        return drop(envelope);
+    }
     if let Some(bounce) = ext.and_then(|ext| ext.into_inner().bounce)
         && Failure::Refused(refusal.clone()).may_redirect()
     {

@@ -73,9 +73,21 @@ impl Converter {
 
 impl CalledMethod {
     fn report(&self, why: &Mismatch) {
+        self.system
+            .report_mismatch(self.actor, self.method.name, why);
+    }
+}
+
+impl System {
+    /// Tells the log and the status that a value of a method does not fit another node's type.
+    pub(crate) fn report_mismatch(
+        &self,
+        actor: &'static str,
+        method: &'static str,
+        why: &Mismatch,
+    ) {
         static LIMITER: LogLimiter = LogLimiter::new();
-        let (actor, method) = (self.actor, self.method.name);
-        self.system.note_refused((actor, Some(method)));
+        self.note_refused((actor, Some(method)));
         if let Some(last_10s) = LIMITER.count() {
             tracing::warn!(
                 target: "quorate::remote",

@@ -6,6 +6,7 @@ use std::fmt;
 
 use super::CallError;
 use crate::actor::saved::{ReadError, SaveError};
+use crate::actor::subscription::{InvalidPosition, SubscriptionError};
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
@@ -15,8 +16,10 @@ use crate::actor::saved::{ReadError, SaveError};
 ///
 /// | Error | Status |
 /// | --- | --- |
-/// | [`CallError::KeyTooLong`] | 400 |
+/// | [`CallError::KeyTooLong`], [`InvalidPosition`] | 400 |
+/// | [`SubscriptionError::Refused`] | 403 |
 /// | [`CallError::AlreadyHandled`], [`CallError::TooOld`] | 409 |
+/// | [`SubscriptionError::Pruned`], [`SubscriptionError::Replaced`] | 410 |
 /// | [`CallError::TooLong`], [`SaveError::TooLarge`] | 413 |
 /// | [`CallError::KeyReused`] | 422 |
 /// | [`CallError::TooManyKeys`] | 429 |
@@ -65,7 +68,12 @@ impl<E: Error + 'static> From<E> for HandlerError {
             (Some(CallError::KeyReused), _) => 422,
             (Some(CallError::TooManyKeys), _) => 429,
             _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,
-            _ => 503,
+            _ if any.is::<InvalidPosition>() => 400,
+            _ => match any.downcast_ref() {
+                Some(SubscriptionError::Refused(_)) => 403,
+                Some(SubscriptionError::Pruned { .. } | SubscriptionError::Replaced) => 410,
+                _ => 503,
+            },
         };
         Self::new(status, error.to_string())
     }

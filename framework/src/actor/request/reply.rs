@@ -15,6 +15,7 @@ use crate::actor::pipeline::{Effect, Pipeline};
 use crate::actor::request::handler_error::text_of;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
+use crate::header::open_work::OpenWork;
 use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
@@ -58,7 +59,7 @@ struct PortExt<T> {
     caller: Caller<T>,
     /// The incarnation with a lease that got the message. Any task that holds the port answers in
     /// the name of that incarnation.
-    answerer: Option<HeaderRef>,
+    answerer: Option<OpenWork>,
     gate: Option<Box<PortGate<T>>>,
 }
 
@@ -204,8 +205,9 @@ impl<T> PortExt<T> {
         let Self {
             caller, answerer, ..
         } = self;
+        let answerer = answerer.as_ref().map(|it| &it.header);
         // Most often the answerer itself runs, and one look at its lease is enough.
-        let other = answerer.as_ref().filter(|it| !current::is(it.id));
+        let other = answerer.filter(|it| !current::is(it.id));
         if !other.is_none_or(|answerer| answerer.may_act()) || !current::may_act() {
             caller.fail(Failure::Lost(CallError::LeaseExpired));
             return;
@@ -349,7 +351,7 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
                 is_returned_error: false,
             })
         });
-        let answerer = Some(answerer.0.clone());
+        let answerer = Some(OpenWork::of_port(answerer.0.clone()));
         self.0 = match std::mem::replace(&mut self.0, PortTarget::None) {
             PortTarget::Local(sender) => PortTarget::Ext(PoolBox::new(PortExt {
                 caller: Caller::Local(sender),

@@ -9,6 +9,7 @@ use super::change::{Change, DueTime};
 use super::clock::{millis, millis_of};
 use super::entries::EntryChange;
 use super::packed::{Contents, SavedMessage};
+use super::tables::history_of;
 use super::{SaveError, Storing};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
@@ -158,11 +159,13 @@ impl<'c, A: Actor> Saving<'c, A> {
     fn poll_write(&mut self, task: &mut task::Context<'_>) -> Poll<Result<(), SaveError>> {
         let is_in_doubt = self.cx.starts_anew();
         let storage = self.cx.storage().ok_or_else(no_store)?;
+        // A pipelined method may flush, which must cover this save.
+        let is_staged =
+            self.waits_for_reply && storage.request.is_some() && !current::is_pipelined();
         if let Progress::Collecting(changes) = &mut self.progress {
             let mut changes = std::mem::replace(changes, Ok(Vec::new()))?;
             self.progress = Progress::Writing(match &mut storage.request {
-                // A pipelined method may flush, which must cover this save.
-                Some(request) if self.waits_for_reply && !current::is_pipelined() => {
+                Some(request) if is_staged => {
                     request.saves_reply = true;
                     storage.stage(changes)
                 }
@@ -182,6 +185,9 @@ impl<'c, A: Actor> Saving<'c, A> {
         let saved = task::ready!(writing.as_mut().poll(task))?;
         let causes = storage.alarm_causes();
         storage.saved = saved;
+        if !is_staged {
+            storage.feeds.publish(history_of(storage));
+        }
         if storage.alarm_causes() != causes {
             self.cx.reset_alarm();
         }

@@ -12,6 +12,7 @@ use super::pauses::backoff;
 use super::receipts::OpenRequest;
 use super::requests::{REQUEST_LIFETIME, SavedRequest};
 use super::sends::Courier;
+use super::tables::Feeds;
 use super::watch::HookWatch;
 use super::{RowKey, SaveError, StateStore, StoredState, Storing, attempts};
 use crate::actor::pipeline::{self, GateWriter};
@@ -47,6 +48,7 @@ pub(crate) struct Storage {
     pub(super) expected: BTreeSet<RowKey>,
     /// The time for which an idempotency key is kept.
     pub(super) key_lifetime: Duration,
+    pub(super) feeds: Feeds,
 }
 
 /// The timer of an actor's next reminder.
@@ -72,12 +74,14 @@ impl Storage {
             needs_load: false,
             expected: BTreeSet::new(),
             key_lifetime: REQUEST_LIFETIME,
+            feeds: Feeds::default(),
         }
     }
 
     /// Reads the store, and returns the actor's own state.
     pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
         self.needs_load |= self.entries.take().is_some();
+        self.feeds = Feeds::default();
         let stored = self.store.load().await.map_err(ExitReason::error)?;
         let mut saved = Contents::unpack(stored).ok_or_else(|| damaged("reminders"))?;
         if !saved.extras.spaces.is_empty() {
@@ -142,6 +146,7 @@ impl Storage {
         &mut self,
         changes: Vec<Change>,
     ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
+        self.feeds.collect(&changes);
         let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
             state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
@@ -211,6 +216,7 @@ impl Storage {
     /// Notes that a save has failed. A later save of the same handler could have the state of that
     /// save without its entries, such as a debit without its message (T1).
     pub(super) fn note_failed_save(&mut self, had_entries: bool) {
+        self.feeds = Feeds::default();
         let spaces = &self.saved.extras.spaces;
         let has_mark = self.request.as_ref().is_some_and(|it| !it.is_call());
         self.needs_load |= had_entries || has_mark || spaces.expiring(0).count() < spaces.0.len();

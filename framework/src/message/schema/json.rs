@@ -38,7 +38,7 @@ impl Json<'_> {
         let input = self.input;
         self.budget.spend(1)?;
         match (&layout.structure, &*layout.word) {
-            (Structure::Opaque, _) | (_, "()") => self.raw("null"),
+            (Structure::Opaque | Structure::Stream(_), _) | (_, "()") => self.raw("null"),
             (Structure::Plain, _) => self.plain(layout, at),
             (Structure::Text, _) => self.string(input.text(at)?),
             (_, "json" | "serde") => self.raw(input.text(at)?),

@@ -59,6 +59,8 @@ pub(super) enum Structure {
     Boxed(Box<Layout>),
     /// A whole archive within a list of bytes.
     Nested(Box<Layout>),
+    /// The address of a stream, whose items have this type.
+    Stream(Box<Layout>),
     Array(usize, Box<Layout>),
     Record(Vec<LaidField>),
     Union(Vec<LaidVariant>),
@@ -148,6 +150,7 @@ impl Layout {
             ),
             ("box", 1) => (Structure::Boxed(parameters.pop()?.into()), (4, 4)),
             ("archive", 1) => (Structure::Nested(parameters.pop()?.into()), (8, 4)),
+            ("stream", 1) => (Structure::Stream(parameters.pop()?.into()), (24, 8)),
             ("nonzero", 1) => stored_as(parameters.pop()?.into()),
             ("option", 1) => union(vec![
                 variant("None", 0, vec![]),
@@ -307,6 +310,7 @@ impl Layout {
             (Structure::List(own), Structure::List(later))
             | (Structure::Boxed(own), Structure::Boxed(later))
             | (Structure::Nested(own), Structure::Nested(later))
+            | (Structure::Stream(own), Structure::Stream(later))
             | (Structure::Array(_, own), Structure::Array(_, later)) => own.take_marks(later),
             (Structure::Record(own), Structure::Record(later)) if self.word == "struct" => {
                 by_name(own, later);
@@ -334,7 +338,11 @@ impl Structure {
         match self {
             Self::Plain | Self::Text | Self::Opaque => Vec::new(),
             Self::StoredAs(form) => vec![form],
-            Self::List(part) | Self::Boxed(part) | Self::Nested(part) | Self::Array(_, part) => {
+            Self::List(part)
+            | Self::Boxed(part)
+            | Self::Nested(part)
+            | Self::Stream(part)
+            | Self::Array(_, part) => {
                 vec![part]
             }
             Self::Record(fields) => fields.iter().map(|it| &it.layout).collect(),
@@ -352,7 +360,7 @@ impl Structure {
     pub(super) fn is_pointer(&self) -> bool {
         matches!(
             self,
-            Self::Text | Self::List(_) | Self::Boxed(_) | Self::Nested(_)
+            Self::Text | Self::List(_) | Self::Boxed(_) | Self::Nested(_) | Self::Stream(_)
         )
     }
 }

@@ -172,6 +172,10 @@ impl Conversion {
         let word = old.word.as_str();
         Ok(match (&old.structure, &new.structure) {
             _ if old.is_ref() => Step::Ref,
+            // Items are converted as they are sent, but types that never fit are refused here.
+            (Structure::Stream(old), Structure::Stream(new)) => {
+                self.step(old, new, path).map(|_| Step::Ref)?
+            }
             (Structure::Text, Structure::Text) => Step::Text,
             (Structure::StoredAs(old), Structure::StoredAs(new)) => self.step(old, new, path)?,
             (Structure::List(old), Structure::List(new)) => {

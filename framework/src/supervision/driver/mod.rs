@@ -121,7 +121,10 @@ impl Driver {
     }
 
     pub(super) fn handle_deadline(&mut self) {
-        self.state.handle_deadline(Instant::now());
+        let now = Instant::now();
+        self.state
+            .postpone_kills(now, |entry| entry.child.header().take_grace());
+        self.state.handle_deadline(now);
     }
 
     pub(super) fn has_retries(&self) -> bool {

@@ -1,5 +1,7 @@
 //! Stopping: one child with its timeout, or the supervisor with all its children.
 
+use std::time::Duration;
+
 use tokio::time::Instant;
 
 use super::{ChildState, Command, Ending, Key, Phase, STUCK_AFTER, StateMachine, SupervisorKind};
@@ -26,6 +28,22 @@ impl<E> StateMachine<E> {
             _ => {}
         });
         self.stop_next(now);
+    }
+
+    /// Gives further time to the children whose kill is due, and for which `grace` returns some.
+    pub(crate) fn postpone_kills(&mut self, now: Instant, grace: impl Fn(&E) -> Option<Duration>) {
+        let due = self
+            .deadlines
+            .iter()
+            .copied()
+            .take_while(|(deadline, _)| *deadline <= now);
+        for (deadline, key) in due.collect::<Vec<_>>() {
+            if self.child_state(key) == Some(ChildState::Stopping)
+                && let Some(grace) = self.entry(key).and_then(&grace)
+            {
+                self.set_deadline(key, Some(deadline + grace));
+            }
+        }
     }
 
     /// Stops all children for the given reason, unless the supervisor is stopping already.

@@ -11,6 +11,7 @@
 //!    Without one, an end mark stems from a panic that the actor has caught, and is taken back.
 //! 4. **A signal or an expired lease** ends the actor. All later steps run the actor's code, and
 //!    could put off a stop for ever. The clock of the lease is read only when such code follows.
+//!    A shutdown first waits for [open work](crate::header::open_work), for a limited time.
 //! 5. **A state that was not saved** is made anew, before a hook or a message can act on it.
 //!    After a save that has changed the next reminder, its timer is set.
 //! 6. **`#[continued]`** finishes the work of the last handler, so no tick or message comes
@@ -176,7 +177,10 @@ impl MessageLoop {
                 return Some(Next::End(reason));
             }
             runner.header.life.resume();
-            if let Some(signal) = runner.end_signal() {
+            let signal = runner.end_signal();
+            if let Some(signal) = signal
+                && !runner.waits_for_work(signal, task)
+            {
                 return Some(Next::Interrupted(signal));
             }
             if state.cx.pipeline().is_some_and(|it| it.has_failed()) {
@@ -207,6 +211,10 @@ impl MessageLoop {
                         return Some(Next::Gate {
                             is_pipelined: false,
                         });
+                    }
+                    Some(Due::Stop) if state.cx.has_streams_or_pipes() => {
+                        timers.put_off_stop();
+                        continue;
                     }
                     Some(Due::Stop) => return Some(Next::Idle),
                     Some(Due::Hibernate) => {
@@ -256,6 +264,10 @@ impl MessageLoop {
             let Item::Message { envelope, ext } = &mut *item else {
                 return Some(Next::Item(item));
             };
+            if signal.is_some() && runner.is_new_call(envelope, ext.as_deref()) {
+                cell::refuse(item.into_inner(), &Refusal::Exited(ExitReason::Shutdown));
+                continue;
+            }
             match runner.admit(&state.cx, envelope, ext.as_deref(), notes) {
                 Ok(token) => state.cx.set_caller(token),
                 Err(refusal) => {

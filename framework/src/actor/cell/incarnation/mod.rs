@@ -360,6 +360,9 @@ impl<A: Actor> Incarnation<A> {
 #[inline]
 fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, exit: &Exit) {
     cell.header.set_ending(exit.reason());
+    if cell.header.signals.has_shutdown() {
+        cell.header.end_work_wait(A::STOPPED);
+    }
     if matches!(exit, Exit::Idle) {
         // The mailbox was empty. A message that has come since is for the next incarnation.
         cell.header.life.stop();

@@ -84,6 +84,7 @@ impl<'a, A: Actor> Runner<'a, A> {
         if A::port(envelope)
             .deadline()
             .is_some_and(stopwatch::has_passed)
+            && ext.is_none_or(|it| it.pipe.is_none())
         {
             self.note_expired(ext);
             return Err(Refusal::Expired);
@@ -196,6 +197,30 @@ impl<'a, A: Actor> Runner<'a, A> {
             // Before the code is dropped: its reply ports answer this.
             self.header.set_ending(reason);
         }
+    }
+
+    /// Returns whether the loop goes on after this signal, for the sake of open work (S12).
+    #[cold]
+    pub(super) fn waits_for_work(&self, signal: Signal, task: &mut std::task::Context<'_>) -> bool {
+        signal == Signal::Shutdown
+            && self
+                .header
+                .poll_open_work(self.cell.policy().shutdown, task)
+                .is_pending()
+    }
+
+    /// Returns whether a message is a call that an actor which waits for open work passes on.
+    #[cold]
+    pub(super) fn is_new_call(
+        &self,
+        envelope: &mut A::Envelope,
+        ext: Option<&MessageExt<A>>,
+    ) -> bool {
+        // A task of the actor has its token, and may need the reply to finish.
+        let is_own = |it: &MessageExt<A>| {
+            it.pipe.is_some() || (it.token != FencingToken::NONE && it.token == self.header.token())
+        };
+        A::port(envelope).is_call() && !ext.is_some_and(is_own)
     }
 
     /// Returns the signal that ends the loop. Reads no clock, so the lease may have run out.

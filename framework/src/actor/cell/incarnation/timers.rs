@@ -108,6 +108,15 @@ impl Timers {
         self.has_reminded = false;
     }
 
+    /// Lets another idle time pass before the next `Stop`. A very short one would spin.
+    pub(super) fn put_off_stop(&mut self) {
+        self.stop.end();
+        self.stop.deadline = self
+            .stop
+            .after
+            .map(|it| Instant::now() + it.max(Duration::from_millis(10)));
+    }
+
     /// Starts the idle time again after an inline call, which the loop does not see.
     #[cold]
     pub(crate) fn restart_idle(&mut self) {

@@ -5,8 +5,11 @@
 //! layout    the entries in which tables keep their values and schemas
 //! writing   puts and removals
 //! reading   reads by key and by range
+//! history   the events that a subscriber has missed; `feed` sends the new ones
 //! ```
 
+mod feed;
+mod history;
 mod key;
 mod layout;
 mod reading;
@@ -15,6 +18,7 @@ mod writing;
 use std::fmt;
 use std::marker::PhantomData;
 
+pub(super) use self::feed::{Feeds, history_of};
 pub use self::key::TableKey;
 pub(super) use self::layout::{EncodedEntry, StoredTable};
 pub use self::reading::{ReadError, TableCursor};

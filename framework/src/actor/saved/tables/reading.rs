@@ -44,6 +44,8 @@ pub struct TableCursor<'c, K, V> {
     rest: Option<RowRange>,
     left: usize,
     has_begun: bool,
+    /// The stored size of the values so far.
+    pub(super) read_bytes: usize,
 }
 
 /// One table of one actor.
@@ -110,6 +112,7 @@ impl<A: Actor> Context<A> {
             }),
             left: usize::MAX,
             has_begun: false,
+            read_bytes: 0,
         }
     }
 
@@ -191,6 +194,7 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
             .await
             .and_then(|value| Ok((reader.key(key)?, value)));
         if !matches!(entry, Err(ReadError::Unavailable(_))) {
+            self.read_bytes += value.len();
             self.page.pop_front();
             self.left -= 1;
         }
