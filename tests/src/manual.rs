@@ -48,6 +48,12 @@ mod program {}
 #[doc = include_str!("../../docs/how-to/reminders.md")]
 mod reminders {}
 
+#[doc = include_str!("../../docs/how-to/streams.md")]
+mod streams {}
+
+#[doc = include_str!("../../docs/how-to/subscriptions.md")]
+mod subscriptions {}
+
 #[doc = include_str!("../../docs/how-to/tables.md")]
 mod tables {}
 
