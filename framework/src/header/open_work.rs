@@ -1,52 +1,56 @@
-//! [`OpenWork`]: the pipes, answers and reply ports for which a stopping actor waits (S12).
+//! [`OpenWork`]: the pipes, sources and reply ports for which a stopping actor waits (S12).
 
 use std::pin::Pin;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::task::{Context, Poll, Waker};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use tokio::time::{Instant, Sleep, sleep};
 
 use super::policy::Shutdown;
 use super::{Header, HeaderRef};
+use crate::lease::hold::HoldState;
 use crate::runtime::sync::{Mutex, lock};
 
 /// The longest wait of an actor with `shutdown = infinity`. A port may stay open for ever.
 const WAIT_WITHOUT_LIMIT: Duration = Duration::from_secs(15);
 
+/// After one actor has waited for a port in vain, no stop under its lease waits for ports for so
+/// long. A move stops actors in several rounds, and long polls would make each of them last.
+const PORTS_IGNORED_FOR: Duration = Duration::from_secs(5);
+
 /// Counts as unfinished work of an actor until it is dropped.
 pub(crate) struct OpenWork {
     pub(crate) header: HeaderRef,
-    kind: WorkKind,
+    /// `None` while this does not count.
+    kind: Option<WorkKind>,
 }
 
-/// The ends that a piece of work puts off.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 pub(crate) enum WorkKind {
-    /// Puts off no end.
-    Unawaited,
-    /// Puts off a shutdown.
-    Answer,
-    /// Puts off a shutdown, and an idle end.
     Pipe,
+    Source,
+    Port,
 }
 
 /// The open work of one actor.
 #[derive(Default)]
 pub(super) struct WorkCounts {
-    /// The last piece lowers this and then reads the signals, and the loop reads the signals and
-    /// then this. Both are sequentially consistent, so the loop never waits for work that is over.
-    awaited: AtomicUsize,
-    pipes: AtomicUsize,
+    /// Work lowers its count and then reads the signals, and the loop reads the signals and then
+    /// the counts. All is sequentially consistent, so the loop never waits for work that is over.
+    by_kind: [AtomicU32; 3],
     stop: Mutex<Option<Box<Stop>>>,
 }
 
 /// The last request of the supervisor to shut down.
 struct Stop {
     since: Instant,
+    awaits_ports: bool,
+    /// Whether a `#[stopped]` hook must still get back the time of the wait.
+    owes_grace: bool,
     wait: Option<Wait>,
-    /// The time that the wait has taken from the `#[stopped]` hook.
-    grace: Option<Duration>,
+    /// The length of the wait, once it is over.
+    waited: Option<Duration>,
 }
 
 struct Wait {
@@ -57,34 +61,28 @@ struct Wait {
 
 impl OpenWork {
     pub(crate) fn new(header: HeaderRef, kind: WorkKind) -> Self {
-        if kind == WorkKind::Pipe {
-            header.rare().work.pipes.fetch_add(1, Ordering::SeqCst);
+        header.rare().work.by_kind[kind as usize].fetch_add(1, Ordering::SeqCst);
+        Self {
+            header,
+            kind: Some(kind),
         }
-        if kind != WorkKind::Unawaited {
-            header.rare().work.awaited.fetch_add(1, Ordering::SeqCst);
-        }
-        Self { header, kind }
     }
 
     /// Returns the work of a reply port. Only the actors of users that can move wait for ports.
     pub(crate) fn of_port(header: HeaderRef) -> Self {
-        let kind = header
-            .hold_state()
-            .map_or(WorkKind::Unawaited, |_| WorkKind::Answer);
-        Self::new(header, kind)
+        match header.hold_state() {
+            Some(_) => Self::new(header, WorkKind::Port),
+            None => Self { header, kind: None },
+        }
     }
-}
 
-impl Drop for OpenWork {
-    fn drop(&mut self) {
-        if self.kind == WorkKind::Unawaited {
-            return;
-        }
+    /// Stops counting before the drop.
+    pub(crate) fn close(&mut self) {
+        let Some(kind) = self.kind.take() else { return };
         let work = &self.header.rare().work;
-        if self.kind == WorkKind::Pipe {
-            work.pipes.fetch_sub(1, Ordering::SeqCst);
-        }
-        if work.awaited.fetch_sub(1, Ordering::SeqCst) == 1 && self.header.signals.has_shutdown() {
+        if work.by_kind[kind as usize].fetch_sub(1, Ordering::SeqCst) == 1
+            && self.header.signals.has_shutdown()
+        {
             let waker = lock(&work.stop)
                 .as_ref()
                 .and_then(|it| Some(it.wait.as_ref()?.waker.clone()));
@@ -95,36 +93,44 @@ impl Drop for OpenWork {
     }
 }
 
+impl Drop for OpenWork {
+    fn drop(&mut self) {
+        self.close();
+    }
+}
+
 impl Header {
-    pub(crate) fn has_pipes(&self) -> bool {
+    pub(crate) fn has_open(&self, kind: WorkKind) -> bool {
         self.rare
             .get()
-            .is_some_and(|it| it.work.pipes.load(Ordering::SeqCst) > 0)
+            .is_some_and(|it| it.work.by_kind[kind as usize].load(Ordering::SeqCst) > 0)
     }
 
     /// Notes that the `shutdown` time begins now, unless it runs already.
-    pub(crate) fn begin_shutdown_time(&self) {
+    pub(crate) fn begin_shutdown_time(&self, has_hook: bool) {
         if !self.signals.has_shutdown() {
-            let stop = Stop {
+            let given_up = self.hold_state().and_then(HoldState::last_port_given_up);
+            *lock(&self.rare().work.stop) = Some(Box::new(Stop {
                 since: Instant::now(),
+                awaits_ports: given_up.is_none_or(|at| at.elapsed() > PORTS_IGNORED_FOR),
+                owes_grace: has_hook,
                 wait: None,
-                grace: None,
-            };
-            *lock(&self.rare().work.stop) = Some(Box::new(stop));
+                waited: None,
+            }));
         }
     }
 
     /// Ready when an actor that was told to shut down has no open work, or no time for it.
     #[cold]
     pub(crate) fn poll_open_work(&self, shutdown: Shutdown, task: &mut Context<'_>) -> Poll<()> {
-        let work = &self.rare().work;
-        let mut stop = lock(&work.stop);
-        let Some(stop) = stop
-            .as_mut()
-            .filter(|_| work.awaited.load(Ordering::SeqCst) > 0)
-        else {
+        let mut stop = lock(&self.rare().work.stop);
+        let Some(stop) = stop.as_mut() else {
             return Poll::Ready(());
         };
+        let has_port = stop.awaits_ports && self.has_open(WorkKind::Port);
+        if !has_port && !self.has_open(WorkKind::Pipe) && !self.has_open(WorkKind::Source) {
+            return Poll::Ready(());
+        }
         let limit = match shutdown {
             Shutdown::Kill => Duration::ZERO,
             // The rest is for an end in order.
@@ -132,31 +138,37 @@ impl Header {
             Shutdown::Infinity => WAIT_WITHOUT_LIMIT,
         };
         let left = limit.saturating_sub(stop.since.elapsed());
-        if left.is_zero() {
-            return Poll::Ready(());
+        if !left.is_zero() {
+            let wait = stop.wait.get_or_insert_with(|| Wait {
+                since: Instant::now(),
+                limit: Box::pin(sleep(left)),
+                waker: task.waker().clone(),
+            });
+            ready!(wait.limit.as_mut().poll(task));
         }
-        let wait = stop.wait.get_or_insert_with(|| Wait {
-            since: Instant::now(),
-            limit: Box::pin(sleep(left)),
-            waker: task.waker().clone(),
-        });
-        wait.limit.as_mut().poll(task)
+        if let Some(shared) = self.hold_state().filter(|_| has_port) {
+            shared.note_port_given_up();
+        }
+        Poll::Ready(())
     }
 
     /// Ends the wait for open work, whose waker would keep the actor in memory.
     #[cold]
-    pub(crate) fn end_work_wait(&self, has_hook: bool) {
+    pub(crate) fn end_work_wait(&self) {
         if let Some(stop) = &mut *lock(&self.rare().work.stop) {
-            stop.grace = stop
-                .wait
-                .take()
-                .filter(|_| has_hook)
-                .map(|it| it.since.elapsed());
+            stop.waited = stop.wait.take().map(|it| it.since.elapsed());
         }
     }
 
-    /// Returns, once, the time by which the kill comes later, because the hook has begun later.
+    /// Returns, once, the time by which the kill comes later, because the hook begins later.
     pub(crate) fn take_grace(&self) -> Option<Duration> {
-        lock(&self.rare.get()?.work.stop).as_mut()?.grace.take()
+        let mut stop = lock(&self.rare.get()?.work.stop);
+        let stop = stop.as_mut()?;
+        let waited = stop
+            .wait
+            .as_ref()
+            .map(|it| it.since.elapsed())
+            .or(stop.waited);
+        waited.filter(|_| std::mem::take(&mut stop.owes_grace))
     }
 }

@@ -32,6 +32,9 @@ pub enum Shutdown {
     /// Kills the child at once. Its `#[stopped]` hook does not run.
     Kill,
     /// Asks the child to stop, and kills it after this timeout. The default is 5 s.
+    ///
+    /// A `#[stopped]` hook gets back the time for which its actor has waited for
+    /// [pipes](crate::Context::pipe) and other open work.
     After(Duration),
     /// Asks the child to stop, and waits without a timeout. The default of supervisors.
     Infinity,
@@ -123,7 +126,7 @@ pub struct Policy {
     ///
     /// Ticks and delayed casts do not keep the actor alive while they wait, and are lost with it.
     /// A [reminder](crate::Context::remind) keeps it alive. Only a keyed actor ends, as it is
-    /// started for its reminder.
+    /// started for its reminder. An open stream or a pipe keeps any actor alive.
     pub stop_after_idle: Option<Duration>,
     /// Whether the end of the actor may end its supervisor, see
     /// [`AutoShutdown`](crate::supervision::AutoShutdown).

@@ -18,7 +18,7 @@ use crate::runtime::sync::{AtomicU8, Ordering};
 pub(crate) enum Signal {
     /// End normally after the current message.
     Stop = 1 << 0,
-    /// End after the current message, because the supervisor says so.
+    /// End after the current message and the open work, because the supervisor says so.
     Shutdown = 1 << 1,
     /// End at the next await, because the lease has expired.
     LeaseExpired = 1 << 2,

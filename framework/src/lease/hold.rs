@@ -9,9 +9,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 
 use super::Lease;
+use tokio::time::Instant;
+
 use crate::id::ActorId;
 
-/// The work that waits. Stops are never held.
+/// The work that waits. The end of an actor is never held, but its open work is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold {
     /// Timers, and messages of senders without a lease. Other messages overtake those, because a
@@ -43,6 +45,8 @@ struct WaitingActors {
     hold: Option<Hold>,
     wakers: BTreeMap<ActorId, Waker>,
     gates: BTreeMap<ActorId, GateCheck>,
+    /// The last time at which a stopping actor has waited for a reply port in vain.
+    gave_up_on_ports: Option<Instant>,
 }
 
 #[doc(hidden)]
@@ -108,6 +112,14 @@ impl HoldState {
         let last = actors.gates.remove(&actor);
         actors.gates.extend(Some(actor).zip(is_empty));
         drop((actors, last));
+    }
+
+    pub(crate) fn note_port_given_up(&self) {
+        self.actors().gave_up_on_ports = Some(Instant::now());
+    }
+
+    pub(crate) fn last_port_given_up(&self) -> Option<Instant> {
+        self.actors().gave_up_on_ports
     }
 
     fn actors(&self) -> MutexGuard<'_, WaitingActors> {

@@ -3,26 +3,32 @@
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_core::Stream;
 use tokio::task::coop::consume_budget;
+use tokio::time::timeout;
 use tracing::Instrument as _;
 
 use super::Context;
 use crate::actor::Actor;
 use crate::actor::stream::{Producer, ReplyStream, StreamError, StreamSendError, StreamSender};
+use crate::header::current;
 use crate::header::open_work::{OpenWork, WorkKind};
 use crate::runtime::erased::erased;
 
 /// The number of items by which a source may run ahead of its reader.
 const SOURCE_ITEMS_MAX: usize = 64;
 
+/// The time without room after which a stopping actor no longer waits for a source (S4).
+const STALLED_AFTER: Duration = Duration::from_millis(500);
+
 impl<A: Actor> Context<A> {
     /// Returns a stream with the items of `source`, which a [task](Self::spawn) of the actor polls.
     ///
     /// The source waits while 64 items are unread, and is dropped as soon as the reader is gone. A
     /// shutdown or a planned move lets the source finish, within the actor's `shutdown` time and
-    /// unless it waits for its reader. So use a [`channel`](Self::channel) for an endless stream.
+    /// unless its reader has stalled. So use a [`channel`](Self::channel) for an endless stream.
     ///
     /// Beyond [`TASKS_MAX`](crate::TASKS_MAX) tasks, the stream ends with [`StreamError::TooMany`].
     pub fn stream<T: Send + 'static>(
@@ -34,7 +40,7 @@ impl<A: Actor> Context<A> {
             sender.fail(StreamError::TooMany);
             return stream;
         }
-        let work = OpenWork::new(self.cell.header_ref(), WorkKind::Answer);
+        let work = OpenWork::new(self.cell.header_ref(), WorkKind::Source);
         let _ = self.spawn(erased(forward(source, sender, work).in_current_span()));
         stream
     }
@@ -58,7 +64,7 @@ impl<A: Actor> Context<A> {
     #[cold]
     pub(crate) fn has_streams_or_pipes(&self) -> bool {
         let producer = self.owned.as_ref().and_then(|it| it.producer.as_ref());
-        self.header().has_pipes() || producer.is_some_and(|it| it.has_streams())
+        self.header().has_open(WorkKind::Pipe) || producer.is_some_and(|it| it.has_streams())
     }
 
     pub(super) fn abandon_streams(&mut self) {
@@ -73,27 +79,31 @@ async fn forward<T: Send + 'static>(
     sender: StreamSender<T>,
     mut work: OpenWork,
 ) {
-    let (mut source, header) = (pin!(source), work.header.clone());
+    let mut source = pin!(source);
     let items = async {
         while let Some(item) = poll_fn(|task| source.as_mut().poll_next(task)).await {
             match sender.try_send(item) {
                 Ok(()) => {}
                 Err(StreamSendError::Closed(_)) => break,
                 Err(StreamSendError::Full(item)) => {
-                    // No end of the actor waits for a reader (S4).
-                    drop(work);
-                    let _ = sender.send(item).await;
-                    work = OpenWork::new(header.clone(), WorkKind::Answer);
+                    let mut sending = pin!(sender.send(item));
+                    if timeout(STALLED_AFTER, &mut sending).await.is_err() {
+                        work.close();
+                        let _ = sending.await;
+                        work = OpenWork::new(work.header.clone(), WorkKind::Source);
+                    }
                 }
             }
             consume_budget().await;
         }
-        work
     };
-    let _work = tokio::select! {
+    tokio::select! {
         biased;
         () = sender.closed() => return,
-        work = items => work,
-    };
-    sender.finish();
+        () = items => {}
+    }
+    // A source such as a channel also ends when the actor's state is dropped, and is not complete.
+    if current::ending().is_none() {
+        sender.finish();
+    }
 }

@@ -198,6 +198,10 @@ impl<T> PortExt<T> {
         if let Some(gate) = self.gate.take()
             && !gate.pipeline.is_open()
         {
+            // A stop waits for the gate anyway, and handles no further message meanwhile (G9).
+            if let Some(work) = &mut self.answerer {
+                work.close();
+            }
             return gate
                 .pipeline
                 .hold((gate.effect)(self, reply), gate.is_returned_error);

@@ -40,9 +40,9 @@ use crate::actor::system::System;
 /// The events of an actor with their positions, each once and in order. [`System::subscribe`]
 /// returns it.
 ///
-/// It subscribes again by itself when the actor moves, restarts or loses its node, however long
-/// that takes. It ends only after a [`SubscriptionError`]. A subscription that is not polled slows
-/// nobody down, and later reads the events that it has missed from the actor's table.
+/// It subscribes again by itself when the actor moves, restarts or loses its node, for as long as
+/// its ref can lead to the actor. It ends only after a [`SubscriptionError`]. One that is not
+/// polled slows nobody down, and later reads the events that it has missed from the actor's table.
 #[must_use = "dropping a subscription ends it"]
 pub struct Subscription<T: 'static> {
     position: Position,
@@ -71,7 +71,8 @@ impl System {
     /// Subscriptions of one system with the same actor, method and other arguments share their
     /// traffic, so each new event travels to this node once.
     ///
-    /// When this returns, a position such as [`Position::NOW`] is fixed.
+    /// When this returns, a position such as [`Position::NOW`] is fixed. It may lie a moment before
+    /// this call, if an equal subscription was just beginning.
     ///
     /// # Errors
     /// See [`SubscriptionError`]. An actor that is out of reach is tried for 30 s.

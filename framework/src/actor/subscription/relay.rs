@@ -11,8 +11,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::{LiveEvent, Position};
-use crate::actor::stream::ReplyStream;
+use crate::actor::stream::{ReplyStream, StreamError};
 use crate::runtime::erased::erased;
+use crate::runtime::log_limiter::log_limited;
 
 /// The bounds of the recent events.
 const RECENT_BYTES_MAX: usize = 4 << 20;
@@ -121,6 +122,10 @@ async fn relay<T>(
             () = recent.closed() => return Missed::Behind,
             next = stream.next() => match next {
                 Some(Ok(event)) => recent.send_modify(|it| it.push(event)),
+                Some(Err(error @ StreamError::TooMany)) => {
+                    log_polling(&error);
+                    return Missed::CutOff;
+                }
                 Some(Err(_)) => return Missed::CutOff,
                 None => return Missed::Behind,
             },
@@ -133,4 +138,12 @@ async fn relay<T>(
             }
         }
     }
+}
+
+fn log_polling(error: &StreamError) {
+    log_limited!(
+        target: "quorate::subscription", WARN,
+        "a subscription asks for its events again and again; let more subscriptions have equal arguments",
+        %error
+    );
 }

@@ -18,6 +18,7 @@ use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::remote::refs::{ActorAddress, ActorAddressResolver, ArchivedActorAddress};
+use crate::runtime::erased::erased;
 
 impl<T: Encodable> ReplyStream<T> {
     /// Offers the stream to other nodes. A message may be archived twice, so this may be repeated.
@@ -33,7 +34,11 @@ impl<T: Encodable> ReplyStream<T> {
                     *channel.number.get_or_init(random),
                 );
                 if !system.nodes().offers.add(number, Arc::clone(channel) as _) {
-                    channel.cancel();
+                    // The session is locked here, and the drop of an item may need it.
+                    let channel = Arc::clone(channel);
+                    system
+                        .runtime()
+                        .spawn(erased(async move { channel.cancel() }));
                     return Err("too many streams of this node wait for their readers");
                 }
                 Ok(ActorAddress::own(system, number))

@@ -207,7 +207,13 @@ impl Claim {
         if self.end.is_none()
             && let Poll::Ready(answer) = Pin::new(&mut self.answer).poll(task)
         {
-            self.end = Some(answer.map_or(Err(NODE_DOWN), |it| it.map(drop).map_err(error_of)));
+            self.end = Some(match answer {
+                Ok(Ok(_)) => Ok(()),
+                // The peer has said goodbye before it read the claim.
+                Ok(Err(Failure::Refused(_))) if !self.link.is_up() => Err(NODE_DOWN),
+                Ok(Err(failure)) => Err(error_of(failure)),
+                Err(_) => Err(NODE_DOWN),
+            });
         }
         let session = self.link.session();
         let mut streams = lock(&session.streams.received);

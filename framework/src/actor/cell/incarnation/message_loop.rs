@@ -166,7 +166,7 @@ impl MessageLoop {
         }
         let hold = runner.header.poll_hold(task.waker());
         if let Some(hold) = hold {
-            if !has_work_in_hold(hold, runner, &turn.state.get().cx, inbox) {
+            if !has_work_in_hold(hold, runner, &turn.state.get().cx, inbox, task) {
                 return None;
             }
             self.left = 1;
@@ -325,10 +325,14 @@ fn has_work_in_hold<A: Actor>(
     runner: &Runner<'_, A>,
     cx: &crate::actor::context::Context<A>,
     inbox: &mut Inbox<A>,
+    task: &mut Context<'_>,
 ) -> bool {
     let mailbox = runner.cell.mailbox();
     mailbox.release_capacity(inbox);
-    let finishes = cx.goes_on() || cx.has_exit() || runner.end_signal().is_some();
+    let stops = runner
+        .end_signal()
+        .is_some_and(|it| !runner.waits_for_work(it, task));
+    let finishes = cx.goes_on() || cx.has_exit() || stops;
     if finishes || hold == Hold::AllWork {
         return finishes;
     }

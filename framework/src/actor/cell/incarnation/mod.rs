@@ -361,7 +361,7 @@ impl<A: Actor> Incarnation<A> {
 fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, exit: &Exit) {
     cell.header.set_ending(exit.reason());
     if cell.header.signals.has_shutdown() {
-        cell.header.end_work_wait(A::STOPPED);
+        cell.header.end_work_wait();
     }
     if matches!(exit, Exit::Idle) {
         // The mailbox was empty. A message that has come since is for the next incarnation.

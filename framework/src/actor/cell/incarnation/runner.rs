@@ -203,6 +203,7 @@ impl<'a, A: Actor> Runner<'a, A> {
     #[cold]
     pub(super) fn waits_for_work(&self, signal: Signal, task: &mut std::task::Context<'_>) -> bool {
         signal == Signal::Shutdown
+            && self.header.has_valid_lease()
             && self
                 .header
                 .poll_open_work(self.cell.policy().shutdown, task)
