@@ -15,4 +15,5 @@ mod paused;
 pub mod random;
 mod series;
 pub mod session;
+mod streams;
 pub mod tls;
