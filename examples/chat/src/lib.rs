@@ -1,0 +1,17 @@
+//! A chat that shows each line once and in order, whichever node or region dies.
+
+mod http;
+pub mod room;
+mod socket;
+mod upstream;
+
+use quorate_regions::prelude::*;
+
+pub use http::routes;
+use room::{ROOMS, Room};
+
+/// Registers the actors, for `main` and for the tests.
+pub fn actors(node: ClusterBuilder) -> ClusterBuilder {
+    node.schemas(include_str!("../quorate.schema"))
+        .keyed(ROOMS, |_name| Room::spec())
+}
