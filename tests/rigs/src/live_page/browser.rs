@@ -14,7 +14,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// A browser without a window. It ends when this is dropped.
-pub(super) struct Browser {
+pub struct Browser {
     driver: Child,
     port: u16,
     session: String,
@@ -22,7 +22,7 @@ pub(super) struct Browser {
 
 impl Browser {
     /// Starts `chromedriver`, which starts Chromium.
-    pub(super) fn start() -> io::Result<Self> {
+    pub fn start() -> io::Result<Self> {
         let mut driver = Command::new("chromedriver")
             .arg("--port=0")
             .stdout(Stdio::piped())
@@ -62,21 +62,18 @@ impl Browser {
         Ok(browser)
     }
 
-    pub(super) fn open(&self, url: &str) -> io::Result<()> {
+    /// Loads a page.
+    pub fn open(&self, url: &str) -> io::Result<()> {
         self.command("url", &json!({"url": url})).map(drop)
     }
 
     /// Runs a script in the page, and returns what it returns.
-    pub(super) fn run(&self, script: &str) -> io::Result<Value> {
+    pub fn run(&self, script: &str) -> io::Result<Value> {
         self.command("execute/sync", &json!({"script": script, "args": []}))
     }
 
     /// Waits until an expression is true. Returns how long that took, or `None` after `limit`.
-    pub(super) fn wait_until(
-        &self,
-        expression: &str,
-        limit: Duration,
-    ) -> io::Result<Option<Duration>> {
+    pub fn wait_until(&self, expression: &str, limit: Duration) -> io::Result<Option<Duration>> {
         let started = Instant::now();
         while started.elapsed() < limit {
             if self.run(&format!("return Boolean({expression})"))? == true {
@@ -88,14 +85,14 @@ impl Browser {
     }
 
     /// Presses and releases a key: a character, or a code point of the WebDriver's list.
-    pub(super) fn press(&self, key: char) -> io::Result<()> {
+    pub fn press(&self, key: char) -> io::Result<()> {
         let keys = json!({"actions": [{"type": "key", "id": "keyboard", "actions": [
             {"type": "keyDown", "value": key.to_string()}, {"type": "keyUp", "value": key.to_string()}]}]});
         self.command("actions", &keys).map(drop)
     }
 
     /// Sets the size of the page, and whether the user prefers dark colours.
-    pub(super) fn show_as(&self, (width, height): (u32, u32), is_dark: bool) -> io::Result<()> {
+    pub fn show_as(&self, (width, height): (u32, u32), is_dark: bool) -> io::Result<()> {
         let scheme = if is_dark { "dark" } else { "light" };
         let colours = json!({"features": [{"name": "prefers-color-scheme", "value": scheme}]});
         self.devtools("Emulation.setEmulatedMedia", &colours)?;
@@ -106,13 +103,13 @@ impl Browser {
     }
 
     /// Sends a command of Chromium's own protocol.
-    pub(super) fn devtools(&self, command: &str, parameters: &Value) -> io::Result<Value> {
+    pub fn devtools(&self, command: &str, parameters: &Value) -> io::Result<Value> {
         let command = json!({"cmd": command, "params": parameters});
         self.command("goog/cdp/execute", &command)
     }
 
     /// Writes a picture of the page as PNG.
-    pub(super) fn picture(&self, file: &Path) -> io::Result<()> {
+    pub fn picture(&self, file: &Path) -> io::Result<()> {
         let path = format!("/session/{}/screenshot", self.session);
         let picture = self.send("GET", &path, &Value::Null)?;
         let picture = from_base64(picture.as_str().unwrap_or_default());

@@ -1,6 +1,6 @@
 //! Looks at the live page of a node in a real browser, while a region is lost.
 
-mod browser;
+pub mod browser;
 mod checks;
 mod lookup;
 mod mistakes;
