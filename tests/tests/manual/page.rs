@@ -85,6 +85,7 @@ pub(crate) fn pages() -> Vec<Page> {
         "README.md",
         "CHANGELOG.md",
         "benches/README.md",
+        "examples/chat/README.md",
         "examples/shop/README.md",
     ];
     let paths = ["docs", ".github", "macros/docs"].into_iter().chain(others);
