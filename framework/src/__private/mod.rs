@@ -39,6 +39,7 @@ pub use crate::actor::saved::{
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
+pub use crate::actor::subscription::NO_SUCH_CHILD;
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;
@@ -72,6 +73,13 @@ pub fn is_in_stopping_actor() -> bool {
 /// Returns whether a handler or a hook of an actor with a lease waits at present.
 pub fn is_busy<A: Actor>(actor: &ActorRef<A>) -> bool {
     ActorRef::raw(actor).header().is_some_and(|it| it.is_busy())
+}
+
+/// Returns whether an actor was told to shut down, and still handles messages for its open work.
+pub fn waits_for_open_work<A: Actor>(actor: &ActorRef<A>) -> bool {
+    ActorRef::raw(actor)
+        .header()
+        .is_some_and(|it| it.waits_for_open_work())
 }
 
 /// The simulated machines, for crates that build nodes on them.

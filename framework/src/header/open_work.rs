@@ -152,6 +152,12 @@ impl Header {
         Poll::Ready(())
     }
 
+    pub(crate) fn waits_for_open_work(&self) -> bool {
+        lock(&self.rare().work.stop)
+            .as_ref()
+            .is_some_and(|it| it.wait.is_some())
+    }
+
     /// Ends the wait for open work, whose waker would keep the actor in memory.
     #[cold]
     pub(crate) fn end_work_wait(&self) {

@@ -275,8 +275,13 @@ impl<A: Actor> ShardActors<A> {
         Ok(begun)
     }
 
-    /// Returns the address of an actor for its callers, unless the actor was told to stop.
+    /// Returns the address of an actor for its callers, unless it takes no more messages.
     pub(super) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
+        if let Ok(running) = &begun
+            && running.still_takes_messages().await
+        {
+            return self.start_result(begun).await;
+        }
         match begun.as_ref().ok().and_then(|it| it.stop.refusal()) {
             Some(refusal) => refusal,
             None => self.start_result(begun).await,

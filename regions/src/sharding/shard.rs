@@ -96,7 +96,7 @@ impl Refused {
             Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
             Self::NotSaved(error) => error.to_string(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
-            Self::NotFound => "there is no child with this id".to_owned(),
+            Self::NotFound => quorate::__private::NO_SUCH_CHILD.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
         }
     }

@@ -5,6 +5,10 @@ use std::fmt;
 use super::{NoEvents, Position};
 use crate::actor::request::CallError;
 use crate::actor::saved::ReadError;
+use crate::header::exit::ExitReason;
+
+/// The failure of a ref to a stopped child of a cluster supervisor. All releases send this text.
+pub const NO_SUCH_CHILD: &str = "there is no child with this id";
 
 /// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
@@ -35,6 +39,15 @@ impl SubscriptionError {
             NoEvents::Replaced => Self::Replaced,
             NoEvents::Refused(why) => Self::Refused(why),
             NoEvents::Unread(error) => Self::Read(error),
+        }
+    }
+
+    /// Returns whether there is no such actor at present.
+    pub(super) fn is_gone(&self) -> bool {
+        match self {
+            Self::Failed(CallError::Gone | CallError::Exited(ExitReason::Gone)) => true,
+            Self::Failed(CallError::Exited(ExitReason::Error(why))) => **why == *NO_SUCH_CHILD,
+            _ => false,
         }
     }
 

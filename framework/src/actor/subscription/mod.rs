@@ -25,7 +25,7 @@ use std::task::{Context, Poll, ready};
 use futures_core::{FusedStream, Stream};
 use tokio::task::coop::consume_budget;
 
-pub use self::error::SubscriptionError;
+pub use self::error::{NO_SUCH_CHILD, SubscriptionError};
 pub use self::events::Events;
 pub(crate) use self::events::{EventPage, LiveEvent, LiveEvents, NoEvents};
 pub use self::position::{InvalidPosition, Position};

@@ -18,7 +18,6 @@ use crate::actor::recipient::Recipient;
 use crate::actor::request::node_link::archived;
 use crate::actor::request::{CallError, Method, Request};
 use crate::actor::system::System;
-use crate::header::exit::ExitReason;
 use crate::header::policy::Backoff;
 use crate::id::random;
 use crate::runtime::erased::erased;
@@ -218,11 +217,10 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
             let Some(error) = passing else { return };
             let is_late = since.elapsed() >= PATIENCE;
             // An actor is also gone for a moment while its supervisor restarts.
-            let is_gone = matches!(
-                error,
-                SubscriptionError::Failed(CallError::Gone | CallError::Exited(ExitReason::Gone))
-            );
-            if (is_gone && is_late) || topic.method.is_closed() || topic.system.is_shutting_down() {
+            if (error.is_gone() && is_late)
+                || topic.method.is_closed()
+                || topic.system.is_shutting_down()
+            {
                 return;
             }
             if is_late && !std::mem::replace(&mut is_logged, true) {

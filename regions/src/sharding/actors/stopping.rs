@@ -15,10 +15,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::__private::erased;
+use quorate::__private::{erased, waits_for_open_work};
 use quorate::prelude::*;
 use quorate::{ActorId, Shutdown, StartError};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use crate::hosting::{KILL_AFTER, KILL_WAIT, Obstacle};
 use crate::report::ActorProblem;
@@ -30,6 +30,17 @@ use super::{Running, ShardActors};
 /// The time after which a request or a move no longer waits for an actor without a time limit. It
 /// is shorter than the 30 s for which callers of `forget` wait.
 const STOP_PATIENCE: Duration = Duration::from_secs(20);
+/// The time for which a later round starts no actor for other callers while it waits for open
+/// work, which those would renew. It outlasts that wait with the default `shutdown`.
+const OPEN_WORK_HOLD: Duration = Duration::from_millis(4_100);
+
+/// The time in which callers that have waited for open work come back, from any region.
+const RETURN_TIME: Duration = Duration::from_millis(600);
+
+/// The delay of the address of an actor that waits for open work. A call that this actor refuses
+/// asks again at once, and would spin.
+const ADDRESS_DELAY: Duration = Duration::from_millis(50);
+
 /// The rounds of a move. Each lists the phases that follow `Holding` while the round lasts, with
 /// the milliseconds before each.
 ///
@@ -113,6 +124,17 @@ impl From<NotStopped> for Refused {
     }
 }
 
+impl<A: Actor> Running<A> {
+    /// Returns whether the actor stops, and its open work may need a message.
+    pub(super) async fn still_takes_messages(&self) -> bool {
+        if !self.stop.is_requested() || !waits_for_open_work(&self.actor) {
+            return false;
+        }
+        sleep(ADDRESS_DELAY).await;
+        waits_for_open_work(&self.actor)
+    }
+}
+
 impl<A: Actor> ShardActors<A> {
     pub(super) fn gate(&self) -> &Gate {
         &self.data.gate
@@ -180,8 +202,8 @@ impl<A: Actor> ShardActors<A> {
     pub(in crate::sharding) async fn wind_down(&self, may_stay: bool) -> Result<(), Obstacle> {
         let must_stay = || may_stay && !self.gate().blocking_keys().is_empty();
         let was_blocked = must_stay();
-        for phases in ROUNDS {
-            if must_stay() || self.is_closed_now() || !self.run_round(phases, may_stay).await {
+        for round in 0..ROUNDS.len() {
+            if must_stay() || self.is_closed_now() || !self.run_round(round, may_stay).await {
                 break;
             }
         }
@@ -201,7 +223,7 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Stops the actors that run now. Returns false if there were none.
-    async fn run_round(&self, phases: &[(u64, Phase)], may_stay: bool) -> bool {
+    async fn run_round(&self, round: usize, may_stay: bool) -> bool {
         // Before the list is taken: `start` looks at the gate under the lock of that list.
         self.gate().enter(Phase::Holding);
         let mut actors = self.known().actors.clone();
@@ -213,14 +235,27 @@ impl<A: Actor> ShardActors<A> {
             }
         });
         let mut ends = pin!(join_all(ends));
-        for &(millis, phase) in phases {
-            tokio::select! {
-                biased;
-                _ = &mut ends => return !actors.is_empty(),
-                () = sleep(Duration::from_millis(millis)) => self.gate().enter(phase),
+        let (began, mut has_open_work) = (Instant::now(), false);
+        let phases = async {
+            for &(millis, phase) in ROUNDS[round] {
+                sleep(Duration::from_millis(millis)).await;
+                has_open_work = actors.values().any(|it| waits_for_open_work(&it.actor));
+                if has_open_work && round > 0 && phase == Phase::Serving(Caller::Other) {
+                    sleep_until(began + OPEN_WORK_HOLD).await;
+                }
+                self.gate().enter(phase);
             }
+        };
+        tokio::select! {
+            biased;
+            _ = &mut ends => return !actors.is_empty(),
+            () = phases => {}
         }
         ends.await;
+        if has_open_work && round == 0 {
+            // Otherwise a call could wait through this round and the next one, and time out.
+            sleep(RETURN_TIME).await;
+        }
         true
     }
 

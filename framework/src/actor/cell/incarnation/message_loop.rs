@@ -212,7 +212,7 @@ impl MessageLoop {
                             is_pipelined: false,
                         });
                     }
-                    Some(Due::Stop) if state.cx.has_streams_or_pipes() => {
+                    Some(Due::Stop) if signal.is_some() || state.cx.has_streams_or_pipes() => {
                         timers.put_off_stop();
                         continue;
                     }
