@@ -15,7 +15,7 @@ use crate::room::{HEARTBEAT, Room};
 #[derive(serde::Deserialize)]
 pub struct Visit {
     user: String,
-    after: String,
+    after: Position,
 }
 
 pub async fn open(
@@ -26,8 +26,6 @@ pub async fn open(
 ) -> Answer<Response> {
     let room = room_of(&chat, &path)?;
     check("a user's name", &user, 40)?;
-    let invalid = |_| HandlerError::new(400, "`after` must be a position, such as last-20");
-    let after = after.parse().map_err(invalid)?;
     let upgrade = upgrade.max_frame_size(1024).max_message_size(1024);
     Ok(upgrade.on_upgrade(move |mut socket| async move {
         let end = tokio::select! {
@@ -60,7 +58,7 @@ async fn follow(
         let update = tokio::select! {
             Some(line) = lines.next() => {
                 let (at, line) = line?;
-                json!({ "position": at.to_string(), "number": at.number(), "line": line })
+                json!({ "position": at, "number": at.number(), "line": line })
             }
             Some(users) = presence.next() => json!({ "users": users }),
             // The page answers each list of users, so silence means that its network is gone.
