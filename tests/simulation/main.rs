@@ -6,6 +6,7 @@
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
+//! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
@@ -18,6 +19,7 @@ mod bank;
 mod couriers;
 mod history;
 mod journal;
+mod live;
 mod moves;
 mod observer;
 mod planted;
