@@ -16,7 +16,7 @@ use futures_util::StreamExt as _;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing::TestLease;
-use quorate::{ReplyStream, StreamError};
+use quorate::{Lease, ReplyStream, StreamError};
 
 use self::room::{Outside, Room, SlowStore};
 
@@ -29,6 +29,7 @@ struct World {
     home: System,
     listener: Listener,
     lease: TestLease,
+    room_lease: Lease,
     outside: Arc<Outside>,
     local: ActorRef<Room>,
     caller: System,
@@ -42,9 +43,10 @@ impl World {
             TestLease::new(),
             Arc::<Outside>::default(),
         );
+        let room_lease = lease.lease("room", 1);
         let spec = Room::spec(outside.clone())
             .store(SlowStore(outside.clone()))
-            .lease(lease.lease("room", 1));
+            .lease(room_lease.clone());
         let local = home.spawn(spec.name(Name::new("room"))).await.unwrap();
         let listener =
             Listener::bind_with(([127, 0, 0, 1], 0).into(), ListenOptions::cluster("shop"))
@@ -57,6 +59,7 @@ impl World {
             home,
             listener,
             lease,
+            room_lease,
             outside,
             local,
         };

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
+use quorate::__private::Hold;
 use quorate::StreamError::Interrupted;
 use quorate::prelude::*;
 use tokio::join;
@@ -82,13 +83,29 @@ fn a_stop_waits_for_pipes_and_answers_and_refuses_new_calls() {
 }
 
 #[test]
-fn a_stop_waits_for_a_port_that_a_cast_answers() {
+fn a_stop_waits_beyond_the_idle_time_for_a_port_that_a_cast_answers() {
     near_and_far(async |world| {
-        let _cast = world.room.paid(9).after(2 * SECOND);
-        assert_eq!(
-            join!(world.room.park(), stop_soon(&world)),
-            (Ok(9), (1, ExitReason::Shutdown))
-        );
+        let _cast = world.room.paid(9).after(62 * SECOND);
+        let stop = async {
+            sleep(58 * SECOND).await;
+            stop_soon(&world).await
+        };
+        let ends = join!(world.room.park().timeout(90 * SECOND), stop);
+        assert_eq!(ends, (Ok(9), (3, ExitReason::Shutdown)));
+    });
+}
+
+#[test]
+fn the_pause_of_an_exact_backup_holds_the_open_work_of_a_stopping_actor() {
+    near_and_far(async |world| {
+        let pause = async {
+            sleep(SECOND).await;
+            world.room_lease.set_hold(Some(Hold::AllWork));
+            sleep(2 * SECOND).await;
+            assert_eq!(world.outside.paid.load(SeqCst), 0);
+            world.room_lease.set_hold(None);
+        };
+        assert_eq!(join!(world.room.pay(2), stop_soon(&world), pause).0, Ok(2));
     });
 }
 

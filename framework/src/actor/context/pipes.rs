@@ -39,7 +39,7 @@ impl<A: Actor> Context<A> {
 
     /// Like [`pipe`](Self::pipe), and the second method answers the caller that waits at `reply`.
     ///
-    /// That method runs even after the caller's deadline, because the future has had its effects.
+    /// The method runs even after the caller's deadline, because the future has had its effects.
     ///
     /// # Errors
     /// [`TooManyTasks`]. The future was dropped, and the caller gets
