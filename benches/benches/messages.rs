@@ -1,5 +1,5 @@
 //! Messages within a process: all [groups](benches::groups) with all [frameworks](benches::member),
-//! measured by criterion.
+//! and [`streams`], measured by criterion.
 //!
 //! There are two worker threads, or one where the name says so. Producers and callers are ordinary
 //! tokio tasks. `quorate` is an actor as a user writes it, with replies, deadlines and supervision.
@@ -13,7 +13,7 @@ use benches::frameworks::channel::TokioChannel;
 use benches::frameworks::quorate::Quorate;
 use benches::groups::{GROUPS, Group};
 use benches::runner::GroupRunner;
-use benches::turns;
+use benches::{streams, turns};
 use criterion::measurement::WallTime;
 use criterion::{BenchmarkGroup, Criterion, Throughput};
 
@@ -54,7 +54,13 @@ fn compare_in_turns(group: Group) {
 fn main() {
     if turns::are_wanted() {
         let chosen = GROUPS.into_iter().filter(|it| turns::is_chosen(it.name));
-        return chosen.for_each(compare_in_turns);
+        chosen.for_each(compare_in_turns);
+        for (name, threads) in streams::GROUPS {
+            if turns::is_chosen(name) {
+                streams::with_ways(threads, |ways| turns::compare(name, ways));
+            }
+        }
+        return;
     }
     let mut criterion = Criterion::default()
         .warm_up_time(Duration::from_secs(1))
@@ -68,6 +74,16 @@ fn main() {
         measured.criterion.throughput(Throughput::Elements(1));
         framework::visit_all(&mut measured);
         measured.criterion.finish();
+    }
+    for (name, threads) in streams::GROUPS {
+        let mut group = criterion.benchmark_group(name);
+        group.throughput(Throughput::Elements(1));
+        streams::with_ways(threads, |ways| {
+            for (name, run) in ways {
+                group.bench_function(*name, |it| it.iter_custom(&mut *run));
+            }
+        });
+        group.finish();
     }
     criterion.final_summary();
 }

@@ -11,6 +11,7 @@
 //!   tally       the state of every measured actor, and the progress of a run
 //!   framework   the traits that each framework implements, in frameworks/*
 //!   host        the threads: a tokio runtime, or actix's system with its arbiters
+//!   streams     a stream beside a channel, which the peers have no part in
 //!   turns       ratios from short turns, in place of criterion
 //! ```
 //!
@@ -26,6 +27,8 @@ pub mod host;
 #[cfg(feature = "criterion")]
 pub mod remote;
 pub mod runner;
+#[cfg(feature = "criterion")]
+pub mod streams;
 pub mod tally;
 pub mod turns;
 

@@ -32,6 +32,7 @@ pub fn compare(group: &str, ways: &mut [Way<'_>]) {
     let round = |_| ways.iter_mut().zip(&counts).map(time).collect();
     let rounds: Vec<Vec<f64>> = (0..ROUNDS).map(round).collect();
     let (first, last) = (0, ways.len() - 1);
+    let median_ns = |way: usize| quartiles(rounds.iter().map(|it| it[way] * 1e9).collect())[1];
     for (way, (name, _)) in ways[..last].iter().enumerate() {
         let ratio_to = |other: usize| {
             let ratios = rounds.iter().map(|it| it[way] / it[other]);
@@ -40,7 +41,8 @@ pub fn compare(group: &str, ways: &mut [Way<'_>]) {
         };
         let of_first = (way != first).then(|| format!("; {}", ratio_to(first)));
         let (of_last, of_first) = (ratio_to(last), of_first.unwrap_or_default());
-        println!("{group}/{name}: {of_last}{of_first}");
+        let [own, other] = [way, last].map(median_ns);
+        println!("{group}/{name}: {of_last}{of_first}; {own:.0} ns beside {other:.0} ns");
     }
 }
 
