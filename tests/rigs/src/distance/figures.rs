@@ -63,6 +63,6 @@ fn answered(samples: &[Sample]) -> impl Iterator<Item = &Sample> {
     samples.iter().filter(|it| it.reply.is_ok())
 }
 
-fn ms(nanos: u64) -> f64 {
+pub(super) fn ms(nanos: u64) -> f64 {
     nanos as f64 / 1e6
 }

@@ -10,6 +10,7 @@
 //! testbed                       the processes of the cluster, and the faults that hit them
 //! calls, rates, moves, faults   the modes; `steady` is in `moves`
 //! tables                        the mode for tables, many idempotency keys and durable sends
+//! streams, readers              the mode for streams and subscriptions, and its part in a node
 //! etcd                          three members of etcd behind the same proxies
 //! figures, history              the rows of the output, and the check of all replies
 //! ```
@@ -26,6 +27,8 @@ mod node;
 mod options;
 mod protocol;
 mod rates;
+mod readers;
+mod streams;
 mod tables;
 mod testbed;
 
@@ -94,6 +97,7 @@ async fn run_mode(options: &Options, dir: &Path) -> Outcome {
         Mode::Moves => moves::run(options, dir).await,
         Mode::Steady => moves::steady(options, dir).await,
         Mode::Tables => tables::run(options, dir).await,
+        Mode::Streams => streams::run(options, dir).await,
         Mode::Faults => faults::run(options, dir).await,
     }
 }

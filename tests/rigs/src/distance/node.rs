@@ -1,9 +1,9 @@
 //! One node: runs accounts as a singleton and by key, and calls them at the orders of the driver.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 
-use quorate::Table;
+use quorate::{Events, Position, ReplyStream, Table};
 use quorate_regions::HandOffTarget;
 use quorate_regions::prelude::*;
 use tokio::sync::mpsc;
@@ -12,7 +12,10 @@ use tokio::task::JoinSet;
 use super::geography::REGIONS;
 use super::history::chain;
 use super::load::{Load, sample};
-use super::protocol::{Holder, Holders, Method, Order, OrderId, Reply, Report, Target, request_id};
+use super::protocol::{
+    Holder, Holders, Method, Order, OrderId, Reply, Report, Sample, Target, request_id,
+};
+use super::readers::{Flow, Item, Subscribers};
 use super::{Outcome, POLL_INTERVAL};
 use crate::three_regions::clock::now_ns;
 use crate::three_regions::stdio::{Orders, log_to_stderr, open_stdout};
@@ -35,6 +38,7 @@ pub(super) const TIMED_SENDS: u64 = 20;
 static LEDGER: Name<Account> = Name::new("ledger");
 static ACCOUNTS: Name<Account> = Name::new("accounts");
 static LINES: Table<u64, String> = Table::new("lines");
+static EVENTS: Table<u64, Item> = Table::new("events");
 
 #[message]
 #[derive(Default)]
@@ -170,6 +174,32 @@ impl Account {
         }
         cx.save(&self.state).await
     }
+
+    pub fn items(&mut self, flow: Flow, cx: &mut Context<Self>) -> ReplyStream<Item> {
+        let (sender, items) = cx.channel(64);
+        // Without its task, the stream ends with an error.
+        let _ = cx.spawn(flow.send(sender));
+        items
+    }
+
+    #[pipelined]
+    pub async fn publish(&mut self, cx: &mut Context<Self>) -> Result<Reply, SaveError> {
+        self.state.saves += 1;
+        let event = Item {
+            number: self.state.saves,
+            start_ns: now_ns(),
+            text: self.node.clone(),
+        };
+        cx.save(&self.state)
+            .put(EVENTS, &event.number, &event)
+            .await?;
+        Ok(self.state.reply(&self.node))
+    }
+
+    #[pipelined]
+    pub async fn events(&mut self, after: Position, cx: &mut Context<Self>) -> Events<Item> {
+        cx.events(EVENTS, after, self.state.saves).await
+    }
 }
 
 /// Returns the value of an entry, which has 100 bytes.
@@ -235,6 +265,12 @@ impl Node {
         match order {
             Order::Call(target, method, load) => self.run_load(id, &target, method, load).await?,
             Order::Stop | Order::Leave => self.stopped_at.store(id, Ordering::Relaxed),
+            Order::Read(flow) => {
+                let actor = self.cluster.singleton(LEDGER);
+                let items = actor.items(flow).timeout(CALL_TIMEOUT).await?;
+                self.report(id, &flow.read(items).await?).await?;
+            }
+            Order::Subscribe(count) => self.subscribe(id, count).await?,
             Order::Holders => {
                 let holders = self.holders().await?;
                 self.reports.send(Report::Holders(holders)).await?;
@@ -284,6 +320,34 @@ impl Node {
             })
         });
         let samples: Vec<_> = calls.await?.into_iter().flatten().collect();
+        self.report(id, &samples).await
+    }
+
+    async fn subscribe(&self, order: OrderId, count: usize) -> Outcome {
+        let subscribers = Arc::new(Subscribers {
+            order,
+            count,
+            reports: self.reports.clone(),
+            reached: Mutex::default(),
+        });
+        let subscribing = Load::counted(count, count as u64).run(|_| {
+            let (system, room) = (
+                self.cluster.system().clone(),
+                self.cluster.singleton(LEDGER),
+            );
+            Some(async move {
+                system
+                    .subscribe(&room, Position::START, |room, after| room.events(after))
+                    .await
+            })
+        });
+        for events in subscribing.await? {
+            tokio::spawn(Arc::clone(&subscribers).follow(events?));
+        }
+        Ok(())
+    }
+
+    async fn report(&self, id: OrderId, samples: &[Sample]) -> Outcome {
         for batch in samples.chunks(BATCH_MAX) {
             self.reports
                 .send(Report::Samples(id, batch.to_vec()))
@@ -353,6 +417,7 @@ async fn call(
         Method::AddBatch => actor.add(BATCH_ENTRIES).timeout(CALL_TIMEOUT).await?,
         Method::RandomPage => return Ok(actor.check_page(chain(0, id)).await??),
         Method::NextPage => return Ok(actor.check_page(index).timeout(CALL_TIMEOUT).await??),
+        Method::Publish => actor.publish().timeout(CALL_TIMEOUT).await?,
         Method::Send => {
             let receiver = receiver.ok_or("a send needs a receiver")?;
             actor.pay(receiver).timeout(CALL_TIMEOUT).await?

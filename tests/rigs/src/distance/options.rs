@@ -17,21 +17,23 @@ moves    calls while actors leave us-east       hand-off, stop, kill, lose
 steady   whether all leases last
 faults   whether all replies survive faults     hand-off, stop, kill, cut
 tables   the costs of state that grows          save, start, once, once-bytes, repair, sends
+streams  one stream, and many subscribers       delay, rate, room
 
 --only A,B     runs only these parts
---count N      samples of a row in calls (20) and tables (200); moves, faults: runs of each part (1)
+--count N      samples of a row in calls, streams (20) and tables (200); moves, faults: runs of
+               each part (1)
 --seconds N    the duration of a load in rates (4), steady (30) and the part once (600)
 --entries N    tables: the entries in save and start (1000000) and repair (500000), the keys
-               in once-bytes (10000), the messages in sends (50000)
+               in once-bytes (10000), the messages in sends (50000); streams: subscribers (10000)
 --rtt A,B,C    the round trips in ms: east-west, east-eu, west-eu (60,90,150)
 --jitter MS    each chunk takes up to so much longer, in each direction (0)
---nodes N      the nodes of each region, 1 or 3 (1); not for faults
+--nodes N      the nodes of each region, 1 or 3 (1, but 3 for streams); not for faults
 --placed BOOL  whether keys have a place: us-east, then us-west (true for calls, rates, tables)
 --etcd PATH    rates: measures this program of etcd, too
 --set LINE     one more line for each node's file, such as 'timings.lease = \"5s\"'; repeatable
 --logs DIR     keeps the logs of the nodes, which RUST_LOG filters
 
-The exit code is 1 if a check of steady, faults or tables fails, or the run cannot be completed.";
+The exit code is 1 if a check fails, or the run cannot be completed.";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -41,6 +43,7 @@ pub(super) enum Mode {
     Steady,
     Faults,
     Tables,
+    Streams,
 }
 
 /// The options, as [`USAGE`] describes them.
@@ -71,10 +74,11 @@ impl Options {
             "steady" => (Mode::Steady, ""),
             "faults" => (Mode::Faults, "hand-off stop kill cut"),
             "tables" => (Mode::Tables, "save start once once-bytes repair sends"),
+            "streams" => (Mode::Streams, "delay rate room"),
             other => return Err(format!("there is no mode {other}").into()),
         };
         let (count, seconds) = match mode {
-            Mode::Calls => (20, 4),
+            Mode::Calls | Mode::Streams => (20, 4),
             Mode::Steady => (1, 30),
             Mode::Tables => (200, 600),
             _ => (1, 4),
@@ -86,7 +90,7 @@ impl Options {
             duration: Duration::from_secs(seconds),
             entries: None,
             geography: Geography::default(),
-            nodes: 1,
+            nodes: if mode == Mode::Streams { 3 } else { 1 },
             is_placed: matches!(mode, Mode::Calls | Mode::Rates | Mode::Tables),
             etcd: None,
             lines: Vec::new(),

@@ -6,6 +6,7 @@ use quorate::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use super::load::Load;
+use super::readers::Flow;
 use crate::three_regions::process::ProcessLine;
 
 /// The number of an order. No two orders of a run have the same.
@@ -26,6 +27,10 @@ pub(super) enum Order {
     HandOff(usize),
     /// Reads the log of the actor that the call with this index goes to.
     Log(Target, u64),
+    /// Reads a stream of the singleton.
+    Read(Flow),
+    /// Starts so many subscribers of the singleton, which go on after the order is done.
+    Subscribe(usize),
     Leave,
 }
 
@@ -74,6 +79,8 @@ pub(super) enum Method {
     NextPage,
     /// A durable send to the singleton.
     Send,
+    /// A save that publishes an event.
+    Publish,
 }
 
 /// Returns a number that no other call of the run has.

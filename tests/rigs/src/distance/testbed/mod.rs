@@ -205,7 +205,8 @@ impl<'a> Testbed<'a> {
         .await
     }
 
-    async fn ask(&mut self, node: usize, order: Order) -> Outcome<OrderId> {
+    /// Gives a node an order, and waits until the node has carried it out.
+    pub(super) async fn ask(&mut self, node: usize, order: Order) -> Outcome<OrderId> {
         let id = self.send(node, order).await?;
         self.until("a node's answer", |it| !it.open.contains_key(&id))
             .await?;
