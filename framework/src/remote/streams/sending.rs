@@ -26,6 +26,10 @@ use crate::remote::outgoing::{AppendError, Outgoing};
 /// Streams wait while so many of their bytes are in the send buffer, where calls queue behind them.
 const BUFFERED_BYTES_MAX: usize = 512 << 10;
 
+/// A producer that had so many items ready is likely to have more at once. Waiting one turn of the
+/// scheduler for these saves a write.
+const BURST_ITEMS_MIN: usize = 16;
+
 /// The streams that this end of a session sends.
 #[derive(Default)]
 pub(super) struct SentStreams {
@@ -172,21 +176,27 @@ impl Transfer {
         }
     }
 
-    /// Adds items until the batch has this length. Ready as soon as there is an item, or the end.
+    /// Adds items until the batch has this length. Ready as soon as there is an item or the end,
+    /// except that a producer in a burst gets a turn to fill its queue again.
     fn poll_batch(
         &self,
         items: &mut AlignedVec<16>,
         length: usize,
         task: &mut Context<'_>,
     ) -> Poll<Option<StreamEnd>> {
+        let mut added = 0;
         while items.len() < length {
             match self
                 .stream
                 .poll_write(task, &mut |item| self.write(item, items))
             {
-                Poll::Ready(Ok(Some(()))) => {}
+                Poll::Ready(Ok(Some(()))) => added += 1,
                 Poll::Ready(end) => return Poll::Ready(Some(end.map(drop))),
                 Poll::Pending if items.is_empty() => return Poll::Pending,
+                Poll::Pending if added >= BURST_ITEMS_MIN => {
+                    task.waker().wake_by_ref();
+                    return Poll::Pending;
+                }
                 Poll::Pending => break,
             }
         }
