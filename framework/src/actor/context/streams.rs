@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_core::Stream;
 use tokio::task::coop::consume_budget;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep};
 use tracing::Instrument as _;
 
 use super::Context;
@@ -80,6 +80,8 @@ async fn forward<T: Send + 'static>(
     mut work: OpenWork,
 ) {
     let mut source = pin!(source);
+    // One timer for all waits, because putting a timer off is cheaper than starting one.
+    let mut stalled = pin!(sleep(STALLED_AFTER));
     let items = async {
         while let Some(item) = poll_fn(|task| source.as_mut().poll_next(task)).await {
             match sender.try_send(item) {
@@ -87,7 +89,13 @@ async fn forward<T: Send + 'static>(
                 Err(StreamSendError::Closed(_)) => break,
                 Err(StreamSendError::Full(item)) => {
                     let mut sending = pin!(sender.send(item));
-                    if timeout(STALLED_AFTER, &mut sending).await.is_err() {
+                    stalled.as_mut().reset(Instant::now() + STALLED_AFTER);
+                    let is_stalled = tokio::select! {
+                        biased;
+                        _ = &mut sending => false,
+                        () = &mut stalled => true,
+                    };
+                    if is_stalled {
                         work.close();
                         let _ = sending.await;
                         work = OpenWork::new(work.header.clone(), WorkKind::Source);
