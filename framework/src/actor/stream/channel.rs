@@ -2,13 +2,16 @@
 //! woken under its lock.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll, Waker, ready};
 
 use tokio::sync::Notify;
 
 use super::producer::{OpenStream, Producer};
 use super::queue::ItemQueue;
 use super::{NextItem, StreamError};
+
+/// The most items that a reader takes under one lock.
+const LENT_ITEMS_MAX: usize = 64;
 
 pub(crate) struct Channel<T> {
     state: Mutex<State<T>>,
@@ -65,11 +68,33 @@ impl<T> Channel<T> {
         if next.is_pending() {
             let earlier = state.reader.replace(task.waker().clone());
             drop((state, earlier));
-        } else if std::mem::take(&mut state.is_room_awaited) {
-            drop(state);
-            self.room.notify_waiters();
+        } else {
+            self.announce_room(state);
         }
         next
+    }
+
+    /// Gives waiting items to `read` until that returns false, and returns their number. Unlike
+    /// [`poll_next`](Self::poll_next), this does not take the lock for each item.
+    pub(crate) fn poll_many(
+        &self,
+        task: &mut Context<'_>,
+        mut read: impl FnMut(&T) -> bool,
+    ) -> Poll<NextItem<usize>> {
+        let mut items = self.state().queue.lend(LENT_ITEMS_MAX);
+        if items.is_empty() {
+            let Some(item) = ready!(self.poll_next(task))? else {
+                return Poll::Ready(Ok(None));
+            };
+            read(&item);
+            return Poll::Ready(Ok(Some(1)));
+        }
+        let last = items.iter().position(|item| !read(item));
+        let count = last.map_or(items.len(), |index| index + 1);
+        let mut state = self.state();
+        state.queue.settle(items.drain(count..));
+        self.announce_room(state);
+        Poll::Ready(Ok(Some(count)))
     }
 
     pub(super) fn inspect<R>(&self, look: impl FnOnce(&ItemQueue<T>) -> R) -> R {
@@ -111,6 +136,14 @@ impl<T> Channel<T> {
         let ended = self.ended.notified();
         if !self.inspect(ItemQueue::has_ended) {
             ended.await;
+        }
+    }
+
+    #[inline]
+    fn announce_room(&self, mut state: MutexGuard<'_, State<T>>) {
+        if std::mem::take(&mut state.is_room_awaited) {
+            drop(state);
+            self.room.notify_waiters();
         }
     }
 

@@ -13,6 +13,8 @@ pub(super) struct ItemQueue<T> {
     capacity: usize,
     /// The place of the first item.
     first: u64,
+    /// The number of items that the reader has borrowed. They keep their room, as they may return.
+    lent: usize,
     /// Sorted.
     held: VecDeque<u64>,
     end: Option<StreamEnd>,
@@ -24,17 +26,18 @@ impl<T> ItemQueue<T> {
             items: VecDeque::new(),
             capacity: capacity.max(1),
             first: 0,
+            lent: 0,
             held: VecDeque::new(),
             end: None,
         }
     }
 
     pub(super) fn len(&self) -> usize {
-        self.items.len()
+        self.items.len() + self.lent
     }
 
     pub(super) fn is_full(&self) -> bool {
-        self.items.len() >= self.capacity
+        self.len() >= self.capacity
     }
 
     pub(super) fn has_ended(&self) -> bool {
@@ -97,6 +100,27 @@ impl<T> ItemQueue<T> {
         self.end
             .clone()
             .map_or(Poll::Pending, |end| Poll::Ready(end.map(|()| None)))
+    }
+
+    /// Takes up to `count` items that are not held. [`settle`](Self::settle) must follow, unless
+    /// there are none.
+    pub(super) fn lend(&mut self, count: usize) -> Vec<T> {
+        let ready = self
+            .held
+            .front()
+            .map_or(self.items.len(), |place| (place - self.first) as usize);
+        self.lent = ready.min(count);
+        self.first += self.lent as u64;
+        self.items.drain(..self.lent).collect()
+    }
+
+    /// Puts the unread rest of the lent items back, and frees the room of the others.
+    pub(super) fn settle(&mut self, unread: impl DoubleEndedIterator<Item = T>) {
+        self.lent = 0;
+        for item in unread.rev() {
+            self.items.push_front(item);
+            self.first -= 1;
+        }
     }
 
     fn next_place(&mut self, is_held: bool) -> u64 {

@@ -10,7 +10,7 @@ use tokio::task::AbortHandle;
 
 use super::lock;
 use crate::actor::request::node_link::Encode;
-use crate::actor::stream::{Channel, NextItem, Producer, StreamEnd};
+use crate::actor::stream::{Channel, NextItem, Producer};
 use crate::message::codec::{Codec, Coded};
 use crate::message::schema::OwnSchema;
 use crate::message::{Encodable, encode};
@@ -36,12 +36,12 @@ pub(super) trait OfferedStream: Any + Send + Sync {
     fn method(&self) -> &'static str;
     fn schema(&self) -> &'static OwnSchema;
 
-    /// Takes the next item, and gives its encoder to `write`.
+    /// Gives the encoders of waiting items to `write` until that returns false, and counts them.
     fn poll_write(
         &self,
         task: &mut Context<'_>,
-        write: &mut dyn FnMut(Encode<'_>) -> StreamEnd,
-    ) -> Poll<NextItem<()>>;
+        write: &mut dyn FnMut(Encode<'_>) -> bool,
+    ) -> Poll<NextItem<usize>>;
 }
 
 impl Offers {
@@ -107,12 +107,10 @@ impl<T: Encodable> OfferedStream for Channel<T> {
     fn poll_write(
         &self,
         task: &mut Context<'_>,
-        write: &mut dyn FnMut(Encode<'_>) -> StreamEnd,
-    ) -> Poll<NextItem<()>> {
-        self.poll_next(task).map(|next| {
-            next?
-                .map(|item| write(&mut |buf| encode(&Coded::<T, T::Codec>::new(&item), buf)))
-                .transpose()
+        write: &mut dyn FnMut(Encode<'_>) -> bool,
+    ) -> Poll<NextItem<usize>> {
+        self.poll_many(task, |item| {
+            write(&mut |buf| encode(&Coded::<T, T::Codec>::new(item), buf))
         })
     }
 }

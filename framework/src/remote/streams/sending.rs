@@ -186,11 +186,18 @@ impl Transfer {
     ) -> Poll<Option<StreamEnd>> {
         let mut added = 0;
         while items.len() < length {
-            match self
-                .stream
-                .poll_write(task, &mut |item| self.write(item, items))
-            {
-                Poll::Ready(Ok(Some(()))) => added += 1,
+            let mut failure = None;
+            let polled = self.stream.poll_write(task, &mut |item| {
+                if let Err(error) = self.write(item, items) {
+                    failure = Some(error);
+                }
+                failure.is_none() && items.len() < length
+            });
+            if let Some(error) = failure {
+                return Poll::Ready(Some(Err(error)));
+            }
+            match polled {
+                Poll::Ready(Ok(Some(count))) => added += count,
                 Poll::Ready(end) => return Poll::Ready(Some(end.map(drop))),
                 Poll::Pending if items.is_empty() => return Poll::Pending,
                 Poll::Pending if added >= BURST_ITEMS_MIN => {
