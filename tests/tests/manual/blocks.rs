@@ -117,6 +117,7 @@ fn cargo_finds(flag: &str, value: &str) -> bool {
         "--bin" => &[
             "tests/rigs/src/bin",
             "benches/src/bin",
+            "benches/remote_peers/src/bin",
             "regions/src/bin",
             "examples",
         ],
