@@ -1,7 +1,7 @@
 //! [`Producer`]: the open streams of one incarnation, which end with it (S4).
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use super::{Channel, ReplyStream, StreamError, StreamSender, StreamSource};
 use crate::actor::system::System;
@@ -9,6 +9,7 @@ use crate::header::HeaderRef;
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
+use crate::runtime::sync::{Mutex, lock};
 
 /// The greatest number of open streams of one actor.
 pub const STREAMS_MAX: usize = 65_536;
@@ -51,7 +52,7 @@ impl Producer {
         self: &Arc<Self>,
         capacity: usize,
     ) -> (StreamSender<T>, ReplyStream<T>) {
-        let mut streams = self.streams();
+        let mut streams = lock(&self.streams);
         streams.last_key += 1;
         let key = streams.last_key;
         let channel = Arc::new(Channel::new(Arc::clone(self), key, capacity));
@@ -69,12 +70,12 @@ impl Producer {
     }
 
     pub(crate) fn has_streams(&self) -> bool {
-        !self.streams().open.is_empty()
+        !lock(&self.streams).open.is_empty()
     }
 
     pub(crate) fn cut_all(&self, error: &StreamError) {
         let open = {
-            let mut streams = self.streams();
+            let mut streams = lock(&self.streams);
             streams.end = Some(error.clone());
             std::mem::take(&mut streams.open)
         };
@@ -84,7 +85,7 @@ impl Producer {
     }
 
     pub(super) fn forget(&self, key: u64) {
-        self.streams().open.remove(&key);
+        lock(&self.streams).open.remove(&key);
     }
 
     #[inline]
@@ -94,9 +95,5 @@ impl Producer {
         } else {
             Err(StreamError::Interrupted(ExitReason::LeaseExpired))
         }
-    }
-
-    fn streams(&self) -> MutexGuard<'_, Streams> {
-        self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use futures_core::{FusedStream, Stream};
@@ -12,6 +12,7 @@ use tokio::task::coop;
 use super::{Channel, NextItem, StreamError};
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
+use crate::runtime::sync::Mutex;
 
 /// The items that an actor sends to one reader, in this process or on another node. A method makes
 /// one with [`Context::stream`](crate::Context::stream) or

@@ -10,6 +10,7 @@ use crate::actor::stream::ReplyStream;
 #[derive(Debug)]
 pub struct Events<T>(pub(crate) Result<EventPage<T>, NoEvents>);
 
+/// Consecutive events from the table.
 #[doc(hidden)]
 #[quorate::message]
 #[derive(Debug)]
@@ -21,6 +22,7 @@ pub struct EventPage<T> {
     pub(crate) live: Option<LiveEvents<T>>,
 }
 
+/// The events that are saved after a page was read.
 #[doc(hidden)]
 #[quorate::message]
 #[derive(Debug)]
@@ -40,6 +42,7 @@ pub struct LiveEvent<T> {
     pub(crate) event: T,
 }
 
+/// The reason why the actor has sent no page.
 #[doc(hidden)]
 #[quorate::message]
 #[derive(Debug)]

@@ -2,13 +2,12 @@
 
 use std::any::Any;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use rkyv::rancor::{Fallible, Source};
 use rkyv::ser::Writer;
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
-use super::lock;
 use super::receiving::RemoteStream;
 use crate::actor::stream::{ReplyStream, StreamSource};
 use crate::actor::system::System;
@@ -19,6 +18,7 @@ use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::remote::refs::{ActorAddress, ActorAddressResolver, ArchivedActorAddress};
 use crate::runtime::erased::erased;
+use crate::runtime::sync::{Mutex, lock};
 
 impl<T: Encodable> ReplyStream<T> {
     /// Offers the stream to other nodes. A message may be archived twice, so this may be repeated.

@@ -21,7 +21,7 @@ mod receiving;
 mod sending;
 mod window;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 pub(super) use self::offers::Offers;
 use super::frame::RequestHead;
@@ -29,6 +29,7 @@ use super::open_session::OpenSession;
 use super::session::{CALLS_MAX, CloseReason};
 use crate::actor::system::System;
 use crate::message::shape;
+use crate::runtime::sync::Mutex;
 
 /// The id of all messages of streams. The field `shape` has one of the following kinds.
 pub(super) const ID: u64 = shape::message_id("quorate", "stream");
@@ -84,8 +85,4 @@ fn cast_head(kind: u64, stream: u64) -> RequestHead {
         timeout: None,
         trace: None,
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,18 +2,18 @@
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use tokio::task::AbortHandle;
 
-use super::lock;
 use crate::actor::request::node_link::Encode;
 use crate::actor::stream::{Channel, NextItem, Producer};
 use crate::message::codec::{Codec, Coded};
 use crate::message::schema::OwnSchema;
 use crate::message::{Encodable, encode};
+use crate::runtime::sync::{Mutex, lock};
 
 /// The time after which a stream without a reader is cancelled. Its message may be lost.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);

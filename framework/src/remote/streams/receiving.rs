@@ -12,7 +12,7 @@ use rkyv::util::AlignedVec;
 use tokio::sync::oneshot;
 
 use super::window::Window;
-use super::{CANCEL, CLAIM, ID, LIMITED_BATCH, PULL, SESSION_STREAMS_MAX, batch, cast_head, lock};
+use super::{CANCEL, CLAIM, ID, LIMITED_BATCH, PULL, SESSION_STREAMS_MAX, batch, cast_head};
 use crate::actor::request::node_link::{
     MessageHead, NodeLink as _, ReceivedReply, RequestId, SendError,
 };
@@ -27,6 +27,7 @@ use crate::message::{Body, Encodable};
 use crate::remote::frame::{Frame, RequestHead};
 use crate::remote::open_session::OpenSession;
 use crate::remote::session_link::SessionLink;
+use crate::runtime::sync::lock;
 
 const NODE_DOWN: StreamError = StreamError::Interrupted(ExitReason::NodeDown);
 const GONE: StreamError = StreamError::Interrupted(ExitReason::Gone);

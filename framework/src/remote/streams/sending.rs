@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::Infallible;
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use rkyv::util::AlignedVec;
@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::task::coop::consume_budget;
 
 use super::offers::OfferedStream;
-use super::{BATCH, LIMITED_BATCH, SESSION_STREAMS_MAX, batch, cast_head, lock, window};
+use super::{BATCH, LIMITED_BATCH, SESSION_STREAMS_MAX, batch, cast_head, window};
 use crate::actor::request::node_link::{Encode, RequestId, archived};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
@@ -22,6 +22,7 @@ use crate::message::{Body, EncodeError};
 use crate::remote::frame::{Reply, RequestHead};
 use crate::remote::open_session::OpenSession;
 use crate::remote::outgoing::{AppendError, Outgoing};
+use crate::runtime::sync::{Mutex, lock};
 
 /// Streams wait while so many of their bytes are in the send buffer, where calls queue behind them.
 const BUFFERED_BYTES_MAX: usize = 512 << 10;
