@@ -1,6 +1,6 @@
 //! Upgrades clusters of version 0.1 node by node, while all nodes call. Each node is a process.
 //!
-//! `.ci/upgrade` builds the node of that version, and runs these tests.
+//! `.ci/upgrade` builds the node with that version and with the present crates, and runs the tests.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -14,12 +14,11 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 
-const NEW: &str = env!("CARGO_BIN_EXE_released_node");
 /// Far longer than any step takes.
 const PATIENCE: Duration = Duration::from_mins(5);
 
 #[tokio::test]
-#[ignore = "needs a node of version 0.1: run .ci/upgrade"]
+#[ignore = "needs a node of 0.1.0: .ci/run upgrade"]
 async fn stored_regions_are_upgraded_one_after_another() {
     for folder in ["three_regions_left", "three_regions_killed"] {
         upgrade(Some(folder), &[0, 1, 2]).await;
@@ -27,7 +26,7 @@ async fn stored_regions_are_upgraded_one_after_another() {
 }
 
 #[tokio::test]
-#[ignore = "needs a node of version 0.1: run .ci/upgrade"]
+#[ignore = "needs a node of 0.1.0: .ci/run upgrade"]
 async fn the_voters_of_one_region_are_upgraded_one_after_another() {
     upgrade(None, &[0, 0, 0]).await;
 }
@@ -38,6 +37,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     let lock = lock.expect("a file can be created");
     lock.lock().expect("the file can be locked");
     let old = std::env::var("RELEASED_NODE").expect("RELEASED_NODE names the old program");
+    let new = std::env::var("PRESENT_NODE").expect("PRESENT_NODE names the new program");
     let dir = tempfile::tempdir().expect("a directory");
     let files: Vec<_> = (0..regions.len())
         .map(|node| prepare(dir.path(), folder, regions, node))
@@ -51,7 +51,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     }
     for (index, file) in files.iter().enumerate() {
         let items = nodes[index].terminate().await;
-        nodes[index] = Node::start(NEW, file, false, items);
+        nodes[index] = Node::start(&new, file, false, items);
         for node in &mut nodes {
             node.goes_on().await;
         }
@@ -78,7 +78,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     let refusal = String::from_utf8_lossy(&refusal.stderr);
     assert!(refusal.contains("format version 4"), "{refusal}");
     let restarted = files.iter().zip(items);
-    let restarted = restarted.map(|(file, items)| Node::start(NEW, file, false, items));
+    let restarted = restarted.map(|(file, items)| Node::start(&new, file, false, items));
     let mut nodes: Vec<_> = restarted.collect();
     for node in &mut nodes {
         node.goes_on().await;

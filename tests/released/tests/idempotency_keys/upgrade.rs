@@ -1,7 +1,8 @@
 //! Upgrades three regions node by node, under calls with `once`.
 //!
 //! The old nodes are the programs that `.ci/upgrade` builds, which go on with their own checks. The
-//! new nodes run in this process, and the first of them makes the calls.
+//! new nodes run in this process, and the first of them makes the calls. That script therefore
+//! builds this test like a node, without the features `test-util` and `mutations`.
 
 use std::fs::{self, File};
 
@@ -26,7 +27,7 @@ const KEYED: usize = 6;
 const SHARDS_MIN: usize = 24;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs a node of the second release: run .ci/upgrade"]
+#[ignore = "needs a node of 0.1.1: .ci/run upgrade"]
 async fn nodes_of_the_second_release_take_keys_back_until_the_last_is_upgraded() {
     let mut nodes = Nodes::start(Release::Second).await;
     let n0 = nodes.upgrade(0).await;
@@ -49,7 +50,7 @@ async fn nodes_of_the_second_release_take_keys_back_until_the_last_is_upgraded()
 
 /// The first release cannot read a state with keys, so an actor that has one stays on new nodes.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs a node of version 0.1: run .ci/upgrade"]
+#[ignore = "needs a node of 0.1.0: .ci/run upgrade"]
 async fn nodes_of_the_first_release_refuse_keys_and_lose_none() {
     let mut nodes = Nodes::start(Release::First).await;
     let n0 = nodes.upgrade(0).await;

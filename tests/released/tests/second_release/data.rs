@@ -1,7 +1,6 @@
 //! Opens data of format 3 with the present crates, also from the middle of a change of regions.
 
-use std::fs::{self, File};
-use std::io;
+use std::fs::File;
 use std::path::Path;
 
 use quorate::FileStore;
@@ -14,6 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use crate::common::{PATIENCE, becomes};
+use crate::files::copy_all;
 use crate::stored::accounts::{ACCOUNTS, Account, Balance, GUEST, LOANS, SOON, TILLS};
 use crate::stored::{BOOKMARK, FileAt, Folder, KEYS, LARGE_BYTES, SCOPED, start, stored_at};
 use crate::{lock, quorate};
@@ -204,15 +204,4 @@ fn copy_of(name: &str) -> (Folder, (TempDir, File)) {
     copy_all(&data.join(name), copy.path()).expect("the data are copied");
     let (dir, name) = (copy.path().to_owned(), name.to_owned());
     (Folder { dir, name }, (copy, lock))
-}
-
-fn copy_all(from: &Path, to: &Path) -> io::Result<()> {
-    if from.is_file() {
-        return fs::copy(from, to).map(drop);
-    }
-    fs::create_dir_all(to)?;
-    fs::read_dir(from)?.try_for_each(|entry| {
-        let name = entry?.file_name();
-        copy_all(&from.join(&name), &to.join(name))
-    })
 }

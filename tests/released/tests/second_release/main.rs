@@ -7,6 +7,10 @@ mod api;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;
+#[path = "../common/files.rs"]
+mod files;
+#[path = "../common/node.rs"]
+mod node;
 mod operating;
 /// The program that stored the data of format 3. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
@@ -14,18 +18,10 @@ mod operating;
 mod stored;
 mod upgrade;
 
-use std::fs::File;
-
 use quorate_regions::cli::Exit;
 use quorate_regions::config::ConfigBuilder;
 
-/// Waits until no other test has this lock. Nodes with the same addresses cannot run together.
-fn lock(name: &str) -> File {
-    let path = std::env::temp_dir().join(format!("quorate-released-{name}.lock"));
-    let file = File::create(path).expect("a file can be created");
-    file.lock().expect("the file can be locked");
-    file
-}
+use crate::files::lock;
 
 /// Runs the command `quorate`, and returns its output too.
 async fn quorate(config: &ConfigBuilder, command: &str) -> (Exit, String) {

@@ -1,0 +1,126 @@
+//! Runs a node as a process of `released_bank` or `released_ledger`, and follows its rounds.
+//!
+//! All such clusters have the same addresses, so a test must hold the lock `bank`.
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use quorate_regions::Config;
+use quorate_regions::config::ConfigBuilder;
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use crate::common::PATIENCE;
+
+pub(crate) const NODES: usize = 3;
+/// The rounds of each node after each step. The last one sees the delayed effects of the step.
+const ROUNDS: usize = 3;
+
+/// A node, across its processes.
+pub(crate) struct Node {
+    number: usize,
+    #[allow(dead_code, reason = "not every test runs the command `quorate`")]
+    pub(crate) config: ConfigBuilder,
+    file: PathBuf,
+    process: Process,
+}
+
+impl Node {
+    pub(crate) fn new(dir: &Path, regions: [&str; NODES], number: usize, program: &str) -> Self {
+        let address = |node: usize| format!("127.77.4.{}:7400", node + 1);
+        let mut config = Config::builder("bank")
+            .node(regions[number], &format!("n{number}"))
+            .set("node.listen", address(number))
+            .set("node.data_dir", dir.join(format!("n{number}")))
+            .set("timings.lease_max", "4s");
+        for region in regions {
+            let own = (0..NODES).filter(|it| regions[*it] == region);
+            let (names, addresses): (Vec<_>, Vec<_>) =
+                own.map(|it| (format!("n{it}"), address(it))).unzip();
+            let voters = u8::try_from(names.len()).expect("few voters");
+            config = config.region(region, voters, addresses);
+            config = config.set(&format!("regions.{region}.initial_voters"), names);
+        }
+        let file = dir.join(format!("n{number}.toml"));
+        std::fs::write(&file, config.to_string()).expect("a file");
+        let process = Process::start(program, &file, number, 0);
+        Self {
+            number,
+            config,
+            file,
+            process,
+        }
+    }
+
+    /// Starts the next process, which goes on after the last round of the one before.
+    pub(crate) fn start(&mut self, program: &str) {
+        let last = self.process.rounds.borrow().number;
+        self.process = Process::start(program, &self.file, self.number, last);
+    }
+
+    /// Waits for further rounds in which so many nodes have taken part.
+    pub(crate) async fn work(&mut self, answers: usize) {
+        let rounds = &mut self.process.rounds;
+        rounds.mark_unchanged();
+        let worked = async {
+            let mut left = ROUNDS;
+            while left > 0 {
+                let changed = rounds.changed().await;
+                changed.expect("the node has found nothing wrong");
+                left -= usize::from(rounds.borrow().answers == answers);
+            }
+        };
+        let worked = timeout(PATIENCE, worked).await;
+        worked.unwrap_or_else(|_| panic!("n{} is stuck at {:?}", self.number, *rounds.borrow()));
+    }
+
+    pub(crate) async fn end(&mut self, signal: Signal) {
+        let child = &mut self.process.child;
+        let ended = child.try_wait().expect("it can be waited for");
+        assert_eq!(ended, None, "the node has found something wrong");
+        let pid = child.id().and_then(|it| Pid::from_raw(it.cast_signed()));
+        kill_process(pid.expect("the node runs"), signal).expect("a signal");
+        let status = timeout(PATIENCE, child.wait()).await;
+        let status = status.expect("it ends in time").expect("it is waited for");
+        assert!(signal == Signal::KILL || status.success(), "{status}");
+    }
+}
+
+/// One process of a node.
+struct Process {
+    child: Child,
+    rounds: watch::Receiver<Round>,
+}
+
+/// The last round that a node has finished.
+#[derive(Debug)]
+struct Round {
+    number: u64,
+    /// The number of nodes that have taken part in the round.
+    answers: usize,
+}
+
+impl Process {
+    fn start(program: &str, file: &Path, node: usize, last_round: u64) -> Self {
+        let mut command = Command::new(program);
+        command.arg(file).arg(node.to_string());
+        command.arg((last_round + 1).to_string());
+        let child = command.stdout(Stdio::piped()).kill_on_drop(true).spawn();
+        let mut child = child.expect("the node starts");
+        let mut lines = BufReader::new(child.stdout.take().expect("a pipe")).lines();
+        let (number, answers) = (last_round, 0);
+        let (sender, rounds) = watch::channel(Round { number, answers });
+        tokio::spawn(async move {
+            while let Ok(Some(line)) = lines.next_line().await {
+                let mut words = line.split_whitespace();
+                let number = words.next().and_then(|it| it.parse().ok());
+                let (number, answers) = (number.expect("a round"), words.count());
+                sender.send_replace(Round { number, answers });
+            }
+        });
+        Self { child, rounds }
+    }
+}
