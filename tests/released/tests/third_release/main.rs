@@ -2,12 +2,17 @@
 //!
 //! These tests are one program, because each further one takes long to link.
 
+#[allow(warnings, clippy::all, clippy::pedantic)]
+mod api;
 #[path = "../common/mod.rs"]
 mod common;
 mod data;
 #[path = "../common/files.rs"]
 mod files;
+#[path = "../common/node.rs"]
+mod node;
 /// The program that stored the data of format 4. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/format_4.rs"]
 mod stored;
+mod upgrade;
