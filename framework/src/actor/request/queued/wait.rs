@@ -1,0 +1,58 @@
+//! The wait of a queued call: its timer, and its edge in the wait-for graph.
+
+use std::task::{Context, Poll};
+
+use tokio::time::Instant;
+
+use super::Step;
+use crate::actor::request::CallError;
+use crate::actor::request::call_timer::CallTimer;
+use crate::header::current;
+use crate::header::deadlock::WaitEdge;
+
+/// The wait of a call for its deadline.
+pub(super) struct CallWait {
+    pub(super) deadline: Instant,
+    /// Made when the call begins to wait, so that a call that is answered at once has none.
+    timer: Option<CallTimer>,
+    /// Says that the actor whose turn polls this waits for the called one.
+    pub(super) edge: Option<WaitEdge>,
+}
+
+impl CallWait {
+    #[inline]
+    pub(super) fn until(deadline: Instant) -> Self {
+        Self {
+            deadline,
+            timer: None,
+            edge: None,
+        }
+    }
+
+    /// Ready when the deadline has passed.
+    #[inline]
+    pub(super) fn poll(&mut self, has_peers: bool, cx: &mut Context<'_>) -> Poll<()> {
+        let make = || CallTimer::new(self.deadline, has_peers && current::is_set());
+        let timer = self.timer.get_or_insert_with(make);
+        timer.poll(self.deadline, self.edge.as_ref(), cx)
+    }
+
+    /// Returns the result of a call whose deadline has passed.
+    #[cold]
+    pub(super) fn end<R>(&mut self, last: Step<R>) -> Result<R, CallError> {
+        match last {
+            Step::Done(result) => result,
+            Step::Next | Step::Wait => Err(self.timed_out()),
+        }
+    }
+
+    fn timed_out(&mut self) -> CallError {
+        let edge = self.edge.take();
+        let cycle = edge.as_ref().and_then(WaitEdge::cycle);
+        let cycle = cycle.or_else(|| self.timer.take()?.into_cycle());
+        if let (Some(edge), Some(cycle)) = (edge, &cycle) {
+            edge.log_cycle(cycle);
+        }
+        cycle.map_or(CallError::Timeout, |chain| CallError::Deadlock { chain })
+    }
+}
