@@ -1,0 +1,90 @@
+//! [`AnyActor`]: an actor with one message, without their types.
+//!
+//! Reminders and calls with an idempotency key run their method through this trait, so that the
+//! code around the method is compiled only once. That costs each of them one allocation.
+
+use std::sync::Arc;
+
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::handler::Handler;
+use crate::actor::request::reply::Answerer;
+use crate::actor::saved::SavedMessage;
+use crate::actor::system::System;
+use crate::lease::fencing::FencingToken;
+
+/// Reads a saved message as a cast.
+pub(crate) type ReadMessage<A> =
+    fn(&SavedMessage, &System) -> Result<<A as Actor>::Envelope, String>;
+
+/// An actor with a message that does not take the fast way of the loop, without their types.
+pub(crate) trait AnyActor: Send {
+    fn cx(&mut self) -> AnyContext<'_>;
+
+    /// Returns the incarnation and its gate, if it has one.
+    fn gated(&self) -> Option<Answerer>;
+
+    /// Takes a reminder as the message, or says why this program cannot read it.
+    fn read(&mut self, message: &SavedMessage) -> Result<(), String>;
+
+    /// Runs the message's method, or returns its future if it is async.
+    fn begin(&mut self) -> Option<Handler<'_>>;
+}
+
+struct TypedActor<'a, A: Actor> {
+    actor: &'a mut A,
+    cx: &'a mut Context<A>,
+    envelope: Option<A::Envelope>,
+}
+
+/// Hides the types of an actor and its message. A reminder has no message until it is read.
+pub(crate) fn any_actor<'a, A: Actor>(
+    actor: &'a mut A,
+    cx: &'a mut Context<A>,
+    envelope: Option<A::Envelope>,
+) -> Box<dyn AnyActor + 'a> {
+    Box::new(TypedActor {
+        actor,
+        cx,
+        envelope,
+    })
+}
+
+impl<A: Actor> AnyActor for TypedActor<'_, A> {
+    fn cx(&mut self) -> AnyContext<'_> {
+        self.cx.any()
+    }
+
+    fn gated(&self) -> Option<Answerer> {
+        let pipeline = Arc::clone(self.cx.pipeline()?);
+        Some(Answerer(self.cx.cell().header_ref(), Some(pipeline)))
+    }
+
+    fn read(&mut self, message: &SavedMessage) -> Result<(), String> {
+        let reader = self.cx.storage().and_then(|it| it.reader?.downcast_ref());
+        let read: &ReadMessage<A> = reader.expect("the load of the reminder has set its reader");
+        let envelope = read(message, self.cx.system())?;
+        self.cx.set_caller(FencingToken::NONE);
+        self.cx.header().set_handling(A::method_index(&envelope));
+        self.envelope = Some(envelope);
+        Ok(())
+    }
+
+    fn begin(&mut self) -> Option<Handler<'_>> {
+        match self.envelope.take() {
+            Some(envelope) if A::is_async(&envelope) => {
+                return Some(self.actor.handle(envelope, self.cx));
+            }
+            Some(envelope) => self.actor.handle_now(envelope, self.cx),
+            None => {}
+        }
+        None
+    }
+}
+
+/// Runs the method of an actor's message.
+pub(crate) async fn run_message(actor: &mut dyn AnyActor) {
+    if let Some(handler) = actor.begin() {
+        handler.0.await;
+    }
+}
