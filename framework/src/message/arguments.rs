@@ -3,9 +3,13 @@
 //! An owned argument is deserialised. An [`Archive`], a [`Text`] and [`Bytes`] stay in the receive
 //! buffer.
 
+use rkyv::SerializeUnsized as _;
 use rkyv::api::high::HighValidator;
 use rkyv::bytecheck::CheckBytes;
-use rkyv::rancor::{BoxedError, Error, Source};
+use rkyv::rancor::{BoxedError, Error, Source, Strategy};
+use rkyv::ser::Serializer;
+use rkyv::ser::sharing::Share;
+use rkyv::util::with_arena;
 
 use super::schema::Schema;
 use super::{Archive, Archiver, Body, Bytes, DecodeError, EncodeError, FrameBuf, Message, Text};
@@ -143,7 +147,21 @@ pub fn encode<T>(value: &T, buf: &mut FrameBuf<'_>) -> Result<(), EncodeError>
 where
     T: for<'a, 'b> rkyv::Serialize<Archiver<'a, 'b>>,
 {
-    buf.append(|buf| rkyv::api::high::to_bytes_in::<_, BoxedError>(value, buf).map(|_| ()))
+    with_archiver(buf, &mut |to| value.serialize_unsized(to))
+}
+
+/// Does the part of rkyv's `to_bytes_in` that would otherwise be compiled again for each method.
+#[inline]
+fn with_archiver(
+    buf: &mut FrameBuf<'_>,
+    write: &mut dyn FnMut(&mut Archiver<'_, '_>) -> Result<usize, BoxedError>,
+) -> Result<(), EncodeError> {
+    buf.append(|buf| {
+        with_arena(|arena| {
+            let mut serializer = Serializer::new(buf, arena.acquire(), Share::new());
+            write(Strategy::wrap(&mut serializer)).map(drop)
+        })
+    })
 }
 
 /// Validates the archive of an argument tuple, and reads its arguments.

@@ -4,7 +4,8 @@
 //! waits for the sender too, no room ever comes. So a mailbox of this process that does not move
 //! takes such casts beyond its bound. Another node keeps casts for a full mailbox anyway.
 
-use std::sync::{Arc, PoisonError};
+use std::pin::Pin;
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -14,13 +15,15 @@ use super::effects::{CastTarget, Effect};
 use super::gate::HELD_MAX;
 use super::{Pipeline, running};
 use crate::actor::Actor;
-use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
-use crate::actor::raw_ref::{RawRef, To, message_of, method_of};
-use crate::actor::request::cast::{held_by, send_local, wait_for_room};
+use crate::actor::raw_ref::{RawRef, To, message_of};
+use crate::actor::request::cast::{
+    CastNow, CastResult, cast_now, held_by, send_local, wait_for_room,
+};
 use crate::actor::request::delayed::{RETRY_PAUSE, may_pass};
 use crate::actor::request::{CastError, Method};
 use crate::header::current;
+use crate::id::ActorId;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
 
@@ -29,17 +32,10 @@ const STALLED_AFTER: Duration = Duration::from_secs(1);
 /// The most messages and senders that a stalled mailbox has beyond its bound: one full gate.
 const BEYOND_MAX: usize = 2 * HELD_MAX;
 
-type CastResult<A> = Result<(), CastError<<A as Actor>::Message>>;
-
-/// Casts a message now. It knows the message's method, and so how to encode it.
-type CastNow<A> = fn(&RawRef<A>, <A as Actor>::Message) -> CastResult<A>;
-
 /// Holds a cast of the pipelined method that runs.
 #[cold]
 pub(crate) fn hold_cast<M: Method>(to: &RawRef<M::Actor>, method: M) -> CastResult<M::Actor> {
-    hold(to, message_of(method), |to, message| {
-        to.cast(method_of::<M>(message))
-    })
+    hold(to, message_of(method), cast_now::<M>)
 }
 
 /// As [`hold_cast`], for a message of the public enum, which stays in this process.
@@ -63,81 +59,69 @@ fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, cast: CastNow<A>) -> Cast
         _ => {}
     }
     let accepted = AcceptedCast {
-        to: to.clone(),
-        cast,
         since: Instant::now(),
         pipeline: Arc::clone(&pipeline),
     };
-    let unsent = UnsentCast(A::NAME, None);
-    let sending = async move {
-        unsent.end(accepted.send(message).await.map_err(|it| it.map(drop)));
-    };
-    pipeline.hold(
-        Effect::Cast(
-            CastTarget::of(to),
-            Box::pin(sending.instrument(Span::current())),
-        ),
-        false,
-    );
+    let sending = Box::pin(accepted.send(to.clone(), message, cast));
+    hold_sending(&pipeline, CastTarget::of(to), A::NAME, sending);
     Ok(())
 }
 
-/// A held cast without its message.
-struct AcceptedCast<A: Actor> {
-    to: RawRef<A>,
-    cast: CastNow<A>,
+fn hold_sending(
+    pipeline: &Arc<Pipeline>,
+    target: CastTarget,
+    actor: &'static str,
+    sending: Pin<Box<dyn Future<Output = Result<(), CastError<()>>> + Send>>,
+) {
+    let unsent = UnsentCast(actor, None);
+    let sending = async move { unsent.end(sending.await) }.instrument(Span::current());
+    pipeline.hold(Effect::Cast(target, Box::pin(sending)), false);
+}
+
+/// A held cast without its receiver and its message.
+struct AcceptedCast {
     since: Instant,
     pipeline: Arc<Pipeline>,
 }
 
-impl<A: Actor> AcceptedCast<A> {
-    async fn send(self, message: A::Message) -> CastResult<A> {
-        let mut sent = (self.cast)(&self.to, message);
-        loop {
-            sent = match sent {
-                // Boxed, so that a cast is small while it is held.
-                Err(error) if may_pass(&self.to, self.since, &error) => {
-                    Box::pin(self.send_again(error)).await
-                }
-                sent => return sent,
-            };
-        }
-    }
-
-    async fn send_again(&self, error: CastError<A::Message>) -> CastResult<A> {
-        let located = self.to.located();
-        match (error, &located.to) {
-            (CastError::Full(message), To::Local(cell)) if held_by(&self.to).is_none() => {
-                self.send_to_full(&located, cell, message).await
-            }
-            (error, _) => {
-                sleep(RETRY_PAUSE).await;
-                let _room = wait_for_room(&self.to, &located).await;
-                (self.cast)(&self.to, error.into_message())
-            }
-        }
-    }
-
-    async fn send_to_full(
-        &self,
-        located: &RawRef<A>,
-        cell: &Arc<ActorCell<A>>,
+impl AcceptedCast {
+    /// Sends the cast after its release. The waits are boxed, so that it is small while it is held.
+    async fn send<A: Actor>(
+        self,
+        to: RawRef<A>,
         message: A::Message,
+        cast: CastNow<A>,
+    ) -> Result<(), CastError<()>> {
+        let mut sent = cast(&to, message);
+        while let Err(error) = sent {
+            if !may_pass(&to, self.since, &error) {
+                return Err(error.map(drop));
+            }
+            sent = Box::pin(self.send_again(&to, error, cast)).await;
+        }
+        Ok(())
+    }
+
+    async fn send_again<A: Actor>(
+        &self,
+        to: &RawRef<A>,
+        error: CastError<A::Message>,
+        cast: CastNow<A>,
     ) -> CastResult<A> {
-        let (id, stall) = (cell.header.id, || {
-            self.pipeline
-                .stall
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-        });
-        let is_stalled = current::id() == Some(id)
-            || stall().is_some_and(|(of, at)| of == id && self.since <= at);
-        if is_stalled
+        let is_full = matches!(error, CastError::Full(_)) && held_by(to).is_none();
+        let (located, message) = (to.located(), error.into_message());
+        let (To::Local(cell), true) = (&located.to, is_full) else {
+            sleep(RETRY_PAUSE).await;
+            let _room = wait_for_room(to, &located).await;
+            return cast(to, message);
+        };
+        if self.is_stalled(cell.header.id)
             && cell.mailbox().waiting() < BEYOND_MAX
             && let Ok(token) = current::token_for_effect()
         {
+            let envelope = A::from_message(message);
             cell.send_beyond(Item::message(
-                A::from_message(message),
+                envelope,
                 token,
                 cell.stamp(),
                 located.incarnation,
@@ -145,15 +129,28 @@ impl<A: Actor> AcceptedCast<A> {
             ));
             return Ok(());
         }
-        let (deadline, follows) = (
-            Instant::now() + STALLED_AFTER,
-            matches!(self.to.to, To::Redirected(_)),
-        );
-        let sent = send_local(located, cell, message, deadline, follows).await;
+        let deadline = Instant::now() + STALLED_AFTER;
+        let follows = matches!(to.to, To::Redirected(_));
+        let sent = send_local(&located, cell, message, deadline, follows).await;
         if matches!(sent, Err(CastError::Full(_))) {
-            *stall() = Some((id, Instant::now()));
+            self.note_stall(cell.header.id);
         }
         sent
+    }
+
+    fn is_stalled(&self, receiver: ActorId) -> bool {
+        let stall = *self.stall();
+        current::id() == Some(receiver)
+            || stall.is_some_and(|(of, at)| of == receiver && self.since <= at)
+    }
+
+    fn note_stall(&self, receiver: ActorId) {
+        *self.stall() = Some((receiver, Instant::now()));
+    }
+
+    fn stall(&self) -> MutexGuard<'_, Option<(ActorId, Instant)>> {
+        let stall = self.pipeline.stall.lock();
+        stall.unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -26,7 +26,18 @@ use crate::runtime::memory::pooled_future::PooledFuture;
 /// Nanoseconds that a cast is charged.
 const CAST: u32 = budget::UNIT / 64;
 
-type CastResult<M> = Result<(), CastError<<<M as Method>::Actor as Actor>::Message>>;
+pub(crate) type CastResult<A> = Result<(), CastError<<A as Actor>::Message>>;
+
+/// A [`cast_now`]. Code that takes this pointer is compiled for each actor, and not each method.
+pub(crate) type CastNow<A> = fn(&RawRef<A>, <A as Actor>::Message) -> CastResult<A>;
+
+/// Casts a message of this method, which says how to encode it.
+pub(crate) fn cast_now<M: Method>(
+    to: &RawRef<M::Actor>,
+    message: <M::Actor as Actor>::Message,
+) -> CastResult<M::Actor> {
+    to.cast(method_of::<M>(message))
+}
 
 /// The future of [`Request::cast_when_room`].
 ///
@@ -41,7 +52,7 @@ pub struct CastWhenRoom<'a, M: Method>(State<'a, M>);
 
 enum State<'a, M: Method> {
     Ready(Request<'a, M>),
-    Waiting(PooledFuture<'a, CastResult<M>>),
+    Waiting(PooledFuture<'a, CastResult<M::Actor>>),
     Done,
 }
 
@@ -52,7 +63,7 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
 
     /// Sends the message at the first poll. `None` when the cast has to wait for room.
     #[inline]
-    fn send_now(&mut self, cx: &mut Context<'_>) -> Poll<Option<CastResult<M>>> {
+    fn send_now(&mut self, cx: &mut Context<'_>) -> Poll<Option<CastResult<M::Actor>>> {
         // A loop of casts yields now and then, however much room there is.
         ready!(budget::poll_charge(cx, CAST));
         let State::Ready(request) = std::mem::replace(&mut self.0, State::Done) else {
@@ -66,7 +77,7 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
         Poll::Ready(match to.cast(method) {
             Ok(()) => Some(Ok(())),
             Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => {
-                let waiting = send_when_room::<M>(to, error, timeout);
+                let waiting = send_when_room(to, error, cast_now::<M>, timeout);
                 self.0 = State::Waiting(PooledFuture::new(waiting));
                 None
             }
@@ -75,7 +86,7 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
     }
 
     #[cold]
-    fn wait(&mut self, cx: &mut Context<'_>) -> Poll<CastResult<M>> {
+    fn wait(&mut self, cx: &mut Context<'_>) -> Poll<CastResult<M::Actor>> {
         let State::Waiting(waiting) = &mut self.0 else {
             panic!("a cast was polled after its end");
         };
@@ -86,10 +97,10 @@ impl<'a, M: Method> CastWhenRoom<'a, M> {
 }
 
 impl<M: Method> Future for CastWhenRoom<'_, M> {
-    type Output = CastResult<M>;
+    type Output = CastResult<M::Actor>;
 
     #[inline]
-    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<CastResult<M>> {
+    fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<CastResult<M::Actor>> {
         let this = self.get_mut();
         if matches!(this.0, State::Ready(_))
             && let Some(sent) = ready!(this.send_now(cx))
@@ -113,7 +124,7 @@ fn send_after<M: Method>(
     to: &RawRef<M::Actor>,
     method: M,
     timeout: Duration,
-) -> PooledFuture<'_, CastResult<M>> {
+) -> PooledFuture<'_, CastResult<M::Actor>> {
     let deadline = Instant::now() + timeout.min(LONGEST);
     PooledFuture::new(async move {
         match timeout_at(deadline, flushing).await {
@@ -130,11 +141,12 @@ fn send_after<M: Method>(
 
 /// Sends the message of a cast that has found no room. A redirected ref may lead to another
 /// location after each wait.
-async fn send_when_room<M: Method>(
-    to: &RawRef<M::Actor>,
-    mut error: CastError<<M::Actor as Actor>::Message>,
+async fn send_when_room<A: Actor>(
+    to: &RawRef<A>,
+    mut error: CastError<A::Message>,
+    cast: CastNow<A>,
     timeout: Duration,
-) -> CastResult<M> {
+) -> CastResult<A> {
     let deadline = Instant::now() + timeout.min(LONGEST);
     loop {
         let located = to.located();
@@ -149,7 +161,7 @@ async fn send_when_room<M: Method>(
         let Ok(room) = timeout_at(deadline, wait_for_room(to, &located)).await else {
             return Err(error);
         };
-        error = match to.cast(method_of::<M>(error.into_message())) {
+        error = match cast(to, error.into_message()) {
             Err(error @ (CastError::Full(_) | CastError::Overloaded(_))) => error,
             sent => return sent,
         };

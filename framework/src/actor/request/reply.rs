@@ -256,15 +256,13 @@ impl<U, E: 'static> ReplyPort<Result<U, E>> {
         method: &'static str,
         reply: Result<U, E>,
     ) {
-        static LIMITER: LogLimiter = LogLimiter::new();
         if let Err(error) = &reply
             && !cx
                 .storage()
                 .and_then(|it| it.note_error(|| text_of(error)))
                 .unwrap_or(self.is_call())
-            && let Some(last_10s) = LIMITER.count()
         {
-            tracing::warn!(target: "quorate::cast", last_10s, actor = A::NAME, method, "a cast ended in an error");
+            log_failed_cast(A::NAME, method);
         }
         if A::HAS_PIPELINED
             && let PortTarget::Ext(ext) = &mut self.0
@@ -273,6 +271,13 @@ impl<U, E: 'static> ReplyPort<Result<U, E>> {
             gate.is_returned_error = reply.is_err();
         }
         self.send(reply);
+    }
+}
+
+fn log_failed_cast(actor: &str, method: &str) {
+    static LIMITER: LogLimiter = LogLimiter::new();
+    if let Some(last_10s) = LIMITER.count() {
+        tracing::warn!(target: "quorate::cast", last_10s, actor, method, "a cast ended in an error");
     }
 }
 
