@@ -24,6 +24,7 @@ pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
 pub use crate::actor::raw_ref::RawRef;
+pub use crate::actor::redirect::EarlyRedirector;
 pub use crate::actor::request::held_casts::CastLimits;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{

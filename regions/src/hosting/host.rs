@@ -6,6 +6,7 @@
 
 mod operator;
 
+use std::any::Any;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
@@ -22,6 +23,8 @@ use tokio::time::Instant;
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 
+use super::any_actor_ref::AnyActorRef;
+use super::any_singleton::{SingletonRedirector, SingletonSpec};
 use super::held_data::HeldData;
 use super::shapes::Shapes;
 use super::shown_entries::NOT_WAITING;
@@ -58,7 +61,7 @@ pub(crate) enum Obstacle {
     Stuck,
 }
 
-/// The manager's view of a singleton, without the actor's type.
+/// The manager's view of a singleton or a shard.
 pub(crate) trait SingletonHost: Send + Sync + 'static {
     /// Returns whether this node's program can run the actor, rather than only call it.
     fn can_host(&self) -> bool;
@@ -141,14 +144,14 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     }
 }
 
-/// A singleton whose actor has the type `A`.
-pub(crate) struct HostedSingleton<A: Actor> {
-    name: Name<A>,
-    spec: Option<ChildSpec<A>>,
+/// A singleton that this node runs or calls.
+pub(crate) struct HostedSingleton {
+    name: &'static str,
+    spec: Option<Box<dyn SingletonSpec>>,
+    state_types: fn() -> StoredTypes,
     system: System,
-    redirector: Redirector<A>,
-    followed: ActorRef<A>,
-    local: Mutex<Option<ActorRef<A>>>,
+    redirector: Box<dyn SingletonRedirector>,
+    local: Mutex<Option<Arc<dyn AnyActorRef>>>,
     /// The store and the lease of the last start.
     store: Mutex<Option<(Weak<LeaseStore>, Lease)>>,
     /// Whether the node takes the lease without starting the actor (B11).
@@ -165,21 +168,20 @@ pub(crate) struct HostedSingleton<A: Actor> {
     runtime: Handle,
 }
 
-impl<A: Actor> HostedSingleton<A> {
+impl HostedSingleton {
     /// Creates a singleton that this node starts from `spec`, or that it only calls if there is no
     /// spec.
     ///
     /// # Panics
     ///
     /// Outside of a tokio runtime. That runtime later runs the actor.
-    pub(crate) fn new(name: Name<A>, spec: Option<ChildSpec<A>>, system: System) -> Self {
-        let (redirector, followed) = ActorRef::redirected();
+    pub(crate) fn new<A: Actor>(name: Name<A>, spec: Option<ChildSpec<A>>, system: System) -> Self {
         Self {
-            name,
-            spec,
+            name: name.as_str(),
+            spec: spec.map(|it| Box::new(it) as _),
+            state_types: StoredTypes::of_state::<A>,
             system,
-            redirector,
-            followed,
+            redirector: Box::new(ActorRef::<A>::redirected().0),
             local: Mutex::new(None),
             store: Mutex::default(),
             is_paused: false,
@@ -192,8 +194,15 @@ impl<A: Actor> HostedSingleton<A> {
     }
 
     /// Returns the ref that leads to the present holder.
-    pub(crate) fn actor(&self) -> ActorRef<A> {
-        self.followed.clone()
+    ///
+    /// # Panics
+    ///
+    /// When the singleton was created with another type.
+    pub(crate) fn actor<A: Actor>(&self) -> ActorRef<A> {
+        match (&*self.redirector as &dyn Any).downcast_ref::<Redirector<A>>() {
+            Some(redirector) => redirector.actor(),
+            None => panic!("the singleton {:?} has another type", self.name),
+        }
     }
 
     /// Starts the actor. That of a shard gets no store, as the shard's keys use the saved state.
@@ -202,31 +211,21 @@ impl<A: Actor> HostedSingleton<A> {
         lease: Lease,
         store: Option<Arc<LeaseStore>>,
     ) -> Result<(), StartError> {
-        let Some(mut spec) = self.spec.clone() else {
-            return Err(StartError::Ignored);
-        };
-
-        if let Some(store) = store {
-            spec = spec.watched(store.starts.watch(self.name.as_str(), None));
-            if !spec.has_store() {
-                spec = spec.with_store(store);
-            }
-        }
+        let spec = self.spec.as_ref().ok_or(StartError::Ignored)?;
         let epoch = lease.epoch();
-        let spec = spec.name(self.name).lease(lease);
-        let actor = self.system.spawn(spec).await?;
+        let actor = spec.spawn(&self.system, self.name, lease, store).await?;
         *self.local.lock().unwrap_or_else(PoisonError::into_inner) = Some(actor.clone());
         *self
             .remote_session
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = None;
 
-        self.redirector.set(&actor, epoch);
+        self.redirector.set(&*actor, epoch);
         Ok(())
     }
 
     /// Returns the actor on this node, also while it is still starting.
-    fn local(&self) -> Option<ActorRef<A>> {
+    fn local(&self) -> Option<Arc<dyn AnyActorRef>> {
         let started = self
             .local
             .lock()
@@ -234,30 +233,26 @@ impl<A: Actor> HostedSingleton<A> {
             .clone();
         self.spec
             .as_ref()
-            .and_then(|_| self.system.whereis(self.name))
+            .and_then(|it| it.instance(&self.system, self.name))
             .or(started)
     }
 }
 
-impl<A: Actor> SingletonHost for HostedSingleton<A> {
+impl SingletonHost for HostedSingleton {
     fn can_host(&self) -> bool {
         self.spec.is_some()
     }
 
     fn needs_store(&self) -> bool {
-        self.spec.as_ref().is_some_and(ChildSpec::needs_store)
+        self.spec.as_ref().is_some_and(|it| it.needs_store())
     }
 
     fn has_lifetime(&self) -> bool {
-        self.spec.as_ref().and_then(ChildSpec::lifetime).is_some()
+        self.spec.as_ref().is_some_and(|it| it.has_lifetime())
     }
 
     fn readable_shapes(&self) -> Shapes {
-        let mut shapes = Shapes::of_states(
-            StoredTypes::of_state::<A>()
-                .in_system(&self.system)
-                .shapes(),
-        );
+        let mut shapes = Shapes::of_states((self.state_types)().in_system(&self.system).shapes());
         shapes.states.push(StoredState::PACKED_SHAPE);
         shapes
     }
@@ -265,9 +260,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     fn pause(&self, starts: &StartNotes) -> Task<bool> {
         self.stops.send_replace(false);
         let (pause, mut stops) = (
-            starts
-                .pause(self.name.as_str(), None)
-                .filter(|_| !self.is_paused),
+            starts.pause(self.name, None).filter(|_| !self.is_paused),
             self.stops.subscribe(),
         );
         Box::pin(async move {
@@ -295,9 +288,9 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         let (local, system) = (self.local(), self.system.clone());
         Box::pin(async move {
             if let Some(actor) = local {
-                ActorRef::gone(&actor).await;
+                actor.gone().await;
                 // The supervisor answers this only when it no longer restarts the actor.
-                system.terminate(&actor).await;
+                actor.terminate(&system).await;
                 drop(repair.lock().await);
             }
         })
@@ -310,8 +303,8 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         self.redirector.clear();
         Box::pin(async move {
             if let Some(actor) = local {
-                system.terminate(&actor).await;
-                ActorRef::gone(&actor).await;
+                actor.terminate(&system).await;
+                actor.gone().await;
             }
         })
     }
@@ -322,7 +315,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         self.redirector.clear();
         Box::pin(async move {
             match local {
-                Some(actor) if !self.system.terminate(&actor).await => Err(Obstacle::Stuck),
+                Some(actor) if !actor.terminate(&self.system).await => Err(Obstacle::Stuck),
                 _ => Ok(()),
             }
         })
@@ -332,12 +325,12 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         self.stops.send_replace(true);
         self.redirector.clear();
         if let Some(actor) = self.local() {
-            ActorRef::expire_lease(&actor);
+            actor.expire_lease();
             // The signal above ends a running actor. This request also ends one that its supervisor
             // is about to restart.
             let system = self.system.clone();
             self.runtime
-                .spawn(erased(async move { system.terminate(&actor).await }));
+                .spawn(erased(async move { actor.terminate(&system).await }));
         }
     }
 
@@ -348,14 +341,10 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
         address: Option<ActorAddress>,
     ) -> Task<bool> {
         Box::pin(async move {
-            let found = match address.and_then(|it| peer.actor_at(&it)) {
-                Some(actor) => Ok(actor),
-                None => peer.lookup(self.name).await,
-            };
-            let Ok(actor) = found else {
+            let Some(actor) = self.redirector.find(&peer, self.name, address).await else {
                 return false;
             };
-            self.redirector.set(&actor, epoch.0);
+            self.redirector.set(&*actor, epoch.0);
             *self
                 .remote_session
                 .lock()
@@ -365,11 +354,7 @@ impl<A: Actor> SingletonHost for HostedSingleton<A> {
     }
 
     fn address(&self) -> Option<ActorAddress> {
-        ActorAddress::of(
-            &self
-                .local()
-                .filter(|it| A::WIRE.is_some() && !ActorRef::is_gone(it))?,
-        )
+        self.local().filter(|it| !it.is_gone())?.address()
     }
 
     fn clear_location(&self) {

@@ -1,12 +1,15 @@
 //! Runs one actor under one lease. The manager says when; no code here knows the manager.
 //!
 //! - `host`: starts and stops the actor of one singleton; `store` takes its saves.
+//! - `any_actor_ref`, `any_singleton`: the only code here that knows the type of an actor.
 //! - `start_notes`: delays a singleton or a child whose start has taken the process down.
 //! - `problems`: the actors that hang or fail, for the status.
 //! - `shown_entries`: the tables and the unsent messages of an actor, for an operator.
 //! - `held_data`: the saved data for backups and restores; `cut` keeps it as it was at one moment.
 //! - `shapes`: tells which nodes can read the saved data of an actor.
 
+mod any_actor_ref;
+mod any_singleton;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
 mod cut;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
@@ -19,6 +22,8 @@ mod start_notes;
 mod store;
 
 pub(crate) use self::shapes::RecordTypes;
+pub(crate) use any_actor_ref::AnyActorRef;
+pub(crate) use any_singleton::SingletonRedirector;
 #[cfg(feature = "admin")]
 pub(crate) use cut::KEPT_BYTES_MAX;
 pub(crate) use cut::{Cut, Cuts};

@@ -6,15 +6,15 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{SchemaFile, SharedLog};
+use quorate::__private::{SchemaFile, SharedLog, StoredTypes};
 use quorate::message::Storable;
 use quorate::{Actor, ChildSpec, Name, Spec, StartError, System};
 
 use crate::config::Config;
 use crate::groups::{GroupExchange, NodeGroups};
 use crate::sharding::{
-    ChildrenFactory, ClusterSupervisor, KeyedActors, KeyedFactory, MakeSpec, OlderArguments,
-    PlacedName, ShardFactory,
+    ChildrenFactory, ClusterSupervisor, KeyedActors, KeyedFactory, OlderArguments, PlacedName,
+    ShardFactory,
 };
 use crate::singleton::Event;
 
@@ -130,25 +130,27 @@ impl ClusterBuilder {
         name: Name<A>,
         spec: impl Fn(&str) -> ChildSpec<A> + Send + Sync + 'static,
     ) -> Self {
-        self.register_keyed(name, Some(Arc::new(spec)))
-    }
-
-    /// Adds keyed actors that this node calls but never runs.
-    pub fn follow_keyed<A: Actor>(self, name: Name<A>) -> Self {
-        self.register_keyed(name, None)
-    }
-
-    fn register_keyed<A: Actor>(self, name: Name<A>, spec: Option<MakeSpec<A>>) -> Self {
+        let spec = Arc::new(spec);
         let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
-            let (spec, names) = (spec.clone()?, placed.refs.clone());
+            let (spec, names) = (Arc::clone(&spec), placed.refs.clone());
             let keyed = KeyedFactory {
                 log: Arc::new(SharedLog::new(placed.label)),
-                spec: Arc::new(move |key: &str| spec(key).ref_name(names.of(key))),
+                spec: Arc::new(move |key: &str| Box::new(spec(key).ref_name(names.of(key)))),
+                state_types: StoredTypes::of_state::<A>,
                 system: node.system.clone(),
             };
             Some(Arc::new(keyed) as Arc<dyn ShardFactory>)
         };
         self.register_shards::<A, _>(name.as_str(), actors, KeyedActors::started_by_casts)
+    }
+
+    /// Adds keyed actors that this node calls but never runs.
+    pub fn follow_keyed<A: Actor>(self, name: Name<A>) -> Self {
+        self.register_shards(
+            name.as_str(),
+            |_, _| None,
+            KeyedActors::<A>::started_by_casts,
+        )
     }
 
     /// Adds a supervisor whose children run somewhere in the cluster, until they are stopped.
@@ -168,7 +170,9 @@ impl ClusterBuilder {
         let spec = Arc::new(spec);
         let actors = move |node: &Registrar<'_>, placed: &PlacedName| {
             let (spec, names) = (Arc::clone(&spec), placed.refs.clone());
-            let spec = move |id: &str, arguments| spec(id, arguments).ref_name(names.of(id));
+            let spec = move |id: &str, arguments| {
+                Box::new(spec(id, arguments).ref_name(names.of(id))) as _
+            };
             let (log, system) = (Arc::new(SharedLog::new(placed.label)), node.system.clone());
             let arguments = node.older.types::<T>(name.as_str()).in_system(&system);
             let spec = node
@@ -178,6 +182,7 @@ impl ClusterBuilder {
                 log,
                 spec,
                 arguments,
+                state_types: StoredTypes::of_state::<A>,
                 system,
             };
             Some(Arc::new(children) as Arc<dyn ShardFactory>)
@@ -221,7 +226,7 @@ impl ClusterBuilder {
     ) -> Self {
         self.types.add_actor::<A>();
         let make = move |node: &mut Registrar<'_>| {
-            Ok(Box::new(typed(node.shards(name, actors)?)) as Registered)
+            Ok(Box::new(typed(KeyedActors::new(node.shards(name, &actors)?))) as Registered)
         };
         self.singletons.push((name, Box::new(make)));
         self

@@ -55,8 +55,7 @@ pub struct Client {
 
 /// A singleton whose ref this client has given out.
 struct Followed {
-    /// An `Arc<HostedSingleton<A>>`.
-    typed: Box<dyn Any + Send + Sync>,
+    host: Arc<HostedSingleton>,
     task: AbortHandle,
 }
 
@@ -137,16 +136,14 @@ impl Client {
             let host = Arc::new(host);
             placed
                 .refs
-                .follow_singleton(&self.connection.nodes.system, &host);
+                .follow_singleton::<A>(&self.connection.nodes.system, &host);
             let follow = follow(Arc::clone(&self.connection), host.clone(), resource);
             Followed {
-                typed: Box::new(host),
+                host,
                 task: tokio::spawn(follow).abort_handle(),
             }
         });
-        let host = followed.typed.downcast_ref::<Arc<HostedSingleton<A>>>();
-        host.unwrap_or_else(|| panic!("the singleton {:?} has another type", name.as_str()))
-            .actor()
+        followed.host.actor()
     }
 
     /// Returns a ref to a regional singleton of any region; see

@@ -13,11 +13,12 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quorate::__private::{CastLimits, erased};
 use quorate::remote::Peer;
-use quorate::{Actor, ActorRef, Name, Redirector, System};
+use quorate::{Actor, ActorRef, Redirector, System};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
 use crate::config::HostPort;
+use crate::hosting::{AnyActorRef, SingletonRedirector};
 use crate::id::{MemberName, RegionName, ResourceId, Scope};
 use crate::rpc::{KnownRegions, Sessions};
 use crate::sharding::{HostedName, KeyedName, NamedRecords, PlacedName, intern};
@@ -30,6 +31,9 @@ use super::explorer::NODE_TIMEOUT;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The shortest time between two requests for the members, each of which costs a whole status.
 const MEMBERS_PAUSE: Duration = Duration::from_secs(1);
+
+/// An instance of a singleton, and the epoch of its lease.
+type Holder = (Arc<dyn AnyActorRef>, u64);
 
 /// Creates refs that find their holders by asking other nodes.
 #[derive(Clone)]
@@ -70,11 +74,11 @@ impl Locator {
     }
 
     /// Returns the keyed actors or the children of a name.
-    pub(super) fn keyed<A: Actor>(
+    pub(super) fn keyed(
         &self,
         name: &PlacedName,
         system: &System,
-    ) -> Result<Arc<KeyedName<A>>, JoinError> {
+    ) -> Result<Arc<KeyedName>, JoinError> {
         let (shards, directories) = (name.shards()?, self.directories(name));
         let search = |shard: &ResourceId| HolderSearch::new(&directories, shard.clone());
         let searches: Vec<_> = shards.iter().map(search).collect();
@@ -91,7 +95,7 @@ impl Locator {
             }
             for (search, redirector) in searches {
                 if !redirector.is_located() {
-                    search.begin(redirector);
+                    search.begin(Box::new(redirector));
                 }
             }
         }));
@@ -191,23 +195,26 @@ impl HolderSearch {
             is_running: AtomicBool::new(false),
         });
         let begun = Arc::clone(&search);
-        (search, ActorRef::located_by(move |it| begun.begin(it)).0)
+        (
+            search,
+            ActorRef::located_by(move |it| begun.begin(Box::new(it))).0,
+        )
     }
 
-    fn begin<A: Actor>(self: &Arc<Self>, redirector: Redirector<A>) {
+    fn begin(self: &Arc<Self>, redirector: Box<dyn SingletonRedirector>) {
         if !self.is_running.swap(true, Ordering::SeqCst) {
             let runtime = &self.directories.locator.runtime;
             runtime.spawn(erased(Arc::clone(self).run(redirector)));
         }
     }
 
-    async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
+    async fn run(self: Arc<Self>, redirector: Box<dyn SingletonRedirector>) {
         loop {
-            if let Some((actor, epoch)) = self.find().await {
+            if let Some((actor, epoch)) = self.find(&*redirector).await {
                 self.epoch.store(epoch, Ordering::SeqCst);
                 // Before the calls go on: one that is refused there begins the next search.
                 self.is_running.store(false, Ordering::SeqCst);
-                redirector.set(&actor, epoch);
+                redirector.set(&*actor, epoch);
                 return self.directories.found.notify_one();
             }
             tokio::time::sleep(RETRY_PAUSE).await;
@@ -220,17 +227,22 @@ impl HolderSearch {
     }
 
     /// Asks the node that has helped last, and then all nodes at once.
-    async fn find<A: Actor>(&self) -> Option<(ActorRef<A>, u64)> {
+    async fn find(&self, redirector: &dyn SingletonRedirector) -> Option<Holder> {
         let last = self.directories.known().last.clone();
         if let Some(directory) = last {
-            if let Ok(Some(found)) = tokio::time::timeout(NODE_TIMEOUT, self.ask(directory)).await {
+            if let Ok(Some(found)) =
+                tokio::time::timeout(NODE_TIMEOUT, self.ask(redirector, directory)).await
+            {
                 return Some(found);
             }
             self.directories.known().last = None;
         }
         let mut answers = FuturesUnordered::new();
         for node in self.directories.nodes() {
-            answers.push(tokio::time::timeout(NODE_TIMEOUT, self.ask_node(node)));
+            answers.push(tokio::time::timeout(
+                NODE_TIMEOUT,
+                self.ask_node(redirector, node),
+            ));
         }
         while let Some(answer) = answers.next().await {
             if let Ok(Some(found)) = answer {
@@ -240,12 +252,16 @@ impl HolderSearch {
         None
     }
 
-    async fn ask_node<A: Actor>(&self, node: HostPort) -> Option<(ActorRef<A>, u64)> {
+    async fn ask_node(
+        &self,
+        redirector: &dyn SingletonRedirector,
+        node: HostPort,
+    ) -> Option<Holder> {
         let session = self.directories.session(&node).await?;
         let (directory, mut pause) = (session.lookup(DIRECTORY).await.ok()?, RETRY_PAUSE);
         // A node that answers is asked again without a wait for the silent ones.
         while session.is_up() {
-            if let Some(found) = self.ask(directory.clone()).await {
+            if let Some(found) = self.ask(redirector, directory.clone()).await {
                 return Some(found);
             }
             tokio::time::sleep(pause).await;
@@ -255,7 +271,11 @@ impl HolderSearch {
     }
 
     /// Returns the actor at the holder that a directory names, with the epoch of its lease.
-    async fn ask<A: Actor>(&self, directory: ActorRef<Directory>) -> Option<(ActorRef<A>, u64)> {
+    async fn ask(
+        &self,
+        redirector: &dyn SingletonRedirector,
+        directory: ActorRef<Directory>,
+    ) -> Option<Holder> {
         let Some((epoch, holder)) = directory.locate(self.resource.to_string()).await.ok()? else {
             self.directories.refresh_members(&directory).await;
             return None;
@@ -264,8 +284,8 @@ impl HolderSearch {
             return None;
         }
         let session = self.directories.session(&HostPort::parse(&holder)?).await?;
-        let name = Name::new(intern(self.resource.name.as_str()));
-        let actor = session.lookup(name).await.ok()?;
+        let name = intern(self.resource.name.as_str());
+        let actor = redirector.find(&session, name, None).await?;
         self.directories.known().last = Some(directory);
         Some((actor, epoch))
     }

@@ -9,8 +9,8 @@ use crate::config::Config;
 use crate::hosting::{HostedSingleton, SingletonHost};
 use crate::id::{ResourceId, ResourceName};
 use crate::sharding::{
-    HostedName, HostedShard, KeyedActors, KeyedName, NamedRecords, NodeStores, OlderArguments,
-    PlacedName, Places, ShardFactory, intern,
+    HostedName, HostedShard, KeyedName, NamedRecords, NodeStores, OlderArguments, PlacedName,
+    Places, ShardFactory, intern,
 };
 use crate::singleton::RegisteredResource;
 
@@ -18,6 +18,10 @@ use super::error::JoinError;
 use super::in_cluster::SingletonRefs;
 use super::locator::Locator;
 use super::runtime::NodeRuntime;
+
+/// Makes the factory of a name's actors in one place, unless this node only calls them.
+pub(super) type MakeShardFactory =
+    dyn Fn(&Registrar<'_>, &PlacedName) -> Option<Arc<dyn ShardFactory>> + Send;
 
 /// The parts of a starting node that a registration needs, and the results of all registrations.
 pub(super) struct Registrar<'a> {
@@ -77,7 +81,7 @@ impl<'a> Registrar<'a> {
             if host.has_lifetime() {
                 return Err(JoinError::LifetimeOfSingleton(text));
             }
-            placed.refs.follow_singleton(&self.system, &host);
+            placed.refs.follow_singleton::<A>(&self.system, &host);
             let actor = Arc::new(host.actor());
             self.add(&placed, placed.singleton()?, host)?;
             Ok(actor)
@@ -86,19 +90,18 @@ impl<'a> Registrar<'a> {
     }
 
     /// Adds the shards of each place. `actors` makes what this node needs to run their actors.
-    pub(super) fn shards<A: Actor>(
+    pub(super) fn shards(
         &mut self,
         name: &'static str,
-        actors: impl Fn(&Self, &PlacedName) -> Option<Arc<dyn ShardFactory>>,
-    ) -> Result<KeyedActors<A>, JoinError> {
-        let places = Places::new(self.config, name, |placed| {
+        actors: &MakeShardFactory,
+    ) -> Result<Places<Arc<KeyedName>>, JoinError> {
+        Places::new(self.config, name, |placed| {
             if placed.is_foreign(self.config) {
                 return self.locator.keyed(&placed, &self.system);
             }
             let records = self.add_shards(&placed, actors(self, &placed).as_ref())?;
             Ok(KeyedName::new(&placed, records, self.system.clone()))
-        });
-        places.map(KeyedActors::new)
+        })
     }
 
     fn add_shards(

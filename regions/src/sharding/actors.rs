@@ -16,18 +16,17 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use quorate::__private::erased;
-use quorate::prelude::*;
-use quorate::remote::ActorAddress;
-use quorate::{ExitReason, StartError, StateStore as _, System};
+use quorate::{ExitReason, Restart, StartError, StateStore as _, System};
 use tokio::sync::{Notify, watch};
 
-use crate::hosting::START_MAX;
+use crate::hosting::{AnyActorRef, START_MAX};
 use crate::persistence::KeyLocks;
 use crate::records::WallTime;
 
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
 use super::gate::{Caller, Phase, Started};
+use super::key_spec::KeySpec;
 use super::key_store::{DueTimes, KeyStore};
 use super::lease::ShardLease;
 use super::name::HostedName;
@@ -41,38 +40,39 @@ const DROP_WAIT_MAX: Duration = Duration::from_millis(100);
 type Asleep = Arc<dyn Fn(DueTimes) + Send + Sync>;
 
 /// The actors of one shard.
-pub(super) struct ShardActors<A: Actor> {
+pub(super) struct ShardActors {
     pub(super) system: System,
     pub(super) name: Arc<HostedName>,
     lease: ShardLease,
     pub(super) data: Arc<ShardData>,
     /// `None` for children, which always run.
     asleep: Option<Asleep>,
-    known: Mutex<Known<A>>,
+    known: Mutex<Known>,
     /// Held to start an actor, and to write the record of a key that has none.
     pub(super) turns: KeyLocks,
     /// Notified when an outbox may have neither an actor nor a courier.
     unattended: Notify,
 }
 
-struct Known<A: Actor> {
+struct Known {
     /// Set when the shard is closed: then no actor starts any more.
     is_closed: bool,
-    actors: HashMap<String, Running<A>>,
+    actors: HashMap<String, Running>,
     /// The keys whose courier runs, or waits for the turn.
     couriers: HashSet<String>,
 }
 
 /// An actor that starts, runs or ends.
-pub(crate) struct Running<A: Actor> {
-    pub(super) actor: ActorRef<A>,
+#[derive(Clone)]
+pub(crate) struct Running {
+    pub(super) actor: Arc<dyn AnyActorRef>,
     /// `None` until the start has ended. Closed when another actor may start for this key.
     started: Started,
     stop: Arc<StopState>,
     due: watch::Receiver<Option<DueTimes>>,
 }
 
-impl<A: Actor> Running<A> {
+impl Running {
     /// Waits until the actor has started.
     pub(super) async fn started(&self) -> Result<(), StartError> {
         let mut started = self.started.clone();
@@ -90,7 +90,7 @@ impl<A: Actor> Running<A> {
     /// The reason why the actor did not start.
     pub(super) async fn ended(&self) -> Result<Option<ExitReason>, ExitReason> {
         match self.started().await {
-            Ok(()) => Ok(Some(ActorRef::gone(&self.actor).await)),
+            Ok(()) => Ok(Some(self.actor.gone().await)),
             Err(StartError::Ignored) => Ok(None),
             Err(StartError::Failed(reason)) => Err(reason),
             Err(error) => Err(ExitReason::error(error)),
@@ -115,18 +115,7 @@ impl<A: Actor> Running<A> {
     }
 }
 
-impl<A: Actor> Clone for Running<A> {
-    fn clone(&self) -> Self {
-        Self {
-            actor: self.actor.clone(),
-            started: self.started.clone(),
-            stop: Arc::clone(&self.stop),
-            due: self.due.clone(),
-        }
-    }
-}
-
-impl<A: Actor> ShardActors<A> {
+impl ShardActors {
     pub(super) fn new(
         system: System,
         name: &Arc<HostedName>,
@@ -155,7 +144,7 @@ impl<A: Actor> ShardActors<A> {
         actors
     }
 
-    fn known(&self) -> MutexGuard<'_, Known<A>> {
+    fn known(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -181,10 +170,10 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Returns the actor of a key. Waits for the end of one that is ending by itself.
-    pub(super) async fn find(&self, key: &str) -> Option<Running<A>> {
+    pub(super) async fn find(&self, key: &str) -> Option<Running> {
         loop {
             let found = self.known().actors.get(key)?.clone();
-            if !ActorRef::is_gone(&found.actor) || found.stop.refusal().is_some() {
+            if !found.actor.is_gone() || found.stop.refusal().is_some() {
                 return Some(found);
             }
             found.removed().await;
@@ -200,10 +189,9 @@ impl<A: Actor> ShardActors<A> {
     pub(super) fn start(
         self: &Arc<Self>,
         key: &str,
-        mut spec: ChildSpec<A>,
-    ) -> Result<Running<A>, StartError> {
+        spec: Box<dyn KeySpec>,
+    ) -> Result<Running, StartError> {
         let (lease, validity) = self.lease.of_key(key);
-        spec = spec.lease(lease);
         let (records, clock) = (Arc::clone(&self.data.records), self.data.store.clock());
         let is_keyed = self.asleep.is_some();
         let store = Arc::new(KeyStore::new(
@@ -214,9 +202,6 @@ impl<A: Actor> ShardActors<A> {
             validity,
             is_keyed,
         ));
-        if !spec.has_store() {
-            spec = spec.with_store(Arc::clone(&store) as _);
-        }
         let mut known = self.known();
         if known.is_closed || !self.gate().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
@@ -227,7 +212,7 @@ impl<A: Actor> ShardActors<A> {
         };
         let is_restarted = spec.policy().restart != Restart::Temporary;
         let stop = StopState::new(spec.policy().shutdown);
-        let (actor, starting) = self.system.begin_spawn(spec)?;
+        let (actor, starting) = spec.begin_spawn(&self.system, lease, Arc::clone(&store) as _)?;
         let (report, started) = watch::channel(None);
         let begun = Running {
             actor,
@@ -240,8 +225,8 @@ impl<A: Actor> ShardActors<A> {
         let (actors, key, actor) = (Arc::clone(self), key.to_owned(), begun.actor.clone());
         tokio::spawn(erased(async move {
             let result = tokio::time::timeout(START_MAX, starting.finished()).await;
-            if result.is_err() && !actors.system.terminate(&actor).await {
-                actors.note_blocking(&key, ActorRef::id(&actor));
+            if result.is_err() && !actor.terminate(&actors.system).await {
+                actors.note_blocking(&key, actor.id());
             }
             let too_slow = || format!("its start took longer than {START_MAX:?}");
             let result =
@@ -253,7 +238,7 @@ impl<A: Actor> ShardActors<A> {
             let problems = &actors.data.store.problems;
             problems.note_start(&key, &result);
             report.send_replace(Some(result));
-            let reason = ActorRef::gone(&actor).await;
+            let reason = actor.gone().await;
             if has_started && is_restarted {
                 problems.note_crash(&key, &reason);
             }
@@ -276,7 +261,7 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Returns the address of an actor for its callers, unless it takes no more messages.
-    pub(super) async fn opened(&self, begun: Result<Running<A>, StartError>) -> Opened {
+    pub(super) async fn opened(&self, begun: Result<Running, StartError>) -> Opened {
         if let Ok(running) = &begun
             && running.still_takes_messages().await
         {
@@ -289,13 +274,13 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Waits until an actor has started, and returns its address.
-    pub(super) async fn start_result(&self, begun: Result<Running<A>, StartError>) -> Opened {
+    pub(super) async fn start_result(&self, begun: Result<Running, StartError>) -> Opened {
         let started = match &begun {
             Ok(running) => running.started().await,
             Err(error) => Err(error.clone()),
         };
         let is_moving = interrupted(&begun) || self.is_closed_now();
-        let address = begun.ok().and_then(|it| ActorAddress::with_name(&it.actor));
+        let address = begun.ok().and_then(|it| it.actor.named_address());
         match (started, address) {
             (Ok(()), Some(actor)) => Opened::Running(KeyAddress {
                 actor,
@@ -310,7 +295,7 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Lets no actor start any more. Returns the actors that still run.
-    fn close(&self) -> Vec<ActorRef<A>> {
+    fn close(&self) -> Vec<Arc<dyn AnyActorRef>> {
         let mut known = self.known();
         known.is_closed = true;
         self.gate().enter(Phase::Closed);
@@ -336,22 +321,22 @@ impl<A: Actor> ShardActors<A> {
         if self.lease.is_valid() {
             for actor in &actors {
                 // The first poll begins the stop, so the actors stop side by side.
-                self.system.terminate(actor).now_or_never();
+                actor.terminate(&self.system).now_or_never();
             }
         }
         for actor in &actors {
             if self.lease.is_valid() {
-                self.system.terminate(actor).await;
+                actor.terminate(&self.system).await;
             } else {
                 // One actor at a time: none has effects any more, and all at once would fill the
                 // run queues ahead of the other actors of the process.
-                let ended = self.system.terminate_expired(actor);
+                let ended = actor.terminate_expired(&self.system);
                 // A stuck actor is awaited below, when all others have their signal.
                 let _ = tokio::time::timeout(DROP_WAIT_MAX, ended).await;
             }
         }
         for actor in &actors {
-            ActorRef::gone(actor).await;
+            actor.gone().await;
         }
     }
 }

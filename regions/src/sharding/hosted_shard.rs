@@ -20,7 +20,7 @@ use super::shard::{HeldActors, Shard, ShardFactory};
 pub(crate) struct HostedShard {
     name: Arc<HostedName>,
     number: usize,
-    singleton: Arc<HostedSingleton<Shard>>,
+    singleton: Arc<HostedSingleton>,
     /// `None` when this node only calls the actors.
     actors: Option<Arc<dyn ShardFactory>>,
     held: HeldActors,

@@ -4,6 +4,7 @@
 //!   `hosted_shard`. Its `gate` admits callers while it moves.
 //! - `keyed`: starts an actor when its key is asked for, or its reminder is due.
 //! - `children`: starts the actors in a saved list, and restarts them.
+//! - `key_spec`: hides an actor's type from all of these, so that they are compiled only once.
 //! - `key_store`: takes the saves of one actor; `key_action` mends a key for an operator.
 //! - `name`: the stores and problems of all shards of a name; `limits` bounds background work.
 //! - `readers`: keeps shards on nodes that can read them.
@@ -17,6 +18,7 @@ mod children;
 mod gate;
 mod hosted_shard;
 mod key_action;
+mod key_spec;
 mod key_store;
 mod keyed;
 mod lease;
@@ -39,7 +41,7 @@ pub(crate) use children::{ChildrenFactory, OlderArguments};
 pub(crate) use hosted_shard::HostedShard;
 #[cfg(feature = "admin")]
 pub(crate) use key_action::KeyAction;
-pub(crate) use keyed::{KeyedFactory, MakeSpec};
+pub(crate) use keyed::KeyedFactory;
 pub(crate) use name::{HostedName, NodeStores};
 #[cfg(feature = "admin")]
 pub(crate) use shard::KEY_BYTES_MAX;

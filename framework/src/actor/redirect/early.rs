@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::{Located, RedirectTarget, Redirector};
 use crate::actor::Actor;
 use crate::actor::raw_ref::RawRef;
+use crate::actor::request::node_link::RemoteActor;
 
 /// The shortest time for which an actor counts as awake, so that a location gets used at all.
 const AWAKE_MIN: Duration = Duration::from_millis(50);
@@ -85,11 +86,31 @@ impl<A: Actor> RedirectTarget<A> {
     }
 }
 
-impl<A: Actor> Redirector<A> {
+/// The target of a redirected ref, without the actor's type.
+pub(crate) trait EarlyTarget: Send + Sync {
     /// Sends calls to `at` until the next location or failure. Returns the version of this one.
-    pub(crate) fn set_early(&self, at: RawRef<A>, epoch: u64) -> u64 {
+    fn set_early(&self, at: RemoteActor, epoch: u64) -> u64;
+
+    /// Ends the early location of this version. `idle` is the idle time of a found actor.
+    fn end_early(&self, version: u64, idle: Option<Duration>);
+}
+
+/// Sets the early locations of a ref. It lacks the actor's type, so its code is compiled once.
+pub struct EarlyRedirector(pub(crate) Arc<dyn EarlyTarget>);
+
+impl<A: Actor> Redirector<A> {
+    /// Returns the part of this redirector that sends calls ahead.
+    #[doc(hidden)]
+    pub fn early(&self) -> EarlyRedirector {
+        EarlyRedirector(Arc::clone(&self.0) as _)
+    }
+}
+
+impl<A: Actor> EarlyTarget for RedirectTarget<A> {
+    fn set_early(&self, at: RemoteActor, epoch: u64) -> u64 {
+        let at = RawRef::remote(at);
         let mut version = 0;
-        self.0.location.send_modify(|located| {
+        self.location.send_modify(|located| {
             (located.early, located.failure) = (Some((at, epoch)), None);
             located.version += 1;
             version = located.version;
@@ -97,9 +118,8 @@ impl<A: Actor> Redirector<A> {
         version
     }
 
-    /// Ends the early location of this version. `idle` is the idle time of a found actor.
-    pub(crate) fn end_early(&self, version: u64, idle: Option<Duration>) {
-        self.0.location.send_if_modified(|located| {
+    fn end_early(&self, version: u64, idle: Option<Duration>) {
+        self.location.send_if_modified(|located| {
             if located.version == version {
                 // The location from before must not pass for one of this version.
                 (located.early, located.raw) = (None, None);

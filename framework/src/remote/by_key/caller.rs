@@ -9,8 +9,8 @@ use tokio::sync::{oneshot, watch};
 use super::{ID, KeyAnswer, KeyReply, KeyRequest};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::redirect::Redirector;
+use crate::actor::raw_ref::To;
+use crate::actor::redirect::{EarlyRedirector, EarlyTarget};
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, RemoteActor, ReplySender, RequestId, SendError, SentCall,
     WaitForRoom,
@@ -24,39 +24,38 @@ use crate::message::{Message, decode_reply, encode};
 
 /// The calls that have followed a request for a key. They get their answers when this is dropped,
 /// so set the location first: a caller that has a reply may monitor the actor at once.
-pub struct EarlyCalls<A: Actor> {
-    redirector: Redirector<A>,
+pub struct EarlyCalls {
+    redirector: Arc<dyn EarlyTarget>,
     version: u64,
     idle: Option<Duration>,
     /// The number by which the other node knows the actor.
     target: watch::Sender<u64>,
 }
 
-impl<A: Actor> Drop for EarlyCalls<A> {
+impl Drop for EarlyCalls {
     fn drop(&mut self) {
         self.redirector.end_early(self.version, self.idle);
     }
 }
 
-impl<A: Actor> fmt::Debug for EarlyCalls<A> {
+impl fmt::Debug for EarlyCalls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("EarlyCalls")
     }
 }
 
-impl<A: Actor> Redirector<A> {
+impl EarlyRedirector {
     /// Asks the redirected ref `owner` for the actor of a key, and sends calls ahead meanwhile.
     ///
     /// Returns `None` if the owner must be asked by a message of its own: it is not on a node that
     /// `is_far`, or that node has an earlier release.
-    #[doc(hidden)]
     pub async fn open_key<O: Actor>(
         &self,
         system: &System,
         owner: &ActorRef<O>,
         key: &str,
         is_far: impl Fn(&NodeId) -> bool,
-    ) -> Option<(KeyAnswer, EarlyCalls<A>)> {
+    ) -> Option<(KeyAnswer, EarlyCalls)> {
         let To::Redirected(owner) = &ActorRef::raw(owner).to else {
             return None;
         };
@@ -87,7 +86,7 @@ impl<A: Actor> Redirector<A> {
         owner: &RemoteActor,
         epoch: u64,
         key: &str,
-    ) -> Result<(KeyAnswer, EarlyCalls<A>), Unanswered> {
+    ) -> Result<(KeyAnswer, EarlyCalls), Unanswered> {
         if !owner.link.is_up() {
             return Err(Unanswered::OwnerLost);
         }
@@ -126,14 +125,14 @@ impl<A: Actor> Redirector<A> {
             session: Arc::clone(&session),
             target: target.subscribe(),
         });
-        let at = RawRef::remote(RemoteActor {
+        let at = RemoteActor {
             link,
             target: promised,
             named: None,
-        });
+        };
         let mut early = EarlyCalls {
-            redirector: self.clone(),
-            version: self.set_early(at, epoch),
+            redirector: Arc::clone(&self.0),
+            version: self.0.set_early(at, epoch),
             idle: None,
             target,
         };

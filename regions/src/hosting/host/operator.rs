@@ -3,10 +3,7 @@
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::StoredTypes;
-use quorate::{
-    Actor, ActorRef, ChildSpec, ExitReason, Lease, SaveError, StartError, StateStore as _,
-};
+use quorate::{ExitReason, Lease, SaveError, StartError, StateStore as _};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::hosting::{
@@ -20,9 +17,9 @@ use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};
 const WANTED_TIME: Duration = Duration::from_secs(5);
 
 /// A singleton under one lease.
-struct LeasedSingleton<A: Actor>(Arc<HostedSingleton<A>>, Arc<LeaseStore>);
+struct LeasedSingleton(Arc<HostedSingleton>, Arc<LeaseStore>);
 
-impl<A: Actor> HostedSingleton<A> {
+impl HostedSingleton {
     /// Starts the actor unless it is paused, and offers its data.
     pub(super) async fn start_with_data(
         self: Arc<Self>,
@@ -48,7 +45,7 @@ impl<A: Actor> HostedSingleton<A> {
         started
     }
 
-    pub(super) fn stop_requested(&self) -> impl Future<Output = ()> + use<A> {
+    pub(super) fn stop_requested(&self) -> impl Future<Output = ()> + use<> {
         let mut stops = self.stops.subscribe();
         async move { drop(stops.wait_for(|it| *it).await) }
     }
@@ -73,7 +70,7 @@ impl<A: Actor> HostedSingleton<A> {
             lease,
             cell: Arc::clone(&store.cell),
             types: RecordTypes {
-                states: StoredTypes::of_state::<A>().in_system(&self.system),
+                states: (self.state_types)().in_system(&self.system),
                 arguments: None,
             },
             store: store
@@ -92,17 +89,15 @@ impl<A: Actor> HostedSingleton<A> {
             && timeout(KILL_AFTER, self.shut_down()).await.is_err()
             && let Some(actor) = actor
         {
-            ActorRef::kill(&actor);
+            actor.kill();
             let why = "a handler or a hook of the singleton does not end; restart its node";
-            timeout(KILL_WAIT, ActorRef::gone(&actor))
-                .await
-                .map_err(|_| why)?;
+            timeout(KILL_WAIT, actor.gone()).await.map_err(|_| why)?;
         }
         Ok(())
     }
 
     fn has_own_store(&self) -> bool {
-        self.spec.as_ref().is_some_and(ChildSpec::has_store)
+        self.spec.as_ref().is_some_and(|it| it.has_store())
     }
 
     fn wanted_until(&self) -> MutexGuard<'_, Option<Instant>> {
@@ -112,7 +107,7 @@ impl<A: Actor> HostedSingleton<A> {
     }
 }
 
-impl<A: Actor> LeasedSingleton<A> {
+impl LeasedSingleton {
     async fn write(&self, record: Record, replaces: bool) -> Result<bool, SaveError> {
         let Self(host, store) = self;
         if host.has_own_store() {
@@ -149,7 +144,7 @@ impl<A: Actor> LeasedSingleton<A> {
     }
 }
 
-impl<A: Actor> RestoreTarget for LeasedSingleton<A> {
+impl RestoreTarget for LeasedSingleton {
     fn restore(
         self: Arc<Self>,
         mut records: Vec<(String, Record)>,

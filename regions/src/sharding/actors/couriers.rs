@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::__private::deliver_unsent;
-use quorate::{Actor, SaveError};
+use quorate::SaveError;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
 
@@ -45,7 +45,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// The entries in one page of a search.
 const PAGE_KEYS: u16 = 64;
 
-impl<A: Actor> ShardActors<A> {
+impl ShardActors {
     /// Has the outbox of a key delivered whose actor has just ended.
     pub(super) fn deliver_outbox(self: &Arc<Self>, key: &str) {
         match Arc::clone(&self.name.couriers.recent).try_acquire_owned() {

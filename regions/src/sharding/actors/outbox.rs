@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::__private::{RowStore, drop_unsent};
-use quorate::{Actor, SaveError, StateStore, StoredState, Storing, WallClock};
+use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::hosting::{NOT_WAITING, check_droppable};
 use crate::lease::{STATE_BYTES_MAX, State};
@@ -28,7 +28,7 @@ struct OutboxStore {
     has_due_reminders: bool,
 }
 
-impl<A: Actor> ShardActors<A> {
+impl ShardActors {
     /// Deletes a record, except for the `rest` that durable sends need.
     pub(in crate::sharding) async fn delete(
         self: &Arc<Self>,

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::is_busy;
-use quorate::{Actor, SaveError};
+use quorate::SaveError;
 
 use crate::hosting::is_vacant_for;
 use crate::records::Record;
@@ -13,7 +12,7 @@ use crate::sharding::key_store::DueTimes;
 use super::ShardActors;
 use super::outbox::without_child;
 
-impl<A: Actor> ShardActors<A> {
+impl ShardActors {
     /// Stops the actor of a key for a restore. Returns false if the key keeps its own record.
     pub(in crate::sharding) async fn make_way(
         self: &Arc<Self>,
@@ -78,7 +77,7 @@ impl<A: Actor> ShardActors<A> {
         known
             .actors
             .iter()
-            .filter(|(_, it)| is_busy(&it.actor))
+            .filter(|(_, it)| it.actor.is_busy())
             .map(|(key, _)| key)
             .min()
             .cloned()

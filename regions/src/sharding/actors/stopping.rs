@@ -15,8 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::__private::{erased, waits_for_open_work};
-use quorate::prelude::*;
+use quorate::__private::erased;
 use quorate::{ActorId, Shutdown, StartError};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
@@ -124,18 +123,18 @@ impl From<NotStopped> for Refused {
     }
 }
 
-impl<A: Actor> Running<A> {
+impl Running {
     /// Returns whether the actor stops, and its open work may need a message.
     pub(super) async fn still_takes_messages(&self) -> bool {
-        if !self.stop.is_requested() || !waits_for_open_work(&self.actor) {
+        if !self.stop.is_requested() || !self.actor.waits_for_open_work() {
             return false;
         }
         sleep(ADDRESS_DELAY).await;
-        waits_for_open_work(&self.actor)
+        self.actor.waits_for_open_work()
     }
 }
 
-impl<A: Actor> ShardActors<A> {
+impl ShardActors {
     pub(super) fn gate(&self) -> &Gate {
         &self.data.gate
     }
@@ -176,9 +175,9 @@ impl<A: Actor> ShardActors<A> {
         if let Ok(Ok(())) = timeout(KILL_AFTER, self.stop(key)).await {
             return Ok(());
         }
-        let id = ActorRef::id(&running.actor);
+        let id = running.actor.id();
         running.stop.has_limit.store(true, Ordering::Release);
-        ActorRef::kill(&running.actor);
+        running.actor.kill();
         timeout(KILL_WAIT, running.removed()).await.map_err(|_| {
             self.note_blocking(key, id);
             NotStopped
@@ -239,7 +238,7 @@ impl<A: Actor> ShardActors<A> {
         let phases = async {
             for &(millis, phase) in ROUNDS[round] {
                 sleep(Duration::from_millis(millis)).await;
-                has_open_work = actors.values().any(|it| waits_for_open_work(&it.actor));
+                has_open_work = actors.values().any(|it| it.actor.waits_for_open_work());
                 if has_open_work && round > 0 && phase == Phase::Serving(Caller::Other) {
                     sleep_until(began + OPEN_WORK_HOLD).await;
                 }
@@ -260,9 +259,9 @@ impl<A: Actor> ShardActors<A> {
     }
 
     /// Tells an actor to stop, and waits until it has ended or blocks.
-    async fn end(&self, key: &str, running: &Running<A>) -> Result<(), NotStopped> {
+    async fn end(&self, key: &str, running: &Running) -> Result<(), NotStopped> {
         running.stop.is_requested.store(true, Ordering::Release);
-        let ending = self.system.terminate(&running.actor);
+        let ending = running.actor.terminate(&self.system);
         let has_ended = if running.stop.has_limit() {
             ending.await
         } else {
@@ -271,7 +270,7 @@ impl<A: Actor> ShardActors<A> {
             timeout(patience, ending).await.unwrap_or(false)
         };
         if !has_ended {
-            self.note_blocking(key, ActorRef::id(&running.actor));
+            self.note_blocking(key, running.actor.id());
             return Err(NotStopped);
         }
         running.clone().removed().await;
@@ -281,7 +280,7 @@ impl<A: Actor> ShardActors<A> {
     /// Notes that an actor blocks, unless it has ended meanwhile.
     pub(super) fn note_blocking(&self, key: &str, actor: ActorId) {
         if let Some(running) = self.known().actors.get(key)
-            && ActorRef::id(&running.actor) == actor
+            && running.actor.id() == actor
         {
             running.stop.is_blocking.store(true, Ordering::Release);
             self.gate().note_blocking(key, running.started.clone());
@@ -301,7 +300,7 @@ impl<A: Actor> ShardActors<A> {
 
 /// Returns whether the shard has refused this start, or has stopped its actor. Neither says
 /// anything about the actor itself.
-pub(in crate::sharding) fn interrupted<A: Actor>(begun: &Result<Running<A>, StartError>) -> bool {
+pub(in crate::sharding) fn interrupted(begun: &Result<Running, StartError>) -> bool {
     match begun {
         Ok(running) => running.stop.is_requested(),
         Err(error) => matches!(error, StartError::LeaseExpired),

@@ -7,15 +7,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::{EarlyCalls, erased, is_in_actor, is_in_stopping_actor};
+use quorate::__private::{EarlyCalls, EarlyRedirector, erased, is_in_actor, is_in_stopping_actor};
 use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
 use tokio::runtime::Handle;
 
 use crate::id::{MemberName, RegionName};
 use crate::sharding::shard::{KeyAddress, OPEN_TIMEOUT, Opened, Shard};
 
+use super::key_redirector::KeyRedirector;
+
 /// The pause after a request to a shard that had no result.
 const OPEN_RETRY: Duration = Duration::from_millis(50);
+
+const OTHER_TYPE: &str = "the key's actor has another type on its node";
 
 /// Creates the redirector of a ref that looks for a key's actor.
 pub(super) fn key_redirector<A: Actor>(
@@ -30,23 +34,12 @@ pub(super) fn key_redirector<A: Actor>(
         key: key.to_owned(),
         shard: shard.clone(),
         system: system.clone(),
+        runtime: runtime.clone(),
         is_running: AtomicBool::new(false),
         is_for_actor: AtomicBool::new(false),
         is_for_stopping: AtomicBool::new(false),
     });
-    let runtime = runtime.clone();
-    let (redirector, _) = ActorRef::located_by(move |redirector: Redirector<A>| {
-        // The waiting call runs this function, so the current actor is the caller.
-        if is_in_actor() {
-            lookup.is_for_actor.store(true, Ordering::SeqCst);
-        }
-        if is_in_stopping_actor() {
-            lookup.is_for_stopping.store(true, Ordering::SeqCst);
-        }
-        if !lookup.is_running.swap(true, Ordering::SeqCst) {
-            runtime.spawn(erased(Arc::clone(&lookup).run(redirector)));
-        }
-    });
+    let (redirector, _) = ActorRef::located_by(move |it: Redirector<A>| lookup.begin(Box::new(it)));
     redirector.move_with(shard);
     redirector
 }
@@ -57,6 +50,7 @@ struct KeyLookup {
     key: String,
     shard: ActorRef<Shard>,
     system: System,
+    runtime: Handle,
     is_running: AtomicBool,
     /// Whether an actor has waited since the last answer. A shard that moves may wait for it.
     is_for_actor: AtomicBool,
@@ -65,16 +59,30 @@ struct KeyLookup {
 }
 
 impl KeyLookup {
-    async fn run<A: Actor>(self: Arc<Self>, redirector: Redirector<A>) {
+    fn begin(self: &Arc<Self>, redirector: Box<dyn KeyRedirector>) {
+        // The waiting call runs this function, so the current actor is the caller.
+        if is_in_actor() {
+            self.is_for_actor.store(true, Ordering::SeqCst);
+        }
+        if is_in_stopping_actor() {
+            self.is_for_stopping.store(true, Ordering::SeqCst);
+        }
+        if !self.is_running.swap(true, Ordering::SeqCst) {
+            self.runtime.spawn(erased(Arc::clone(self).run(redirector)));
+        }
+    }
+
+    async fn run(self: Arc<Self>, redirector: Box<dyn KeyRedirector>) {
         loop {
-            let (opened, early_calls) = self.open(&redirector).await;
+            let (opened, early_calls) = self.open(redirector.early()).await;
             if let Some(found) = self.found(opened) {
                 self.is_for_actor.store(false, Ordering::SeqCst);
                 self.is_for_stopping.store(false, Ordering::SeqCst);
                 // Before the calls go on: one that is refused there begins the next lookup.
                 self.is_running.store(false, Ordering::SeqCst);
-                return match found {
-                    Ok((actor, epoch)) => redirector.set(&actor, epoch),
+                return match found.map(|it| redirector.set_address(it, &self.system)) {
+                    Ok(true) => {}
+                    Ok(false) => redirector.fail(ExitReason::error(OTHER_TYPE)),
                     Err(reason) => redirector.fail(reason),
                 };
             }
@@ -89,16 +97,9 @@ impl KeyLookup {
     }
 
     /// Reads the answer of the shard. `None` when it should be asked again.
-    fn found<A: Actor>(
-        &self,
-        opened: Result<Opened, CallError>,
-    ) -> Option<Result<(ActorRef<A>, u64), ExitReason>> {
+    fn found(&self, opened: Result<Opened, CallError>) -> Option<Result<KeyAddress, ExitReason>> {
         let failed = match opened {
-            Ok(Opened::Running(KeyAddress { actor, epoch })) => {
-                let actor = actor.into_ref(&self.system);
-                let other = || ExitReason::error("the key's actor has another type on its node");
-                return Some(actor.map(|actor| (actor, epoch)).ok_or_else(other));
-            }
+            Ok(Opened::Running(address)) => return Some(Ok(address)),
             Ok(Opened::Failed(why)) => why,
             Err(error @ (CallError::UnknownMessage { .. } | CallError::SchemaMismatch { .. })) => {
                 error.to_string()
@@ -115,10 +116,10 @@ impl KeyLookup {
     }
 
     /// Asks the shard once.
-    async fn open<A: Actor>(
+    async fn open(
         &self,
-        redirector: &Redirector<A>,
-    ) -> (Result<Opened, CallError>, Option<EarlyCalls<A>>) {
+        redirector: EarlyRedirector,
+    ) -> (Result<Opened, CallError>, Option<EarlyCalls>) {
         let (shard, key) = (&self.shard, || self.key.clone());
         let is_far = |holder: &NodeId| region_of(holder) != region_of(self.system.node());
         let ahead = redirector.open_key(&self.system, shard, &self.key, is_far);

@@ -1,6 +1,7 @@
 //! Refs to keyed actors, which find their actor by its key.
 
 use std::fmt;
+use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
@@ -16,6 +17,7 @@ use crate::sharding::keyed::too_long;
 use crate::sharding::shard::{KEY_BYTES_MAX, KeyAddress, Shard};
 
 use super::key_lookup::key_redirector;
+use super::key_redirector::KeyRedirector as _;
 use super::known_keys::KnownKeys;
 use super::places::{PlacedName, Places};
 use super::ref_names::RefNames;
@@ -24,31 +26,38 @@ use super::ref_names::RefNames;
 /// A clone costs one reference count.
 pub struct KeyedActors<A: Actor> {
     /// The error is the reason why all requests fail.
-    places: Result<Arc<KeyedPlaces<A>>, Arc<str>>,
+    places: Result<Arc<KeyedPlaces>, Arc<str>>,
     /// The index of the place that `at` has chosen.
     place: Option<usize>,
+    actor: PhantomData<fn(A) -> A>,
 }
 
-type KeyedPlaces<A> = Places<Arc<KeyedName<A>>>;
+type KeyedPlaces = Places<Arc<KeyedName>>;
 
 /// A name of keyed actors or of children that this node has registered, in one place.
-pub(crate) struct KeyedName<A: Actor> {
+pub(crate) struct KeyedName {
     name: &'static str,
     pub(crate) names: RefNames,
     pub(crate) records: NamedRecords,
     pub(crate) system: System,
     runtime: Handle,
     /// One table for each shard, so that callers seldom wait for each other.
-    known: Vec<Mutex<KnownKeys<A>>>,
+    known: Vec<Mutex<KnownKeys>>,
     /// Not set for the children of a supervisor, which no message starts.
     cast_limits: OnceLock<Arc<CastLimits>>,
 }
 
 impl<A: Actor> KeyedActors<A> {
-    pub(crate) fn new(places: KeyedPlaces<A>) -> Self {
+    /// Creates the handle, and lets the system read refs to its actors.
+    pub(crate) fn new(places: KeyedPlaces) -> Self {
+        for name in places.values() {
+            let get = |name: Arc<KeyedName>, key: &str| Some(name.find::<A>(key).actor());
+            name.names.follow(&name.system, name, get);
+        }
         Self {
             places: Ok(Arc::new(places)),
             place: None,
+            actor: PhantomData,
         }
     }
 
@@ -57,21 +66,20 @@ impl<A: Actor> KeyedActors<A> {
         Self {
             places: Err(why.into()),
             place: None,
+            actor: PhantomData,
         }
     }
 
     /// Returns the name, or the reason why it is not registered.
-    pub(crate) fn registered(&self) -> Result<&KeyedName<A>, String> {
+    pub(crate) fn registered(&self) -> Result<&KeyedName, String> {
         let places = self.places.as_ref().map_err(ToString::to_string)?;
         places.get(self.place).map(Arc::as_ref)
     }
 
     /// Lets a cast start its actor.
     pub(crate) fn started_by_casts(self) -> Self {
-        for name in self.places.iter().flat_map(|it| it.values()) {
-            // Each place has its own limits, so that a lost region refuses no casts to the others.
-            let limits = || Arc::new(CastLimits::new(name.system.clone()));
-            name.cast_limits.get_or_init(limits);
+        if let Ok(places) = &self.places {
+            places.values().for_each(KeyedName::hold_casts);
         }
         self
     }
@@ -89,6 +97,7 @@ impl<A: Actor> KeyedActors<A> {
             Ok(Ok(index)) => Self {
                 places: self.places.clone(),
                 place: Some(index),
+                actor: PhantomData,
             },
             Ok(Err(why)) => Self::unregistered(&why),
             Err(_) => self.clone(),
@@ -146,7 +155,7 @@ pub(crate) fn failing<A: Actor>(why: &str) -> Redirector<A> {
     ActorRef::located_by(move |redirector: Redirector<A>| redirector.fail(why.clone())).0
 }
 
-impl<A: Actor> KeyedName<A> {
+impl KeyedName {
     /// # Panics
     ///
     /// Outside of a tokio runtime.
@@ -162,14 +171,18 @@ impl<A: Actor> KeyedName<A> {
             known,
             cast_limits: OnceLock::new(),
         });
-        let get = |keyed: Arc<Self>, key: &str| Some(keyed.find(key).actor());
-        keyed.names.follow(&keyed.system, &keyed, get);
         keyed.names.follow_marks(&keyed);
         keyed
     }
 
-    /// Returns the redirector of the ref to a key's actor.
-    pub(crate) fn find(&self, key: &str) -> Redirector<A> {
+    /// Gives this place its own limits, so that a lost region refuses no casts to the others.
+    fn hold_casts(self: &Arc<Self>) {
+        let limits = || Arc::new(CastLimits::new(self.system.clone()));
+        self.cast_limits.get_or_init(limits);
+    }
+
+    /// Returns the redirector of the ref to a key's actor, which has the type of this name.
+    pub(crate) fn find<A: Actor>(&self, key: &str) -> Redirector<A> {
         if key.len() > KEY_BYTES_MAX {
             return failing(&too_long(key));
         }
@@ -179,7 +192,7 @@ impl<A: Actor> KeyedName<A> {
     }
 
     /// Creates the redirector of a ref that looks for a key's actor.
-    fn redirector(&self, key: &str) -> Redirector<A> {
+    fn redirector<A: Actor>(&self, key: &str) -> Redirector<A> {
         let redirector =
             key_redirector(self.name, key, self.shard(key), &self.system, &self.runtime);
         self.names.of(key).give_to(&redirector.actor());
@@ -190,11 +203,9 @@ impl<A: Actor> KeyedName<A> {
     }
 
     /// Returns the ref to the actor of a key that runs at `location`.
-    pub(crate) fn found(&self, key: &str, location: KeyAddress) -> ActorRef<A> {
+    pub(crate) fn found<A: Actor>(&self, key: &str, location: KeyAddress) -> ActorRef<A> {
         let redirector = self.find(key);
-        if let Some(at) = location.actor.into_ref(&self.system) {
-            redirector.set(&at, location.epoch);
-        }
+        redirector.set_address(location, &self.system);
         redirector.actor()
     }
 
@@ -209,6 +220,7 @@ impl<A: Actor> Clone for KeyedActors<A> {
         Self {
             places: self.places.clone(),
             place: self.place,
+            actor: PhantomData,
         }
     }
 }

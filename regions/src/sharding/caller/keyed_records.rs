@@ -45,7 +45,7 @@ impl<A: Actor> KeyedActors<A> {
         A: Stateful<S>,
     {
         let name = self.registered().map_err(ReadError::Store)?;
-        name.decode(name.records.record(key).await?.unwrap_or_default())
+        name.decode::<A, S>(name.records.record(key).await?.unwrap_or_default())
     }
 
     /// Returns the state of a key as this node's region has it, also while the region is cut off.
@@ -70,7 +70,9 @@ impl<A: Actor> KeyedActors<A> {
         let name = self.registered().map_err(ReadError::Store)?;
         let record = name.records.record_nearby(key).await?.unwrap_or_default();
         let saved_at = record.saved_at.into();
-        Ok(name.decode(record)?.map(|state| Nearby { state, saved_at }))
+        Ok(name
+            .decode::<A, S>(record)?
+            .map(|state| Nearby { state, saved_at }))
     }
 
     /// Stops the actor of a key by its shutdown policy, and deletes its state, its reminders and
@@ -96,7 +98,7 @@ impl<A: Actor> KeyedActors<A> {
             return Err(ForgetError::OwnKey);
         }
         // An earlier cast must not start the actor after the delete.
-        name.find(key).flush_casts().await;
+        name.find::<A>(key).flush_casts().await;
         name.records.forget(key).await
     }
 
@@ -116,8 +118,8 @@ impl<A: Actor> KeyedActors<A> {
     }
 }
 
-impl<A: Actor> KeyedName<A> {
-    fn decode<S: Storable>(&self, record: Record) -> Result<Option<S>, ReadError>
+impl KeyedName {
+    fn decode<A, S: Storable>(&self, record: Record) -> Result<Option<S>, ReadError>
     where
         A: Stateful<S>,
     {

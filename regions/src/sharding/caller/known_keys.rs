@@ -7,13 +7,16 @@
 //! session. So the table monitors one sample. When that actor has ended, those that were idle for
 //! longer have most likely ended too.
 
+use std::any::Any;
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
 use futures_util::future::{BoxFuture, MaybeDone, maybe_done};
-use quorate::{Actor, ActorRef, ExitReason, Redirector};
+use quorate::{Actor, ExitReason, Redirector};
 use tokio::task::coop::unconstrained;
+
+use super::key_redirector::KeyRedirector;
 
 /// No key is forgotten while there are fewer than these.
 const KEYS_MIN: usize = 256;
@@ -23,9 +26,9 @@ const KEYS_MAX: usize = 16_384;
 const IN_USE_FOR: Duration = Duration::from_mins(10);
 
 /// The redirector of each known key.
-pub(super) struct KnownKeys<A: Actor> {
+pub(super) struct KnownKeys {
     /// The redirector, and the time of its last use.
-    keys: HashMap<Box<str>, (Redirector<A>, Instant)>,
+    keys: HashMap<Box<str>, (Box<dyn KeyRedirector>, Instant)>,
     /// The number of keys after the last sweep, and its time.
     swept: (usize, Instant),
     sample: Option<Sample>,
@@ -38,7 +41,7 @@ struct Sample {
     exit: MaybeDone<BoxFuture<'static, ExitReason>>,
 }
 
-impl<A: Actor> KnownKeys<A> {
+impl KnownKeys {
     pub(super) fn new(now: Instant) -> Self {
         let (keys, swept) = (HashMap::new(), (0, now));
         Self {
@@ -49,25 +52,38 @@ impl<A: Actor> KnownKeys<A> {
     }
 
     /// Returns the redirector of a key, which `make` makes if the key is not known.
-    pub(super) fn get(
+    ///
+    /// # Panics
+    ///
+    /// When the key was known with another type.
+    pub(super) fn get<A: Actor>(
         &mut self,
         key: &str,
         now: Instant,
         make: impl FnOnce() -> Redirector<A>,
     ) -> Redirector<A> {
-        if let Some((known, used)) = self.keys.get_mut(key) {
-            *used = now;
-            return known.clone();
+        if let Some(known) = self.use_known(key, now) {
+            return Redirector::clone(known.downcast_ref().expect("a name has one type"));
         }
+        let made = make();
+        self.insert(key, Box::new(made.clone()), now);
+        made
+    }
+
+    fn use_known(&mut self, key: &str, now: Instant) -> Option<&dyn Any> {
+        let (known, used) = self.keys.get_mut(key)?;
+        *used = now;
+        Some(&**known)
+    }
+
+    fn insert(&mut self, key: &str, redirector: Box<dyn KeyRedirector>, now: Instant) {
         // A sweep after each growth by a quarter costs a constant time for each key.
         let (kept, at) = self.swept;
         let is_due = self.keys.len() > kept + kept / 4 || now >= at + IN_USE_FOR;
         if is_due && self.keys.len() >= KEYS_MIN {
             self.sweep(now);
         }
-        let made = make();
-        self.keys.insert(key.into(), (made.clone(), now));
-        made
+        self.keys.insert(key.into(), (redirector, now));
     }
 
     /// Forgets the keys that are not in use, and random ones beyond [`KEYS_MAX`]. To forget the
@@ -91,8 +107,7 @@ impl<A: Actor> KnownKeys<A> {
         let mut keys: Vec<_> = self.keys.values().filter(|it| !it.0.is_shared()).collect();
         let third = keys.len().checked_sub(1)? / 3;
         let (known, used) = *keys.select_nth_unstable_by_key(third, |it| it.1).1;
-        let actor = ActorRef::pin(&known.actor());
-        let exit = maybe_done(async move { ActorRef::exited(&actor).await }.boxed());
+        let exit = maybe_done(known.exited());
         let mut sample = Sample { used: *used, exit };
         // The first poll sets the monitor.
         sample.has_ended();
@@ -136,11 +151,11 @@ mod tests {
         let peer = near.connect(listener.local_addr(), ConnectOptions::new("c", "far"));
         let peer = peer.await.expect("a session");
         let front = peer.lookup(FRONT).await.expect("it is there");
-        let (mut known, mut carts) = (KnownKeys::<Cart>::new(Instant::now()), Vec::new());
+        let (mut known, mut carts) = (KnownKeys::new(Instant::now()), Vec::new());
         for key in 0..10 * AWAKE {
             carts.push(far.spawn(Cart::spec()).await.expect("it starts"));
             let at = ActorAddress::of(&carts[key]).and_then(|it| it.into_ref(&near));
-            let found = known.get(&key.to_string(), Instant::now(), || {
+            let found = known.get::<Cart>(&key.to_string(), Instant::now(), || {
                 ActorRef::redirected().0
             });
             found.set(&at.expect("a cart"), 1);

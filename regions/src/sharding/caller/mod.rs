@@ -2,6 +2,7 @@
 //!
 //! - `keyed`, `keyed_records`, `supervisor`: the types that a user holds.
 //! - `key_lookup`: leads the ref of one key to its actor; `known_keys` remembers the result.
+//!   Both know that ref as a `key_redirector`, without its type.
 //! - `places`: the places of a name; `ref_names` has the names with which refs are sent and saved.
 //! - `records`: reads, deletes and moves the records of a name, without their type.
 //! - `cursor`: merges the keys of all shards; `usage` adds up their amounts.
@@ -10,6 +11,7 @@
 mod cursor;
 mod error;
 mod key_lookup;
+mod key_redirector;
 mod keyed;
 mod keyed_records;
 mod known_keys;

@@ -46,19 +46,15 @@ impl RefNames {
     }
 
     /// Names the ref of a singleton, and lets the system read refs with that name.
-    pub(crate) fn follow_singleton<A: Actor>(
-        &self,
-        system: &System,
-        host: &Arc<HostedSingleton<A>>,
-    ) {
-        self.of("").give_to(&host.actor());
+    pub(crate) fn follow_singleton<A: Actor>(&self, system: &System, host: &Arc<HostedSingleton>) {
+        self.of("").give_to(&host.actor::<A>());
         self.follow(system, host, |host, key| {
-            key.is_empty().then(|| host.actor())
+            key.is_empty().then(|| host.actor::<A>())
         });
     }
 
     /// Lets couriers ask the holders for the marks of children that have ended (D8).
-    pub(super) fn follow_marks<A: Actor>(&self, keyed: &Arc<KeyedName<A>>) {
+    pub(super) fn follow_marks(&self, keyed: &Arc<KeyedName>) {
         let owner = Arc::downgrade(keyed);
         keyed.system.find_marks_by(
             &self.0,

@@ -223,7 +223,7 @@ impl<A: Actor, T: Storable> ClusterSupervisor<A, T> {
         Ok(children)
     }
 
-    fn registered(&self) -> Result<&KeyedName<A>, CallError> {
+    fn registered(&self) -> Result<&KeyedName, CallError> {
         let name = self.children.registered();
         name.map_err(|why| CallError::Exited(ExitReason::error(why)))
     }

@@ -15,7 +15,7 @@ use crate::sharding::shard::{HeldShard as _, Refused};
 use super::ShardChildren;
 use super::list::Removal;
 
-impl<A: Actor> ShardChildren<A> {
+impl ShardChildren {
     /// Carries out an action. The child's own task starts it again when this releases the turn.
     pub(super) async fn carry_out(&self, id: &str, action: KeyAction) -> Result<(), Refused> {
         self.listed().await?;
@@ -103,7 +103,7 @@ impl<A: Actor> ShardChildren<A> {
     }
 }
 
-impl<A: Actor> RestoreTarget for ShardChildren<A> {
+impl RestoreTarget for ShardChildren {
     fn restore(
         self: Arc<Self>,
         records: Vec<(String, Record)>,

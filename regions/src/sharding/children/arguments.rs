@@ -4,8 +4,10 @@ use std::any::Any;
 use std::sync::Arc;
 
 use quorate::__private::{Schema, StoredTypes};
+use quorate::StoredState;
 use quorate::message::Storable;
-use quorate::{Actor, ChildSpec, StoredState};
+
+use crate::sharding::key_spec::SupervisedSpec;
 
 /// The reason why a child does not run whose arguments have a type that this program does not read.
 pub(super) const UNKNOWN_ARGUMENTS: &str = "its arguments have another type than this program's; \
@@ -13,8 +15,8 @@ pub(super) const UNKNOWN_ARGUMENTS: &str = "its arguments have another type than
      builder reads older types";
 
 /// Makes the spec of a child from its id and its arguments.
-pub(crate) type MakeChild<A> =
-    Arc<dyn Fn(&str, StoredState) -> Result<ChildSpec<A>, String> + Send + Sync>;
+pub(crate) type MakeChild =
+    Arc<dyn Fn(&str, StoredState) -> Result<Box<dyn SupervisedSpec>, String> + Send + Sync>;
 
 /// Decodes arguments. Returns `None` for another type, and a reason for damaged bytes.
 type Read<T> = Arc<dyn Fn(&StoredState) -> Option<Result<T, String>> + Send + Sync>;
@@ -50,12 +52,12 @@ impl OlderArguments {
     }
 
     /// Wraps the function of a user, so that it takes encoded arguments of these types.
-    pub(crate) fn child_spec<A: Actor, T: Storable>(
+    pub(crate) fn child_spec<T: Storable>(
         &self,
         supervisor: &str,
         types: StoredTypes,
-        spec: impl Fn(&str, T) -> ChildSpec<A> + Send + Sync + 'static,
-    ) -> MakeChild<A> {
+        spec: impl Fn(&str, T) -> Box<dyn SupervisedSpec> + Send + Sync + 'static,
+    ) -> MakeChild {
         let (_, reads) = self.readers(supervisor);
         Arc::new(move |id: &str, saved: StoredState| {
             let saved = types

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use quorate::__private::{MarkQuery, SavedMark};
-use quorate::{Actor, SaveError, StoredState};
+use quorate::{SaveError, StoredState};
 use tokio::sync::watch;
 
 use crate::backoff::Backoff;
@@ -31,7 +31,7 @@ pub(super) enum Removal {
     KeepState,
 }
 
-impl<A: Actor> ShardChildren<A> {
+impl ShardChildren {
     /// Starts the children of the saved list, and those that appear in it later.
     pub(super) async fn follow_list(self: Arc<Self>, listed: watch::Sender<ListResult>) {
         if self.data().records.refusal().await.is_some() {

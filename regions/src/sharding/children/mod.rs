@@ -43,6 +43,7 @@ use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
 use self::list::{ListResult, Removal};
 use super::actors::{ShardActors, interrupted};
 use super::key_action::KeyAction;
+use super::key_spec::SupervisedSpec;
 use super::keyed::{caught, too_long};
 use super::lease::ShardLease;
 use super::name::HostedName;
@@ -56,22 +57,23 @@ const PAUSE_MAX: Duration = Duration::from_mins(1);
 const MOVE_RETRY: Duration = Duration::from_millis(100);
 
 /// Makes the children of the shards that this node wins.
-pub(crate) struct ChildrenFactory<A: Actor> {
+pub(crate) struct ChildrenFactory {
     pub(crate) log: Arc<SharedLog>,
-    pub(crate) spec: MakeChild<A>,
+    pub(crate) spec: MakeChild,
     /// The types of the arguments that `spec` reads.
     pub(crate) arguments: StoredTypes,
+    pub(crate) state_types: fn() -> StoredTypes,
     pub(crate) system: System,
 }
 
-impl<A: Actor> ShardFactory for ChildrenFactory<A> {
+impl ShardFactory for ChildrenFactory {
     fn log(&self) -> Arc<SharedLog> {
         Arc::clone(&self.log)
     }
 
     fn types(&self) -> RecordTypes {
         RecordTypes {
-            states: StoredTypes::of_state::<A>().in_system(&self.system),
+            states: (self.state_types)().in_system(&self.system),
             arguments: Some(self.arguments.clone()),
         }
     }
@@ -119,11 +121,11 @@ pub(crate) struct ChildEntry {
 }
 
 /// The children of one shard.
-struct ShardChildren<A: Actor> {
+struct ShardChildren {
     log: Arc<SharedLog>,
     node: String,
-    spec: MakeChild<A>,
-    actors: Arc<ShardActors<A>>,
+    spec: MakeChild,
+    actors: Arc<ShardActors>,
     /// The turn of an id without a child is held from its load until it is here, or written.
     children: Mutex<BTreeMap<String, Child>>,
     next_number: AtomicU64,
@@ -156,12 +158,12 @@ struct Child {
     _pin: Box<dyn Any + Send + Sync>,
 }
 
-impl<A: Actor> ShardChildren<A> {
+impl ShardChildren {
     fn children(&self) -> MutexGuard<'_, BTreeMap<String, Child>> {
         self.children.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<ChildSpec<A>, String> {
+    fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<Box<dyn SupervisedSpec>, String> {
         let make = || (self.spec)(id, arguments.into());
         let spec = caught(|| self.actors.system.read_saved(make))??;
         if spec.lifetime().is_some() {
@@ -439,7 +441,7 @@ impl<A: Actor> ShardChildren<A> {
     }
 }
 
-impl<A: Actor> HeldShard for ShardChildren<A> {
+impl HeldShard for ShardChildren {
     fn open(self: Arc<Self>, key: String) -> Task<Opened> {
         Box::pin(async move { Self::open(&self, &key).await })
     }

@@ -3,14 +3,12 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use quorate::Actor;
-
 use crate::os::random;
 use crate::sharding::shard::HeldShard as _;
 
 use super::ShardChildren;
 
-impl<A: Actor> ShardChildren<A> {
+impl ShardChildren {
     /// Waits after a child has failed too often. The jitter of up to a quarter keeps children that
     /// fail for one cause from starting together.
     pub(super) async fn pause_after_failure(&self, id: &str, reason: String, pause: Duration) {

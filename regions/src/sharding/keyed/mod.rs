@@ -13,8 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use quorate::__private::{SharedLog, StoredTypes};
-use quorate::prelude::*;
-use quorate::{ActorId, StartError, StoredState, System};
+use quorate::{ActorId, Restart, StartError, StoredState, System};
 
 use crate::hosting::{Obstacle, RecordTypes, Task};
 use crate::persistence::stored;
@@ -25,6 +24,7 @@ use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
 use super::gate::Caller;
 use super::key_action::KeyAction;
+use super::key_spec::KeySpec;
 use super::key_store::DueTimes;
 use super::lease::ShardLease;
 use super::limits::AgendaTurn;
@@ -38,23 +38,24 @@ const STOP_WAIT_MAX: Duration = Duration::from_secs(5);
 const IDLE_DEFAULT: Duration = Duration::from_mins(10);
 
 /// Makes the spec of a key's actor.
-pub(crate) type MakeSpec<A> = Arc<dyn Fn(&str) -> ChildSpec<A> + Send + Sync>;
+type MakeSpec = Arc<dyn Fn(&str) -> Box<dyn KeySpec> + Send + Sync>;
 
 /// Makes the keyed actors of the shards that this node wins.
-pub(crate) struct KeyedFactory<A: Actor> {
+pub(crate) struct KeyedFactory {
     pub(crate) log: Arc<SharedLog>,
-    pub(crate) spec: MakeSpec<A>,
+    pub(crate) spec: MakeSpec,
+    pub(crate) state_types: fn() -> StoredTypes,
     pub(crate) system: System,
 }
 
-impl<A: Actor> ShardFactory for KeyedFactory<A> {
+impl ShardFactory for KeyedFactory {
     fn log(&self) -> Arc<SharedLog> {
         Arc::clone(&self.log)
     }
 
     fn types(&self) -> RecordTypes {
         RecordTypes {
-            states: StoredTypes::of_state::<A>().in_system(&self.system),
+            states: (self.state_types)().in_system(&self.system),
             arguments: None,
         }
     }
@@ -106,15 +107,15 @@ impl<A: Actor> ShardFactory for KeyedFactory<A> {
 }
 
 /// The keyed actors of one shard.
-struct KeyedShard<A: Actor> {
-    spec: MakeSpec<A>,
-    actors: Arc<ShardActors<A>>,
+struct KeyedShard {
+    spec: MakeSpec,
+    actors: Arc<ShardActors>,
     /// The actors that a reminder has started, and whose address no caller has asked for.
     woken: Mutex<HashMap<String, ActorId>>,
 }
 
-impl<A: Actor> KeyedShard<A> {
-    fn spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
+impl KeyedShard {
+    fn spec(&self, key: &str) -> Result<Box<dyn KeySpec>, String> {
         if key.len() > KEY_BYTES_MAX {
             return Err(too_long(key));
         }
@@ -130,15 +131,15 @@ impl<A: Actor> KeyedShard<A> {
         self.checked_spec(key).ok()?.lifetime()
     }
 
-    fn checked_spec(&self, key: &str) -> Result<ChildSpec<A>, String> {
-        let spec = caught(|| (self.spec)(key))?.restart(Restart::Transient);
+    fn checked_spec(&self, key: &str) -> Result<Box<dyn KeySpec>, String> {
+        let mut spec = caught(|| (self.spec)(key))?;
         if spec.has_store() && spec.lifetime().is_some() {
             return Err("its spec has both `forget_after` and a store of its own, in which the cluster deletes nothing; remove one of them".to_owned());
         }
-        Ok(match spec.policy().stop_after_idle {
-            Some(_) => spec,
-            None => spec.stop_after_idle(IDLE_DEFAULT),
-        })
+        let policy = spec.policy_mut();
+        policy.restart = Restart::Transient;
+        policy.stop_after_idle.get_or_insert(IDLE_DEFAULT);
+        Ok(spec)
     }
 
     /// Starts an actor whose reminder is due by `now`, and waits for the delivery. A running actor
@@ -182,7 +183,7 @@ impl<A: Actor> KeyedShard<A> {
         let Ok(Ok(running)) = self.spec(&key).map(|spec| self.actors.start(&key, spec)) else {
             return false;
         };
-        let id = ActorRef::id(&running.actor);
+        let id = running.actor.id();
         self.woken().insert(key.clone(), id);
         drop(turn);
         agenda.end_load();
@@ -209,7 +210,7 @@ impl<A: Actor> KeyedShard<A> {
         if let Some(running) = shard.actors.find(&key).await
             && running.started().await.is_ok()
         {
-            ActorRef::stop(&running.actor);
+            running.actor.stop();
             // A restart may swallow the signal, and callers must not wait for the idle end then.
             let _ = tokio::time::timeout(STOP_WAIT_MAX, running.removed()).await;
         }
@@ -235,7 +236,7 @@ impl<A: Actor> KeyedShard<A> {
     }
 }
 
-impl<A: Actor> HeldShard for KeyedShard<A> {
+impl HeldShard for KeyedShard {
     fn open(self: Arc<Self>, key: String) -> Task<Opened> {
         Box::pin(async move {
             let turn = self.actors.turns.lock(&key).await;

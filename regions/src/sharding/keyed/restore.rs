@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use quorate::{Actor, SaveError};
+use quorate::SaveError;
 
 use crate::hosting::{KeyResult, RestoreTarget, Task};
 use crate::records::Record;
@@ -13,7 +13,7 @@ use crate::sharding::key_store::DueTimes;
 
 use super::KeyedShard;
 
-impl<A: Actor> KeyedShard<A> {
+impl KeyedShard {
     /// Saves the keys that are not in use and have no record as one page, and returns them.
     async fn restore_unused(
         &self,
@@ -60,7 +60,7 @@ impl<A: Actor> KeyedShard<A> {
     }
 }
 
-impl<A: Actor> RestoreTarget for KeyedShard<A> {
+impl RestoreTarget for KeyedShard {
     fn restore(
         self: Arc<Self>,
         mut records: Vec<(String, Record)>,

@@ -70,7 +70,10 @@ async fn each_early_call_is_handled_once_whether_or_not_the_other_node_keeps_it(
             let (caller, owner, found) = (caller.clone(), owner.clone(), found.clone());
             if !has_begun.swap(true, Ordering::SeqCst) {
                 tokio::spawn(async move {
-                    let opened = redirector.open_key(&caller, &owner, key, |_| true).await;
+                    let opened = redirector
+                        .early()
+                        .open_key(&caller, &owner, key, |_| true)
+                        .await;
                     assert_eq!(opened.is_some(), opens_keys);
                     redirector.set(&found, 1);
                 });
@@ -115,8 +118,11 @@ async fn a_key_is_asked_for_in_the_session_that_later_calls_take() {
     redirector.set(&found, 1);
 
     let (key, _) = ActorRef::<Owner>::redirected();
-    let opened =
-        tokio::time::timeout(PATIENCE, key.open_key(&caller, &owner, "now", |_| true)).await;
+    let opened = tokio::time::timeout(
+        PATIENCE,
+        key.early().open_key(&caller, &owner, "now", |_| true),
+    )
+    .await;
     assert!(
         matches!(opened, Ok(Some((KeyAnswer::Running(..), _)))),
         "{opened:?}"

@@ -1,0 +1,80 @@
+//! [`AnyActorRef`]: the ref to an actor without its type.
+//!
+//! Code that knows an actor's type is compiled again for each type of each program. So singletons
+//! and shards hold this trait, whose implementation only forwards.
+
+use std::any::Any;
+
+use futures_util::future::BoxFuture;
+use quorate::__private::{is_busy, waits_for_open_work};
+use quorate::remote::ActorAddress;
+use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
+
+/// An [`ActorRef`]. Each method calls the framework's function of the same name.
+pub(crate) trait AnyActorRef: Any + Send + Sync {
+    fn id(&self) -> ActorId;
+    fn is_gone(&self) -> bool;
+    fn is_busy(&self) -> bool;
+    fn waits_for_open_work(&self) -> bool;
+    fn stop(&self);
+    fn kill(&self);
+    fn expire_lease(&self);
+    fn gone(&self) -> BoxFuture<'_, ExitReason>;
+    fn terminate<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool>;
+    fn terminate_expired<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool>;
+    /// Returns the address, if other nodes can call the actor.
+    fn address(&self) -> Option<ActorAddress>;
+    /// Returns the address with the name by which refs follow the actor.
+    fn named_address(&self) -> Option<ActorAddress>;
+}
+
+impl<A: Actor> AnyActorRef for ActorRef<A> {
+    fn id(&self) -> ActorId {
+        Self::id(self)
+    }
+
+    fn is_gone(&self) -> bool {
+        Self::is_gone(self)
+    }
+
+    fn is_busy(&self) -> bool {
+        is_busy(self)
+    }
+
+    fn waits_for_open_work(&self) -> bool {
+        waits_for_open_work(self)
+    }
+
+    fn stop(&self) {
+        Self::stop(self);
+    }
+
+    fn kill(&self) {
+        Self::kill(self);
+    }
+
+    fn expire_lease(&self) {
+        Self::expire_lease(self);
+    }
+
+    fn gone(&self) -> BoxFuture<'_, ExitReason> {
+        Box::pin(Self::gone(self))
+    }
+
+    fn terminate<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool> {
+        Box::pin(system.terminate(self))
+    }
+
+    fn terminate_expired<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool> {
+        Box::pin(system.terminate_expired(self))
+    }
+
+    fn address(&self) -> Option<ActorAddress> {
+        A::WIRE?;
+        ActorAddress::of(self)
+    }
+
+    fn named_address(&self) -> Option<ActorAddress> {
+        ActorAddress::with_name(self)
+    }
+}

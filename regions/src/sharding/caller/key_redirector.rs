@@ -1,0 +1,58 @@
+//! [`KeyRedirector`]: the redirector of a key's ref without the actor's type, so that the lookup of
+//! a key and the table of known keys are compiled only once.
+
+use std::any::Any;
+
+use futures_util::future::BoxFuture;
+use quorate::__private::EarlyRedirector;
+use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
+
+use crate::sharding::shard::KeyAddress;
+
+/// The [`Redirector`] of the ref to one key.
+pub(super) trait KeyRedirector: Any + Send + Sync {
+    fn is_awaited(&self) -> bool;
+    fn is_located(&self) -> bool;
+    fn is_shared(&self) -> bool;
+    fn fail(&self, reason: ExitReason);
+    fn early(&self) -> EarlyRedirector;
+    /// Sends calls to this address. Returns false if its actor has another type.
+    fn set_address(&self, address: KeyAddress, system: &System) -> bool;
+    /// Returns the end of the actor at the present location.
+    fn exited(&self) -> BoxFuture<'static, ExitReason>;
+}
+
+impl<A: Actor> KeyRedirector for Redirector<A> {
+    fn is_awaited(&self) -> bool {
+        Self::is_awaited(self)
+    }
+
+    fn is_located(&self) -> bool {
+        Self::is_located(self)
+    }
+
+    fn is_shared(&self) -> bool {
+        Self::is_shared(self)
+    }
+
+    fn fail(&self, reason: ExitReason) {
+        Self::fail(self, reason);
+    }
+
+    fn early(&self) -> EarlyRedirector {
+        Self::early(self)
+    }
+
+    fn set_address(&self, address: KeyAddress, system: &System) -> bool {
+        let Some(actor) = address.actor.into_ref(system) else {
+            return false;
+        };
+        self.set(&actor, address.epoch);
+        true
+    }
+
+    fn exited(&self) -> BoxFuture<'static, ExitReason> {
+        let actor = ActorRef::pin(&self.actor());
+        Box::pin(async move { ActorRef::exited(&actor).await })
+    }
+}

@@ -1,0 +1,72 @@
+//! The spec of a keyed actor or of a child without the actor's type; see [`AnyActorRef`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate::__private::{StartWatch, StateView};
+use quorate::{Actor, ChildSpec, Lease, Policy, Spec, StartError, Starting, StateStore, System};
+
+use crate::hosting::AnyActorRef;
+
+/// The [`ChildSpec`] of one key.
+pub(crate) trait KeySpec: Send {
+    fn policy(&self) -> &Policy;
+    fn policy_mut(&mut self) -> &mut Policy;
+    fn has_store(&self) -> bool;
+    fn lifetime(&self) -> Option<Duration>;
+    fn state_view(&self) -> Option<StateView>;
+    /// Begins to start the actor. It saves in `store`, unless the spec has a store of its own.
+    fn begin_spawn(
+        self: Box<Self>,
+        system: &System,
+        lease: Lease,
+        store: Arc<dyn StateStore>,
+    ) -> Result<(Arc<dyn AnyActorRef>, Starting), StartError>;
+}
+
+/// The spec of a child. It is a trait of its own, so that keyed actors do not compile its method.
+pub(crate) trait SupervisedSpec: KeySpec {
+    fn watched(self: Box<Self>, watch: Arc<dyn StartWatch>) -> Box<dyn KeySpec>;
+}
+
+impl<A: Actor> KeySpec for ChildSpec<A> {
+    fn policy(&self) -> &Policy {
+        Self::policy(self)
+    }
+
+    fn policy_mut(&mut self) -> &mut Policy {
+        Spec::policy_mut(self)
+    }
+
+    fn has_store(&self) -> bool {
+        Self::has_store(self)
+    }
+
+    fn lifetime(&self) -> Option<Duration> {
+        Self::lifetime(self)
+    }
+
+    fn state_view(&self) -> Option<StateView> {
+        Self::state_view(self)
+    }
+
+    fn begin_spawn(
+        self: Box<Self>,
+        system: &System,
+        lease: Lease,
+        store: Arc<dyn StateStore>,
+    ) -> Result<(Arc<dyn AnyActorRef>, Starting), StartError> {
+        let mut spec = self.lease(lease);
+        if !spec.has_store() {
+            spec = spec.with_store(store);
+        }
+        let (actor, starting) = system.begin_spawn(spec)?;
+        Ok((Arc::new(actor), starting))
+    }
+}
+
+impl<A: Actor> SupervisedSpec for ChildSpec<A> {
+    fn watched(self: Box<Self>, watch: Arc<dyn StartWatch>) -> Box<dyn KeySpec> {
+        Box::new(Self::watched(*self, watch))
+    }
+}
