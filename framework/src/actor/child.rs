@@ -232,7 +232,7 @@ impl Report {
             ReportTo::Root(root) => root.handle_event(event),
             ReportTo::Queue(events) => {
                 if let Err(TrySendError::Full(event)) = events.try_send(event) {
-                    runtime.spawn(async move { drop(events.send(event).await) });
+                    runtime.spawn(erased(async move { drop(events.send(event).await) }));
                 }
             }
         }

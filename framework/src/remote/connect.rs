@@ -25,6 +25,7 @@ use super::tcp::{self, HelloIoError};
 use super::tls::Tls;
 use crate::actor::system::System;
 use crate::id::NodeId;
+use crate::runtime::erased::erased;
 
 /// How much later the next address of a node is tried.
 const NEXT_ADDR_DELAY: Duration = Duration::from_millis(250);
@@ -221,7 +222,7 @@ impl System {
         options: ConnectOptions,
     ) -> Result<Peer, ConnectError> {
         let system = self.clone();
-        let connecting = self.runtime().spawn(async move {
+        let connecting = self.runtime().spawn(erased(async move {
             let Connected {
                 addr,
                 node,
@@ -234,7 +235,7 @@ impl System {
             let session = SessionLink::new(session);
             system.nodes().add_session(&system, &session);
             Ok(Peer::new(addr, session))
-        });
+        }));
         connecting.await.unwrap_or(Err(ConnectError::Shutdown))
     }
 }

@@ -29,6 +29,7 @@ use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::message::schema::CallConversions;
 use crate::metrics;
+use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The most messages that leave one backlog before the reader does anything else.
@@ -77,10 +78,10 @@ impl Delivery {
             if let Some(to) = system.nodes().exported(target) {
                 backlogs.begin(target);
                 recipients.insert(target, Arc::clone(&to));
-                waits.spawn(async move {
+                waits.spawn(erased(async move {
                     delivered.wait().await;
                     find_room(to).await
-                });
+                }));
             }
         }
         Self {
@@ -154,8 +155,9 @@ impl Delivery {
             self.promises
                 .begin(&self.system, head, body)
                 .map(|opening| {
-                    self.waits
-                        .spawn(async move { FoundRoom::Key(promised, opening.await) });
+                    self.waits.spawn(erased(
+                        async move { FoundRoom::Key(promised, opening.await) },
+                    ));
                 })
         } else {
             match self.promises.route(now(), head, body) {
@@ -329,7 +331,7 @@ impl Delivery {
         let Some(mut kept) = kept.flatten() else {
             return self.refuse_backlogs(&Refusal::Full);
         };
-        tokio::spawn(system.receiving(async move {
+        tokio::spawn(erased(system.receiving(async move {
             while let Some(found) = self.next_room().await {
                 let FoundRoom::Mailbox(to, room) = found else {
                     continue;
@@ -341,7 +343,7 @@ impl Delivery {
                     kept.delivered(target);
                 }
             }
-        }));
+        })));
     }
 
     /// Reports casts that the peer did not handle: their senders went on when they were sent.
@@ -388,7 +390,7 @@ impl Delivery {
     fn wait_for_room(&mut self, to: Arc<dyn Endpoint>) {
         metrics::found_full(to.interface().name);
         self.recipients.insert(to.number(), Arc::clone(&to));
-        self.waits.spawn(find_room(to));
+        self.waits.spawn(erased(find_room(to)));
     }
 
     #[inline]

@@ -21,6 +21,7 @@ use super::socket::Connection;
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
+use crate::runtime::erased::erased;
 
 /// Opens a session on the system's runtime. Frames that are sent before there is a `connection`
 /// wait in the session's buffer.
@@ -37,7 +38,7 @@ pub(crate) fn open<P: Send + 'static>(
     let session = OpenSession::new(peer, heartbeat, Instant::now());
     let opened = Arc::clone(&session);
     let (system, running) = (system.clone(), system.nodes().count_driver());
-    system.runtime().clone().spawn(async move {
+    system.runtime().clone().spawn(erased(async move {
         // Also when the runtime drops this task: no caller may wait for a session without a driver.
         let _closes = CloseOnDrop(Arc::clone(&session));
         let connected = tokio::select! {
@@ -70,7 +71,7 @@ pub(crate) fn open<P: Send + 'static>(
             Err(_) => session.close_unconnected(),
         }
         drop((permit, running));
-    });
+    }));
     opened
 }
 
@@ -88,7 +89,9 @@ async fn drive(
     }
     let (reading, writing) = tokio::io::split(connection);
     let written = Arc::clone(&session);
-    let writer = tokio::spawn(async move { written.writer.run(&written, writing).await });
+    let writer = tokio::spawn(erased(async move {
+        written.writer.run(&written, writing).await
+    }));
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();
     root.monitor(Watcher::new(monitor, move |_| watcher.end_with_system()));

@@ -36,6 +36,7 @@ use super::tcp::{self, HelloIoError};
 use super::tls::Tls;
 use crate::actor::system::System;
 use crate::id::NodeId;
+use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// Connections that may be in their handshake at one time. When one more comes, the one that was
@@ -247,7 +248,7 @@ impl Listener {
             overloads: LogLimiter::new(),
             refusals: RefusalLog::default(),
         });
-        let accepting = tokio::spawn(accept(listener, Arc::clone(&shared))).abort_handle();
+        let accepting = tokio::spawn(erased(accept(listener, Arc::clone(&shared)))).abort_handle();
         Ok(Self {
             addr,
             shared,
@@ -319,7 +320,7 @@ async fn accept(listener: ListeningSocket, shared: Arc<Shared>) {
             }
         };
         make_room(&mut handshakes, &shared).await;
-        let handshake = tokio::spawn(serve(Arc::clone(&shared), stream, from));
+        let handshake = tokio::spawn(erased(serve(Arc::clone(&shared), stream, from)));
         handshakes.push_back((Instant::now(), handshake.abort_handle()));
     }
 }

@@ -30,6 +30,7 @@ use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
+use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The most sessions of one system that refs in messages lead through. A ref to a further node
@@ -152,7 +153,9 @@ impl NodeTable {
     pub(super) fn add_accepted(&self, system: &System, session: Arc<SessionLink>) {
         self.add_session(system, &session);
         let runtime = system.runtime();
-        runtime.spawn(async move { session.session().until_closed().await });
+        runtime.spawn(erased(
+            async move { session.session().until_closed().await },
+        ));
     }
 
     /// Returns a link to a node: that of an open session, or of one that is opened now. Messages
@@ -188,7 +191,7 @@ impl NodeTable {
         drop(sessions);
         system
             .runtime()
-            .spawn(close_when_idle(Arc::clone(&session)));
+            .spawn(erased(close_when_idle(Arc::clone(&session))));
         Some(session)
     }
 
@@ -279,9 +282,9 @@ impl System {
         }
         // Each session has a timeout of its own, but one may still be connecting. The wait is a
         // task, because the caller may have no timers.
-        let flushed = self.runtime().spawn(async move {
+        let flushed = self.runtime().spawn(erased(async move {
             tokio::time::timeout(CLOSE_TIMEOUT + FLUSH_TIMEOUT, drivers.closed()).await
-        });
+        }));
         let _ = flushed.await;
     }
 

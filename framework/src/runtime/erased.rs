@@ -2,8 +2,8 @@
 
 use std::pin::Pin;
 
-/// Boxes a task that generic code spawns. Otherwise a program compiles about two hundred functions
-/// of tokio once more for each of its actor types.
+/// Boxes a task before it is spawned. Otherwise about a hundred functions of tokio are compiled
+/// once more for each type of future.
 pub fn erased<T>(
     task: impl Future<Output = T> + Send + 'static,
 ) -> Pin<Box<dyn Future<Output = T> + Send>> {

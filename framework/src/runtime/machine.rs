@@ -18,12 +18,17 @@ pub fn is_simulated() -> bool {
 pub fn spawn_disk_work<T: Send + 'static>(
     work: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
+    spawn_boxed_work(Box::new(work))
+}
+
+/// Takes a box, so that tokio's code for tasks is not compiled again for each closure.
+fn spawn_boxed_work<T: Send + 'static>(work: Box<dyn FnOnce() -> T + Send>) -> JoinHandle<T> {
     #[cfg(feature = "test-util")]
     if is_simulated() {
-        return tokio::spawn(async {
+        return tokio::spawn(super::erased::erased(async {
             crate::world::wait_for_disk().await;
             work()
-        });
+        }));
     }
     tokio::task::spawn_blocking(work)
 }

@@ -35,6 +35,7 @@ use crate::header::label::Label;
 use crate::header::signals::Signal;
 use crate::header::{Begun, Header, HeaderRef, Parent, current};
 use crate::id::ActorType;
+use crate::runtime::erased::erased;
 
 const ROOT: &ActorType = &ActorType {
     name: "quorate::Root",
@@ -94,7 +95,7 @@ impl Root {
         driver.step().run();
         root.guarded().driver = Some(driver);
         let task = RootTask(Arc::clone(&root));
-        runtime.spawn(async move {
+        runtime.spawn(erased(async move {
             let Ended { outcome, stuck } = task.run().await;
             task.0.header.end(&outcome.exit_reason());
             task.0.header.close();
@@ -102,7 +103,7 @@ impl Root {
                 task.0.unclean_exits.add_stuck(actor);
             }
             ended.send_replace(task.0.unclean_exits.report());
-        });
+        }));
         root
     }
 

@@ -1,5 +1,6 @@
 //! The actor through which each node answers operators at other nodes, and the command `quorate`.
 
+use quorate::__private::erased;
 use quorate::prelude::*;
 
 use crate::id::SingletonScope;
@@ -133,7 +134,9 @@ impl Inspector {
     /// Returns those of these regions that this node does not reach.
     pub(crate) fn unreached(&mut self, regions: Vec<String>, reply: ReplyPort<Vec<String>>) {
         let node = self.node.clone();
-        tokio::spawn(async move { reply.send(node.unreached(regions).await) });
+        tokio::spawn(erased(
+            async move { reply.send(node.unreached(regions).await) },
+        ));
     }
 
     /// Makes a name that has no holder global or regional.
@@ -196,7 +199,9 @@ impl Inspector {
     /// Answers a request of a backup or a restore; see [`protocol`](super::backup::protocol).
     pub(crate) fn backup(&mut self, run: u64, request: Vec<u8>, reply: ReplyPort<Vec<u8>>) {
         let node = self.node.clone();
-        tokio::spawn(async move { reply.send(node.backup(run, &request).await) });
+        tokio::spawn(erased(async move {
+            reply.send(node.backup(run, &request).await)
+        }));
     }
 
     /// Answers from a task, so that no question waits for another one.
@@ -205,7 +210,7 @@ impl Inspector {
         F: Future<Output = AdminReply> + Send + 'static,
     {
         let answer = answer(self.node.clone());
-        tokio::spawn(async move { reply.send(answer.await) });
+        tokio::spawn(erased(async move { reply.send(answer.await) }));
     }
 }
 

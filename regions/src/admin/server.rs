@@ -14,6 +14,7 @@ use axum::response::{IntoResponse, Response};
 use hyper::server::conn::http1;
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
+use quorate::__private::erased;
 use ring::digest::{Digest, SHA256, digest};
 use tokio::net::TcpListener;
 use tokio::task::{AbortHandle, JoinSet};
@@ -51,7 +52,7 @@ pub(crate) async fn serve(
     let router = open.merge(guarded).with_state(node);
     let listener = TcpListener::bind(config.listen).await?;
     let (address, mut tasks) = (listener.local_addr()?, JoinSet::new());
-    tasks.spawn(accept(listener, router));
+    tasks.spawn(erased(accept(listener, router)));
     Ok((address, tasks))
 }
 
@@ -78,7 +79,7 @@ async fn accept(listener: TcpListener, router: Router) {
         let service = TowerToHyperService::new(router.clone());
         let answering = http.serve_connection(TokioIo::new(stream), service);
         let answering = tokio::time::timeout(CONNECTION_TIMEOUT, answering);
-        open.push_back(connections.spawn(async move { drop(answering.await) }));
+        open.push_back(connections.spawn(erased(async move { drop(answering.await) })));
     }
 }
 

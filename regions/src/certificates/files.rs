@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::remote::{Pem, Tls, TlsError};
 use tokio::task::AbortHandle;
 
@@ -84,7 +85,7 @@ pub(super) async fn load(
 ) -> Result<(Tls, WatchedFiles), CertificatesError> {
     let contents = Contents::read(&config).await?;
     let tls = contents.certificates(&name, Tls::new)?;
-    let watch = tokio::spawn(watch(config, name, contents, tls.clone()));
+    let watch = tokio::spawn(erased(watch(config, name, contents, tls.clone())));
     Ok((tls, WatchedFiles(watch.abort_handle())))
 }
 

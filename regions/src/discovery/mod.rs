@@ -31,6 +31,7 @@ mod fixed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
+use quorate::__private::erased;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
@@ -73,7 +74,10 @@ impl Discovery {
                 publisher: Arc::clone(&publisher),
                 refresh: Arc::clone(&refresh),
             };
-            (tokio::spawn(method.run(config)).abort_handle(), refresh)
+            (
+                tokio::spawn(erased(method.run(config))).abort_handle(),
+                refresh,
+            )
         };
         let methods = methods.iter().cloned().enumerate().map(spawn).collect();
         Self { contacts, methods }

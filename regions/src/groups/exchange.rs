@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use quorate::__private::erased;
 use quorate::StartError;
 use quorate::prelude::*;
 use tokio::sync::watch;
@@ -54,7 +55,7 @@ impl GroupExchange {
         Ok(Self {
             groups: Arc::clone(groups),
             receiver,
-            sender: tokio::spawn(sender.run(view, members)).abort_handle(),
+            sender: tokio::spawn(erased(sender.run(view, members))).abort_handle(),
         })
     }
 
@@ -103,7 +104,7 @@ impl GroupSender {
                 others.retain(|it| it.region != own.region || it.node != own.node);
             }
             for address in others.iter().filter_map(|it| it.address.clone()) {
-                let start = |to: &HostPort| tasks.spawn(self.clone().stream(to.clone()));
+                let start = |to: &HostPort| tasks.spawn(erased(self.clone().stream(to.clone())));
                 streams.entry(address).or_insert_with_key(start);
             }
             is_known = match timeout(REPEAT_AFTER, view.changed()).await {

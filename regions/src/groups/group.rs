@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::{Actor, ActorRef, ExitReason, Method, Redirector, Request, System};
 
 use crate::os::random;
@@ -87,7 +88,7 @@ impl<A: Actor> Group<A> {
             Ok(groups) => {
                 let (view, is_choosing) = (Arc::clone(&view), Arc::clone(&is_choosing));
                 let choosing = choose_again(view, Arc::clone(groups), redirector, is_choosing);
-                groups.runtime.spawn(choosing);
+                groups.runtime.spawn(erased(choosing));
             }
         };
         let (redirector, actor) = ActorRef::located_by(locate);

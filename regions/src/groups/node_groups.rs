@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef};
 use tokio::runtime::Handle;
@@ -86,7 +87,7 @@ impl NodeGroups {
         self.is_used
             .send_if_modified(|it| !std::mem::replace(it, true));
         let groups = Arc::clone(self);
-        self.runtime.spawn(async move {
+        self.runtime.spawn(erased(async move {
             loop {
                 ActorRef::gone(&actor).await;
                 let mut state = lock(&groups.state);
@@ -97,7 +98,7 @@ impl NodeGroups {
                     return state.apply(OWN, &change);
                 }
             }
-        });
+        }));
     }
 
     /// Begins a stream from a node of this region, and returns its source.

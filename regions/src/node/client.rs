@@ -6,6 +6,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::message::Storable;
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name, System};
@@ -140,7 +141,7 @@ impl Client {
             let follow = follow(Arc::clone(&self.connection), host.clone(), resource);
             Followed {
                 host,
-                task: tokio::spawn(follow).abort_handle(),
+                task: tokio::spawn(erased(follow)).abort_handle(),
             }
         });
         followed.host.actor()

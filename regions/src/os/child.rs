@@ -5,6 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use quorate::__private::erased;
 use rustix::io::Errno;
 use rustix::process::{
     Pid, Signal, WaitOptions, WaitStatus, getpid, getppid, kill_process, waitpid,
@@ -126,12 +127,12 @@ impl ForwardedSignals {
     /// Passes them on to the child for ever.
     fn pass_on(self, child: Pid) {
         for (mut received, passed) in self.received {
-            self.runtime.spawn(async move {
+            self.runtime.spawn(erased(async move {
                 while received.recv().await.is_some() {
                     // Fails only if the child is dead.
                     let _ = kill_process(child, passed);
                 }
-            });
+            }));
         }
         self.runtime.block_on(std::future::pending::<()>());
     }

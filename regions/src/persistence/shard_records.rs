@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use quorate::__private::erased;
 use quorate::{SaveError, StateStore, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
@@ -111,13 +112,13 @@ impl ShardRecords {
 
     fn spawn_erased(&self, work: BoxFuture<'static, ()>) {
         let mut access = self.access.subscribe();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             tokio::select! {
                 biased;
                 _ = access.wait_for(|it| matches!(it, StoreAccess::Closed)) => {}
                 () = work => {}
             }
-        });
+        }));
     }
 
     /// Ends all requests with `InDoubt`, and all work in the background.

@@ -9,6 +9,7 @@ use std::time::Duration;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{Fatal, InitializeError, LinearizableReadError, RaftError};
+use quorate::__private::erased;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -174,15 +175,15 @@ impl Replica {
             overdue,
             erased: erasure.purge.subscribe(),
         };
-        tasks.spawn(quietly(erasure.run()));
-        tasks.spawn(quietly(compaction.run()));
-        tasks.spawn(quietly(heartbeats::run(
+        tasks.spawn(erased(quietly(erasure.run())));
+        tasks.spawn(erased(quietly(compaction.run())));
+        tasks.spawn(erased(quietly(heartbeats::run(
             raft.clone(),
             Arc::clone(&rpc_server),
             timing,
-        )));
+        ))));
         let changes = admission::finish_changes(raft.clone(), timing.election_max);
-        tasks.spawn(quietly(changes));
+        tasks.spawn(erased(quietly(changes)));
         let status = status::follow(raft.server_metrics(), raft.metrics());
         network.pace.follow(status.clone());
         let inner = ReplicaInner {

@@ -6,6 +6,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{RaftMetrics, ServerState};
+use quorate::__private::erased;
 use tokio::sync::watch;
 
 use crate::id::{RaftId, RaftNode};
@@ -61,7 +62,7 @@ pub(super) fn follow(
 ) -> watch::Receiver<ReplicaStatus> {
     let (sender, receiver) = watch::channel(status(&server_metrics.borrow_watched()));
     let id = server_metrics.borrow_watched().id;
-    tokio::spawn(async move {
+    tokio::spawn(erased(async move {
         loop {
             let is_alive = server_metrics.changed().await.is_ok();
             let mut now = status(&server_metrics.borrow_watched());
@@ -81,7 +82,7 @@ pub(super) fn follow(
                 return;
             }
         }
-    });
+    }));
     receiver
 }
 

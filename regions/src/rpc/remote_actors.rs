@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate::__private::erased;
 use quorate::{Actor, ActorRef, Name};
 
 use crate::config::HostPort;
@@ -109,13 +110,13 @@ impl<A: Actor> RemoteActors<A> {
         }
         if !self.is_searching.swap(true, Ordering::Relaxed) {
             let (actors, contacts) = (Arc::clone(self), contacts());
-            tokio::spawn(async move {
+            tokio::spawn(erased(async move {
                 let searches = contacts
                     .iter()
                     .map(|contact| actors.find(contact, SEARCH_TIMEOUT));
                 join_all(searches).await;
                 actors.is_searching.store(false, Ordering::Relaxed);
-            });
+            }));
         }
         Err(ReachError::Unknown(name.clone()))
     }

@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use quorate::__private::erased;
 use quorate::System;
 use quorate::remote::{ConnectError, ConnectOptions, HelloError, LookupError, Peer};
 use tokio::sync::Mutex as AsyncMutex;
@@ -190,7 +191,7 @@ impl<T: Send + Sync + 'static> Sessions<T> {
                 return Ok(known);
             }
             let (sessions, to) = (Arc::clone(self), node.clone());
-            tokio::spawn(async move { sessions.open(&to, &mut entry).await }).await
+            tokio::spawn(erased(async move { sessions.open(&to, &mut entry).await })).await
         };
         let opened = match tokio::time::timeout(timeout, opening).await {
             Ok(Ok(opened)) => opened,

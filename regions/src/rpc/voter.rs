@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate::__private::erased;
 use quorate::prelude::*;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
@@ -158,10 +159,10 @@ impl Voter {
             return reply.send(LeaseReply::Unavailable);
         };
         let timeout = self.config.timeout;
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             reply.send(answer(&replica, version, &requests, relay, timeout).await);
             drop(permit);
-        });
+        }));
     }
 
     /// Handles an encoded record request of a member, with `relay` as for leases. The answer is an
@@ -181,10 +182,10 @@ impl Voter {
             return reply.send(LeaseReply::Unavailable);
         };
         let timeout = self.config.timeout;
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             reply.send(answer_records(&replica, version, request, relay, timeout).await);
             drop(permit);
-        });
+        }));
     }
 
     /// Handles a Raft message from another replica of the group.
@@ -198,10 +199,10 @@ impl Voter {
         let Some((replica, permit)) = self.acquire(&self.raft_permits) else {
             return reply.send(RaftReply::Unavailable);
         };
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             reply.send(RaftReply::Answer(replica.handle_rpc(kind, &body).await));
             drop(permit);
-        });
+        }));
     }
 
     /// Handles a formation request from a node of the same region. Request and answer are encoded.
@@ -241,7 +242,7 @@ impl Voter {
             return reply.send(JoinReply::Unavailable);
         };
         let voters_max = self.config.voters_max;
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             reply.send(
                 join(
                     &replica,
@@ -252,7 +253,7 @@ impl Voter {
                 .await,
             );
             drop(permit);
-        });
+        }));
     }
 
     /// Returns the region's encoded state; empty before the region has formed, and while this
@@ -292,14 +293,14 @@ impl Voter {
             return reply.send(LeaseReply::Unavailable);
         };
         let (timeout, progress) = (self.config.timeout, *self.config.progress.borrow());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let mut answer = replica.handle_change(request, timeout).await;
             if let Ok(ChangeReply::Report(report)) = &mut answer {
                 report.progress = progress;
             }
             reply.send(optional(&replica, version, answer));
             drop(permit);
-        });
+        }));
     }
 
     /// Returns the node that calls. `None` for a cast, which does not say who sent it.

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use quorate::__private::erased;
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{ActorRef, Lease, Name, StartError, System};
 use tokio::runtime::Handle;
@@ -165,7 +166,7 @@ impl SingletonHost for HostedShard {
             let present = self.held.lock();
             let is_same = present.as_ref().is_some_and(|it| Arc::ptr_eq(it, &held));
             if is_same && stopped != Err(Obstacle::Resumed) {
-                tokio::spawn(self.singleton.shut_down());
+                tokio::spawn(erased(self.singleton.shut_down()));
             }
             stopped
         })

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::{Lease, SaveError};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
@@ -158,7 +159,7 @@ impl ShardData {
         } else if !self.has_any_started.load(Ordering::Relaxed) {
             let failed = self.failed_starts.fetch_add(1, Ordering::Relaxed) + 1;
             if failed >= FAILED_STARTS_MIN && failed.is_power_of_two() {
-                tokio::spawn(self.store.report_failing_starts());
+                tokio::spawn(erased(self.store.report_failing_starts()));
             }
         }
     }

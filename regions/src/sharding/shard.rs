@@ -9,7 +9,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{KeyAnswer, MarkQuery, SharedLog};
+use quorate::__private::{KeyAnswer, MarkQuery, SharedLog, erased};
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use quorate::{CallError, ExitReason, SaveError};
@@ -474,6 +474,6 @@ impl Shard {
 
     fn spawn(&mut self, request: impl Future<Output = ()> + Send + 'static) {
         while self.requests.try_join_next().is_some() {}
-        self.requests.spawn(request);
+        self.requests.spawn(erased(request));
     }
 }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use quorate::__private::erased;
 use quorate::__private::world::{is_simulated, note, random_below, random_time};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -103,7 +104,7 @@ impl TestCluster {
         let (is_ending, mut series) = (Arc::<AtomicBool>::default(), JoinSet::new());
         for _ in 0..2 {
             let (targets, is_ending) = (Arc::clone(&targets), Arc::clone(&is_ending));
-            series.spawn(async move {
+            series.spawn(erased(async move {
                 let kinds = faults.kinds();
                 loop {
                     sleep(random_time(PAUSE_MAX)).await;
@@ -112,7 +113,7 @@ impl TestCluster {
                     }
                     targets.suffer(*one_of(&kinds)).await?;
                 }
-            });
+            }));
         }
         Disturbance {
             cluster: self,

@@ -13,6 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::__private::world::{LinkQuality, SimulatedHost};
 use quorate::remote::frame::{FrameHeader, HEADER_BYTES};
 use quorate::remote::handshake::Hello;
@@ -81,11 +82,15 @@ impl Network {
         let _entered = self.thread.handle().enter();
         let listener = TcpListener::from_std(listener)?;
         let (address, topology) = (listener.local_addr()?, self.topology.subscribe());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             loop {
                 match listener.accept().await {
                     Ok((stream, _)) => {
-                        drop(tokio::spawn(serve(stream, node.clone(), topology.clone())));
+                        drop(tokio::spawn(erased(serve(
+                            stream,
+                            node.clone(),
+                            topology.clone(),
+                        ))));
                     }
                     Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
                     Err(error) => {
@@ -93,7 +98,7 @@ impl Network {
                     }
                 }
             }
-        });
+        }));
         Ok(address)
     }
 

@@ -1,4 +1,5 @@
-//! The code of a node starts threads only where a simulation can replace that.
+//! The code of a node starts threads only where a simulation can replace that, and tasks only in
+//! a box.
 
 use crate::sources::{Rule, keeps};
 
@@ -42,4 +43,18 @@ fn threads_start_only_in_the_seams() {
             ("framework/src/x.rs", "tokio::fs::read(path)"),
         ],
     );
+}
+
+#[test]
+fn an_async_block_is_boxed_before_it_is_spawned() {
+    let rule: Rule = |source| {
+        let is_code = source.is_published_code();
+        let starts = [
+            "tokio::spawn(async",
+            "runtime.spawn(async",
+            "().spawn(async",
+        ];
+        source.lines_with(|line| is_code && starts.iter().any(|it| line.contains(it)))
+    };
+    keeps(rule, &[("regions/src/x.rs", "tokio::spawn(async move {")]);
 }

@@ -18,6 +18,7 @@ use crate::actor::saved::{SaveError, StateStore, Storing, UnwrittenRecord, log_n
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};
+use crate::runtime::erased::erased;
 
 /// The casts to an actor are given up when it has taken none for so long. Otherwise an actor that
 /// is stuck would stop its senders for ever.
@@ -50,7 +51,9 @@ impl GateWriter {
             header,
             wake,
         };
-        task.spawn(async move { current.scope_beside(writing.run()).await }.in_current_span());
+        task.spawn(erased(
+            async move { current.scope_beside(writing.run()).await }.in_current_span(),
+        ));
         Self {
             pipeline,
             store,

@@ -7,6 +7,7 @@ use crate::actor::Actor;
 use crate::actor::pipeline;
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::header::current;
+use crate::runtime::erased::erased;
 
 impl<M: Method> Request<'_, M> {
     /// Makes this call for the caller that waits at `reply`, and sends the reply there.
@@ -61,7 +62,7 @@ impl<M: Method> Request<'_, M> {
         };
         let (to, method) = (self.to.clone(), self.method);
         let (sender, permission) = (current::get(), pipeline::permission_to_send(&to));
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             if let Err(error) = permission.await {
                 return reply.answer_failure(Failure::Lost(error));
             }
@@ -75,7 +76,7 @@ impl<M: Method> Request<'_, M> {
                 Ok(answer) => reply.send(answer),
                 Err(error) => failed::<M>(&error),
             }
-        });
+        }));
     }
 }
 

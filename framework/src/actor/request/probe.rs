@@ -21,6 +21,7 @@ use crate::header::{Header, HeaderRef};
 use crate::id::{ActorId, random};
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, FrameBuf, Message, decode_reply, encode, shape};
+use crate::runtime::erased::erased;
 
 /// The id of the message. No method can have this name.
 pub(crate) const ID: u64 = shape::message_id("quorate", "wait-for probe");
@@ -92,11 +93,11 @@ pub(crate) fn answer(
     let permit = RUNNING.try_acquire().map_err(|_| Refusal::Expired)?;
     let deadline = Instant::now() + timeout.unwrap_or_default().min(SEARCH_MAX);
     let session = Arc::clone(session);
-    tokio::spawn(async move {
+    tokio::spawn(erased(async move {
         probe.visit(&actor, deadline).await;
         session.reply(id, FencingToken::NONE, &mut |buf| encode(&probe, buf));
         drop(permit);
-    });
+    }));
     Ok(())
 }
 

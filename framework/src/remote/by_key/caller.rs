@@ -21,6 +21,7 @@ use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::{self, NodeId};
 use crate::lease::fencing::FencingToken;
 use crate::message::{Message, decode_reply, encode};
+use crate::runtime::erased::erased;
 
 /// The calls that have followed a request for a key. They get their answers when this is dropped,
 /// so set the location first: a caller that has a reply may monitor the actor at once.
@@ -177,12 +178,12 @@ impl NodeLink for EarlyLink {
         head.target = *target.borrow();
         let (sender, reply) = oneshot::channel();
         let id = self.session.send(head, encode, Some(sender))?;
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             if let Ok(reply) = reply.await {
                 while target.changed().await.is_ok() {}
                 drop(caller.send(reply));
             }
-        });
+        }));
         Ok(id)
     }
 

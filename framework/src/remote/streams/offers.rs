@@ -13,6 +13,7 @@ use crate::actor::stream::{Channel, NextItem, Producer};
 use crate::message::codec::{Codec, Coded};
 use crate::message::schema::OwnSchema;
 use crate::message::{Encodable, encode};
+use crate::runtime::erased::erased;
 use crate::runtime::sync::{Mutex, lock};
 
 /// The time after which a stream without a reader is cancelled. Its message may be lost.
@@ -53,10 +54,10 @@ impl Offers {
         }
         offers.entry(number).or_insert_with(|| {
             let system = stream.producer().system.clone();
-            let timer = stream.producer().system.runtime().spawn(async move {
+            let timer = stream.producer().system.runtime().spawn(erased(async move {
                 tokio::time::sleep(CLAIM_TIMEOUT).await;
                 system.nodes().offers.withdraw(number);
-            });
+            }));
             (stream, timer.abort_handle())
         });
         true

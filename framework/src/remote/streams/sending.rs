@@ -22,6 +22,7 @@ use crate::message::{Body, EncodeError};
 use crate::remote::frame::{Reply, RequestHead};
 use crate::remote::open_session::OpenSession;
 use crate::remote::outgoing::{AppendError, Outgoing};
+use crate::runtime::erased::erased;
 use crate::runtime::sync::{Mutex, lock};
 
 /// Streams wait while so many of their bytes are in the send buffer, where calls queue behind them.
@@ -102,7 +103,7 @@ pub(super) fn begin(
         Ok(granted) => granted,
         Err(error) => return port.fail(failure(error)),
     };
-    tokio::spawn(async move {
+    tokio::spawn(erased(async move {
         let sending = transfer.run(request, granted.clone());
         tokio::select! {
             biased;
@@ -113,7 +114,7 @@ pub(super) fn begin(
             }
         }
         port.defuse();
-    });
+    }));
 }
 
 impl Transfer {

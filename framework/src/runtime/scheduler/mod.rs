@@ -51,6 +51,7 @@ use self::parker::Parker;
 pub(crate) use self::runnable::{Runnable, Schedulable, TurnEnd};
 use self::stall_monitor::{QueueProgress, StallMonitor};
 use super::sync::set;
+use crate::runtime::erased::erased;
 
 /// The schedulers of all runtimes that have one.
 static ALL: Mutex<Vec<(runtime::Id, Weak<Scheduler>)>> = Mutex::new(Vec::new());
@@ -105,7 +106,7 @@ impl Scheduler {
         all.push((id, Arc::downgrade(&scheduler)));
         drop(all);
         for number in 0..dispatchers {
-            runtime.spawn(dispatcher::dispatch(Arc::clone(&scheduler), number));
+            runtime.spawn(erased(dispatcher::dispatch(Arc::clone(&scheduler), number)));
         }
         // With one worker there is no other thread that could take stalled actors.
         if dispatchers > 1 {

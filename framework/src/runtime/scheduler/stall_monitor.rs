@@ -20,6 +20,7 @@ use tokio::runtime::Handle;
 use tokio::task::yield_now;
 
 use super::Scheduler;
+use crate::runtime::erased::erased;
 
 const PAUSE_MIN: Duration = Duration::from_micros(50);
 const PAUSE_MAX: Duration = Duration::from_millis(1);
@@ -167,12 +168,12 @@ fn resolve_stall(scheduler: &Arc<Scheduler>, runtime: &Handle) {
     }
     tasks.fetch_add(1, Ordering::AcqRel);
     let scheduler = Arc::clone(scheduler);
-    runtime.spawn(async move {
+    runtime.spawn(erased(async move {
         while scheduler.run_stalled() {
             yield_now().await;
         }
         scheduler.monitor.tasks.fetch_sub(1, Ordering::AcqRel);
-    });
+    }));
 }
 
 /// The queues' activity since the last look.

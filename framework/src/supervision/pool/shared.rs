@@ -15,6 +15,7 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::raw_ref::To;
+use crate::runtime::erased::erased;
 
 /// The time after its return for which a worker that runs counts as free. A caller may get its
 /// reply before the worker's turn is over, and that looks like a handler that blocks its thread.
@@ -123,11 +124,11 @@ impl<A: Actor> PoolShared<A> {
             && !self.looks_again.swap(true, Ordering::SeqCst)
         {
             let shared = Arc::clone(self);
-            runtime.spawn(async move {
+            runtime.spawn(erased(async move {
                 tokio::time::sleep(LOOK_INTERVAL).await;
                 shared.looks_again.store(false, Ordering::SeqCst);
                 shared.serve();
-            });
+            }));
         }
     }
 

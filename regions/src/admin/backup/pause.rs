@@ -7,7 +7,7 @@
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::Hold;
+use quorate::__private::{Hold, erased};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -76,7 +76,9 @@ impl NodeBackups {
             parts,
         };
         tracing::info!(limit = ?pause.limit, "calls wait for a backup of one moment");
-        tokio::spawn(async move { timeout(pause.limit, pause.follow(&mut steps)).await });
+        tokio::spawn(erased(async move {
+            timeout(pause.limit, pause.follow(&mut steps)).await
+        }));
         self.step(number, PauseStep::Drain).await
     }
 

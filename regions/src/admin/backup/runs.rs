@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use quorate::__private::erased;
 use tokio::time::{Instant, sleep_until};
 
 use super::protocol::{BackupError, Part, SILENCE_MAX};
@@ -49,7 +50,7 @@ impl CommandRuns {
             )));
         }
         Ok(work(runs.entry(number).or_insert_with(|| {
-            tokio::spawn(end_when_silent(Arc::downgrade(&self.0), number));
+            tokio::spawn(erased(end_when_silent(Arc::downgrade(&self.0), number)));
             CommandRun {
                 deadline: Instant::now() + SILENCE_MAX,
                 cuts: BTreeMap::new(),

@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate::__private::erased;
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -85,7 +86,7 @@ impl Holders {
             known: Mutex::default(),
             surveyed: tokio::sync::Mutex::default(),
         });
-        tokio::spawn(keep_alive(Arc::downgrade(&holders)));
+        tokio::spawn(erased(keep_alive(Arc::downgrade(&holders))));
         holders
     }
 

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use quorate::__private::erased;
+
 use crate::controller::message::{ControllerEvent, ImportPurpose};
 use crate::controller::recovery::RecoveryAnswer;
 use crate::id::RegionName;
@@ -29,18 +31,18 @@ impl ControllerDriver {
         let Some(replica) = self.replica() else {
             return;
         };
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             if let Err(error) = replica.propose(vec![op], PROPOSE_TIMEOUT).await {
                 tracing::debug!(
                     "a formation proposal has no known outcome and may be repeated: {error}"
                 );
             }
-        });
+        }));
     }
 
     pub(super) fn settle(&self, binding: Binding) {
         if let Some(replica) = self.replica() {
-            tokio::spawn(write(replica, binding, ChangeOp::Settle));
+            tokio::spawn(erased(write(replica, binding, ChangeOp::Settle)));
         }
     }
 
@@ -49,12 +51,12 @@ impl ControllerDriver {
             return;
         };
         let sender = self.sender.clone();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let answer = remote.call(request.clone(), REQUEST_TIMEOUT).await;
             if let Some(answer) = answer.and_then(|it| RecoveryAnswer::of(request, it.reply)) {
                 deliver(&sender, ControllerEvent::Recovery(region, answer)).await;
             }
-        });
+        }));
     }
 
     pub(super) fn ask_for_view(&self, region: RegionName) {
@@ -62,19 +64,19 @@ impl ControllerDriver {
             return;
         };
         let sender = self.sender.clone();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let view = remote.view(REQUEST_TIMEOUT).await;
             deliver(&sender, ControllerEvent::View(region, view)).await;
-        });
+        }));
     }
 
     pub(super) fn ask_for_report(&self, region: RegionName) {
         let (remote, sender) = (self.regions.get(&region), self.sender.clone());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let report = remote?.report(REQUEST_TIMEOUT).await.ok()?;
             let input = ControllerInput::Report(region, Box::new(report));
             sender.send(input).await.ok()
-        });
+        }));
     }
 
     /// Sends a request of the import of records (K5).
@@ -85,7 +87,7 @@ impl ControllerDriver {
         let is_own = import.region == self.region;
         let remote = self.regions.get(&import.region);
         let sender = self.sender.clone();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let answer = match remote {
                 _ if is_own => match replica.handle_records(import.request, IMPORT_TIMEOUT).await {
                     Err(ProposeError::OldFormat) => Err(RegionError::OldFormat),
@@ -101,7 +103,7 @@ impl ControllerDriver {
             };
             let event = ControllerEvent::Imported(purpose, import.tag, answer);
             deliver(&sender, event).await;
-        });
+        }));
     }
 
     pub(super) fn copy_page(&self, copy: PageCopy) {
@@ -109,7 +111,7 @@ impl ControllerDriver {
             return;
         };
         let (remote, sender) = (self.regions.get(&copy.source), self.sender.clone());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let copied = async {
                 let request = ChangeRequest::Copy(copy.source_binding, copy.from);
                 let ChangeReply::Page(page, next) =
@@ -126,7 +128,7 @@ impl ControllerDriver {
             };
             let event = ControllerEvent::Copied(copy.number, copied.await);
             deliver(&sender, event).await;
-        });
+        }));
     }
 }
 

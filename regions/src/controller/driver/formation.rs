@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::__private::erased;
+
 use crate::config::HostPort;
 use crate::controller::message::ControllerEvent;
 use crate::format::{self, FormatVersion};
@@ -29,7 +31,7 @@ impl ControllerDriver {
     pub(super) fn send(&self, contact: String, seq: FormationSeq, request: FormationRequest) {
         let (actors, sender) = (Arc::clone(&self.actors), self.sender.clone());
         let region = self.region.clone();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let status = async {
                 let silent = |error: &dyn std::fmt::Display| NoAnswer::Silent(error.to_string());
                 let node = HostPort::parse(&contact).ok_or_else(|| silent(&"it is no address"))?;
@@ -55,7 +57,7 @@ impl ControllerDriver {
                 status,
             };
             deliver(&sender, event).await;
-        });
+        }));
     }
 
     /// Asks the contacts in turn for a replica id in the existing Raft group.
@@ -70,11 +72,11 @@ impl ControllerDriver {
             .iter()
             .filter_map(|contact| HostPort::parse(contact))
             .collect();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             if let Some(id) = new_id(&actors, &region, raft_group, &node, nodes).await {
                 deliver(&sender, ControllerEvent::Joined(raft_group, id)).await;
             }
-        });
+        }));
     }
 
     /// Asks the leader for a vote while this replica has none, or while it hears of no leader: then
@@ -82,7 +84,7 @@ impl ControllerDriver {
     pub(super) fn keep_vote(&self, replica: Replica, id: RaftId) {
         let (actors, node) = (Arc::clone(&self.actors), self.node.clone());
         let (region, contacts) = (self.region.clone(), self.contacts.clone());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             loop {
                 let status = replica.status();
                 if matches!(status.role, Role::Stopped(_)) {
@@ -98,7 +100,7 @@ impl ControllerDriver {
                 }
                 tokio::time::sleep(pause).await;
             }
-        });
+        }));
     }
 
     /// Asks the region's leader to commit an entry before this node's replica starts. If it does,
@@ -113,7 +115,7 @@ impl ControllerDriver {
         );
         let (region, contacts) = (self.region.clone(), self.contacts.clone());
         let timeout = 2 * self.raft.election_max;
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let asking = async {
                 loop {
                     let targets = contacts.borrow().targets();
@@ -126,7 +128,7 @@ impl ControllerDriver {
             };
             let is_proved = tokio::time::timeout(timeout, asking).await.is_ok();
             deliver(&sender, ControllerEvent::Proof { formed, is_proved }).await;
-        });
+        }));
     }
 }
 

@@ -8,6 +8,7 @@ use super::{Joined, NodeRuntime};
 #[cfg(feature = "admin")]
 use {
     crate::admin::{AdminNode, NodeParts},
+    quorate::__private::erased,
     std::sync::Arc,
 };
 
@@ -65,7 +66,7 @@ impl Admin {
         };
         self.node.set(parts).await;
         self.tasks
-            .spawn(crate::admin::update_metrics(self.node.clone()));
+            .spawn(erased(crate::admin::update_metrics(self.node.clone())));
     }
 }
 

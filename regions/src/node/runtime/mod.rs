@@ -24,7 +24,7 @@ pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::__private::SchemaFile;
+use quorate::__private::{SchemaFile, erased};
 use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};
@@ -152,12 +152,12 @@ impl NodeRuntime {
         let known = book.watch();
         let loading = replica_thread
             .handle()
-            .spawn(load_credentials(config.clone(), known.clone()));
+            .spawn(erased(load_credentials(config.clone(), known.clone())));
         let credentials = loading.await.map_err(|_| JoinError::Stopped)?;
         let credentials = credentials.map_err(JoinError::Certificates)?;
         let options = credentials.listen(ListenOptions::cluster(config.cluster.name.as_str()));
         let bind = Listener::bind_with(config.node.listen, options.heartbeat(ACCEPTED));
-        let listener = replica_thread.handle().spawn(bind).await;
+        let listener = replica_thread.handle().spawn(erased(bind)).await;
         let listener = listener
             .map_err(|_| JoinError::Config("the listener panicked"))?
             .map_err(JoinError::Listen)?;
@@ -206,7 +206,7 @@ impl NodeRuntime {
         let actors = voters(connections.sessions(store.clone(), STORE));
         let clock = ClusterTime::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
-        replica_thread.handle().spawn(asking);
+        replica_thread.handle().spawn(erased(asking));
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
         let regions = RemoteRegions::new(known.clone(), Arc::clone(&actors));
         let controller = ControllerDriver::new(ControllerParts {
@@ -241,14 +241,14 @@ impl NodeRuntime {
             }),
         );
         let following = follow_regions(book, replica.clone(), records.clone());
-        replica_thread.handle().spawn(following);
+        replica_thread.handle().spawn(erased(following));
         let (failed, controller_failed) = watch::channel(None);
-        replica_thread.handle().spawn(async move {
+        replica_thread.handle().spawn(erased(async move {
             if let Err(error) = controller.run().await {
                 tracing::error!("this node's replica of its region failed: {error}");
                 failed.send_replace(Some(Arc::new(error)));
             }
-        });
+        }));
         Ok(Self {
             process,
             dead_process,
@@ -325,12 +325,12 @@ impl NodeRuntime {
             let release = release_dead(remotes, known.clone(), self.process, dead);
             // After a lease term they have expired.
             let release = tokio::time::timeout(timing.term, release);
-            self.lease_thread.handle().spawn(release);
+            self.lease_thread.handle().spawn(erased(release));
         }
         let will = keep_will(config.clone(), self.process, regions.clone());
-        self.lease_thread.handle().spawn(will);
+        self.lease_thread.handle().spawn(erased(will));
         let freed = report_freed(self.replica.clone(), sender.clone());
-        self.lease_thread.handle().spawn(freed);
+        self.lease_thread.handle().spawn(erased(freed));
         let is_witness = config.own_region().is_some_and(|region| region.witness);
         let (joined_sender, joined) = watch::channel(false);
         let (view_sender, view) = watch::channel(ClusterView::default());
@@ -346,7 +346,7 @@ impl NodeRuntime {
             };
             self.lease_thread
                 .handle()
-                .spawn(warming.run(sender.clone(), view.clone()));
+                .spawn(erased(warming.run(sender.clone(), view.clone())));
         }
         let sessions = Arc::clone(&self.app_sessions);
         let (app, starts) = (self.app.clone(), Arc::clone(&self.starts));
@@ -390,7 +390,9 @@ impl NodeRuntime {
             NodeCalls::new(all_remotes, timeout, endpoints, sender.clone()),
             Inspection::new(now, watches, timing, config.cluster.survive, was_member),
         );
-        self.lease_thread.handle().spawn(driver.run(clock, events));
+        self.lease_thread
+            .handle()
+            .spawn(erased(driver.run(clock, events)));
         Ok(Joined {
             readiness: Readiness::new(joined),
             manager: sender,

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::__private::erased;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -65,12 +66,12 @@ impl Warming {
     }
 
     fn connect(&self, members: &[MemberStatus], tasks: &mut JoinSet<()>) {
-        tasks.spawn(find_leaders(Arc::clone(&self.states)));
+        tasks.spawn(erased(find_leaders(Arc::clone(&self.states))));
         if let Some((remotes, clock)) = self.records.clone() {
-            tasks.spawn_on(find_leaders(remotes), &self.user);
-            tasks.spawn(async move {
+            tasks.spawn_on(erased(find_leaders(remotes)), &self.user);
+            tasks.spawn(erased(async move {
                 clock.now().await;
-            });
+            }));
         }
         let nodes = members
             .iter()
@@ -85,10 +86,12 @@ impl Warming {
                 node.clone(),
             );
             tasks.spawn_on(
-                async move { drop(actors.get(&node, TIMEOUT).await) },
+                erased(async move { drop(actors.get(&node, TIMEOUT).await) }),
                 &self.user,
             );
-            tasks.spawn(async move { drop(managers.get(&same, TIMEOUT).await) });
+            tasks.spawn(erased(
+                async move { drop(managers.get(&same, TIMEOUT).await) },
+            ));
         }
     }
 }

@@ -9,6 +9,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::__private::erased;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::timeout;
 use tokio_postgres::tls::{MakeTlsConnect, TlsConnect};
@@ -51,7 +52,7 @@ impl DatabaseConnection {
         let (client, mut socket) = config.connect(tls.clone()).await?;
         let (in_use, dropped) = oneshot::channel();
         let token = client.cancel_token();
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             tokio::select! {
                 _ = &mut socket => return,
                 _ = dropped => {}
@@ -66,7 +67,7 @@ impl DatabaseConnection {
                 drop(session);
                 let _ = timeout(CANCEL_TIMEOUT, ended).await;
             }
-        });
+        }));
         Ok(Self {
             client,
             _in_use: in_use,

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -134,14 +135,14 @@ impl ConnectionPool {
             return Err(failure.error.clone());
         }
         let pool = Arc::clone(self);
-        let attempt = tokio::spawn(async move {
+        let attempt = tokio::spawn(erased(async move {
             let made = pool.connect(&mut server).await;
             let mut state = pool.state();
             let connection = made.inspect_err(|error| state.fail(error))?;
             state.idle.push((connection, Instant::now()));
             state.failure = None;
             Ok(())
-        });
+        }));
         attempt.await.map_err(unavailable)?
     }
 

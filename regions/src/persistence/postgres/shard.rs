@@ -3,6 +3,7 @@
 use std::future::ready;
 use std::sync::Arc;
 
+use quorate::__private::erased;
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
@@ -43,7 +44,7 @@ impl DatabaseShard {
         let (jobs, queue) = mpsc::channel(JOBS_MAX);
         let (found, shapes) = watch::channel(SavedShapes::default());
         let writer = DatabaseWriter::new(Arc::clone(&rows), health, found);
-        let writer = runtime.spawn(writer.run(queue)).abort_handle();
+        let writer = runtime.spawn(erased(writer.run(queue))).abort_handle();
         Self {
             rows,
             view,

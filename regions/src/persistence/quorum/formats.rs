@@ -7,6 +7,7 @@ use std::sync::{Arc, Once, Weak};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
+use quorate::__private::erased;
 use tokio::sync::watch;
 
 use crate::format::FormatVersion;
@@ -39,7 +40,7 @@ impl QuorumStore {
         question.asked.call_once(|| {
             let (store, answer) = (Arc::downgrade(&self.0), question.has_pages.clone());
             self.runtime()
-                .spawn(keep_asking(store, shard.clone(), answer));
+                .spawn(erased(keep_asking(store, shard.clone(), answer)));
         });
         &question.has_pages
     }

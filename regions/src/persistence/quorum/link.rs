@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -105,7 +106,7 @@ impl RegionLink {
                 .map(|at| at + Distance::SPACING);
             queue.senders += 1;
             self.runtime
-                .spawn(Arc::clone(self).send_all(is_write, not_before));
+                .spawn(erased(Arc::clone(self).send_all(is_write, not_before)));
         }
     }
 

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use futures_util::future::try_join_all;
+use quorate::__private::erased;
 use quorate::{SaveError, Storing};
 use tokio::sync::{Notify, oneshot};
 
@@ -55,7 +56,7 @@ impl QuorumShard {
             changed: Notify::new(),
         });
         let task = Arc::clone(&driver).keep_deadlines();
-        driver.store.runtime().spawn(task);
+        driver.store.runtime().spawn(erased(task));
         Self(driver)
     }
 }

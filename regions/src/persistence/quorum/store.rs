@@ -7,6 +7,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
+use quorate::__private::erased;
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::{OnceCell, oneshot, watch};
@@ -225,10 +226,10 @@ impl QuorumStore {
             answered
         };
         let parts = join_all(op.in_format_2().into_iter().map(send));
-        self.runtime().spawn(async move {
+        self.runtime().spawn(erased(async move {
             let parts: Option<_> = parts.await.into_iter().map(|it| it.ok()?).collect();
             on_answer(parts.and_then(OpAnswer::joined));
-        });
+        }));
     }
 
     fn link(&self, region: &RegionName, traffic: Traffic) -> Arc<RegionLink> {

@@ -218,13 +218,13 @@ fn spawn(file: DataFile, mut waiting: mpsc::Receiver<Job>) -> io::Result<()> {
     let mut open = Some(file);
     #[cfg(feature = "test-util")]
     if quorate::__private::is_simulated() {
-        tokio::spawn(async move {
+        tokio::spawn(quorate::__private::erased(async move {
             while let Some(file) = open {
                 let first = waiting.recv().await;
                 quorate::__private::world::wait_for_disk().await;
                 open = run_jobs(file, first, &mut waiting);
             }
-        });
+        }));
         return Ok(());
     }
     let run = move || {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::{TokioMutex, TokioRuntime};
+use quorate::__private::erased;
 
 use super::quietly;
 
@@ -29,7 +30,7 @@ impl AsyncRuntime for QuietRuntime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(quietly(future))
+        TokioRuntime::spawn(erased(quietly(future)))
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -20,6 +20,7 @@ use std::time::Duration;
 use openraft::ServerState;
 use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{ClientWriteError, RaftError};
+use quorate::__private::erased;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
@@ -77,7 +78,7 @@ impl ProposalQueue {
         timing: &RaftTiming,
     ) -> Self {
         let (queue, waiting) = mpsc::channel(PROPOSALS_MAX);
-        tokio::spawn(submit_all(raft, formats, waiting, *timing));
+        tokio::spawn(erased(submit_all(raft, formats, waiting, *timing)));
         Self { queue }
     }
 
@@ -161,7 +162,7 @@ async fn submit_all(
         held_back = left;
         if !batch.is_empty() {
             change_format(&raft, &formats);
-            in_flight.spawn(submit(raft.clone(), batch));
+            in_flight.spawn(erased(submit(raft.clone(), batch)));
         }
     }
 }

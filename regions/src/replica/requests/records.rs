@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::__private::erased;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
@@ -145,7 +146,7 @@ impl RecordQueue {
         tasks: &mut JoinSet<()>,
     ) -> Self {
         let (writes, waiting) = mpsc::channel(PROPOSALS_MAX);
-        tasks.spawn(submit_all(raft, server, waiting));
+        tasks.spawn(erased(submit_all(raft, server, waiting)));
         Self {
             writes,
             bytes: Arc::new(Semaphore::new(WAITING_BYTES_MAX)),
@@ -210,7 +211,7 @@ async fn submit_all(raft: Raft, server: Arc<RpcServer>, mut waiting: mpsc::Recei
             batch.push(write);
             next = waiting.try_recv().ok();
         }
-        in_flight.spawn(submit(raft.clone(), batch));
+        in_flight.spawn(erased(submit(raft.clone(), batch)));
     }
 }
 

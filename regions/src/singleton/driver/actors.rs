@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate::__private::erased;
 use quorate::remote::ActorAddress;
 use quorate::{Lease, System};
 use tokio::runtime::Handle;
@@ -172,7 +173,7 @@ impl HostedActors {
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
                 // The pause begins here, so that it hears the next command.
                 let (pause, starts) = (host.pause(&self.starts), Arc::clone(&self.starts));
-                self.user.spawn(async move {
+                self.user.spawn(erased(async move {
                     if pause.await {
                         let send = reporter.clone().into_store_sender();
                         let store = LeaseStore::new(cell, clock, starts, problems, rows, send);
@@ -181,13 +182,13 @@ impl HostedActors {
                     let reason = "the actor was stopped before its start".to_owned();
                     let was_valid = cell.is_valid();
                     reporter.send(LeaseEvent::Ended { reason, was_valid }).await;
-                });
+                }));
             }
             HostCommand::ShutDown { may_stay } => {
                 if let Some((lease, _)) = &hosted.lease {
                     let reporter = Reporter(self.manager.clone(), resource, Epoch(lease.epoch()));
                     let stopped = host.stop_for_move(may_stay);
-                    self.user.spawn(report_obstacle(stopped, reporter));
+                    self.user.spawn(erased(report_obstacle(stopped, reporter)));
                 }
             }
             HostCommand::Expire => {
@@ -202,7 +203,7 @@ impl HostedActors {
                 {
                     let reporter = Reporter(self.manager.clone(), resource, Epoch(lease.epoch()));
                     // On this thread, because the code may block all threads of the user.
-                    tokio::spawn(reporter.send(LeaseEvent::Stuck));
+                    tokio::spawn(erased(reporter.send(LeaseEvent::Stuck)));
                 }
             }
             HostCommand::Close => {
@@ -303,7 +304,7 @@ async fn run_actor(
     // Dropping the set ends the task, and closes the rows.
     let mut cleaner = JoinSet::new();
     match store.rows.clone() {
-        Some(rows) => drop(cleaner.spawn(rows.run(replica))),
+        Some(rows) => drop(cleaner.spawn(erased(rows.run(replica)))),
         None => drop(replica),
     }
     // An operator reaches the store for as long as this task has it, also without an actor.

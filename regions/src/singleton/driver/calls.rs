@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{OptionFuture, join};
+use quorate::__private::erased;
 use quorate::CallError;
 use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
@@ -112,7 +113,7 @@ impl NodeCalls {
         actor: Option<ActorAddress>,
     ) {
         let (endpoints, name) = (Arc::clone(&self.endpoints), resource.to_string());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             let Ok(endpoint) = endpoints.get(&to, NOTIFY_TIMEOUT).await else {
                 return;
             };
@@ -137,7 +138,7 @@ impl NodeCalls {
                 } => drop(endpoint.yield_to_others(name, epoch.0, cause).cast()),
                 Notice::Released { .. } => drop(endpoint.given_up(name, epoch.0, cause).cast()),
             }
-        });
+        }));
     }
 
     pub(super) fn searcher(&self) -> Searcher {
@@ -180,18 +181,20 @@ impl NodeCalls {
     ) {
         let endpoints = Arc::clone(&self.endpoints);
         let (name, target) = (resource.to_string(), target.to_wire());
-        tokio::spawn(async move {
+        tokio::spawn(erased(async move {
             done.send(match endpoints.get(&to, ASK_TIMEOUT).await {
                 Ok(holder) => result_of(holder.hand_off(name, target).timeout(MOVE_TIMEOUT).await),
                 Err(_) => Err(HandOffError::NotHeld),
             });
-        });
+        }));
     }
 
     /// Runs a call, and gives its result to the manager.
     fn spawn(&self, call: impl Future<Output = ManagerInput> + Send + 'static) {
         let manager = self.manager.clone();
-        tokio::spawn(async move { drop(manager.send(Event::Input(call.await)).await) });
+        tokio::spawn(erased(async move {
+            drop(manager.send(Event::Input(call.await)).await)
+        }));
     }
 }
 

@@ -4,6 +4,7 @@
 //! Requests contain a singleton's full name with its scope, because each region may have a
 //! singleton of the same short name.
 
+use quorate::__private::erased;
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
@@ -210,11 +211,11 @@ impl ManagerEndpoint {
     ) {
         let (event, answer) = Event::with_reply(|done| Event::Input(input(done.into())));
         if self.manager.send(event).await.is_ok() {
-            tokio::spawn(async move {
+            tokio::spawn(erased(async move {
                 reply.send(HandOffResponse::from(
                     answer.await.unwrap_or(Err(HandOffError::Unconfirmed)),
                 ));
-            });
+            }));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use quorate::__private::erased;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
@@ -144,7 +145,7 @@ impl ManagerDriver {
                 let searches = searches.map(|(name, it)| (name, self.actors.with_shapes(it)));
                 let searches: Vec<_> = searches.collect();
                 let mut searcher = self.calls.searcher();
-                tokio::spawn(async move {
+                tokio::spawn(erased(async move {
                     let mut last = BTreeSet::new();
                     for (name, search) in searches {
                         if searcher.run(&search).await.is_none() {
@@ -152,13 +153,13 @@ impl ManagerDriver {
                         }
                     }
                     drop(done.send(Vec::from_iter(last)));
-                });
+                }));
             }
             Event::Plan(loss, done) => {
                 let plan = manager.answers(now).plan(&loss).into_iter();
                 let plan = plan.map(|(search, planned)| (self.actors.with_shapes(search), planned));
                 let (plan, mut searcher): (Vec<_>, _) = (plan.collect(), self.calls.searcher());
-                tokio::spawn(async move {
+                tokio::spawn(erased(async move {
                     let mut moves = Vec::new();
                     for (search, planned) in plan {
                         if done.is_closed() {
@@ -167,7 +168,7 @@ impl ManagerDriver {
                         moves.push(planned(searcher.run(&search).await));
                     }
                     drop(done.send(moves));
-                });
+                }));
             }
         }
     }

@@ -30,6 +30,7 @@ use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To, method_of};
 use crate::header::current::{self, Current};
 use crate::metrics;
+use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The time between two looks whether the sender of a waiting cast has ended.
@@ -138,7 +139,7 @@ pub(super) fn cast_after<M: Method>(to: &RawRef<M::Actor>, method: M, delay: Dur
             report::<M>(&loss);
         }
     };
-    let task = tokio::spawn(deliver).abort_handle();
+    let task = tokio::spawn(erased(deliver)).abort_handle();
     Delayed { task, progress }
 }
 

@@ -10,6 +10,8 @@ use std::task::Poll;
 
 use tokio::task::JoinHandle;
 
+use crate::runtime::erased::erased;
+
 type Work = Mutex<Option<Pin<Box<dyn Future<Output = ()> + Send>>>>;
 
 /// The owner of a task. Its drop waits for a poll that is under way.
@@ -19,11 +21,11 @@ impl ScopedTask {
     pub(crate) fn spawn(work: impl Future<Output = ()> + Send + 'static) -> Self {
         let work: Arc<Work> = Arc::new(Mutex::new(Some(Box::pin(work))));
         let polled = Arc::clone(&work);
-        let task = tokio::spawn(poll_fn(move |task| {
+        let task = tokio::spawn(erased(poll_fn(move |task| {
             let mut work = polled.lock().unwrap_or_else(PoisonError::into_inner);
             work.as_mut()
                 .map_or(Poll::Ready(()), |it| it.as_mut().poll(task))
-        }));
+        })));
         Self(work, task)
     }
 }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use openraft::RaftSnapshotBuilder;
 use openraft::storage::Snapshot;
 use openraft::type_config::alias::SnapshotOf;
-use quorate::__private::spawn_disk_work;
+use quorate::__private::{erased, spawn_disk_work};
 use tokio::sync::OwnedMutexGuard;
 
 use crate::replica::disk::{
@@ -79,7 +79,7 @@ impl StateMachine {
     fn begin_checkpoint(&self) {
         if let Ok(saving) = Arc::clone(&self.saving).try_lock_owned() {
             let state = self.clone();
-            tokio::spawn(async move { state.checkpoint(saving).await });
+            tokio::spawn(erased(async move { state.checkpoint(saving).await }));
         }
     }
 

@@ -33,7 +33,7 @@ impl RowThreads {
             return spawn_disk_work(work);
         }
         let runtime = self.0.as_ref().expect("only the drop takes the runtime");
-        runtime.spawn_blocking(work)
+        runtime.spawn_blocking(Box::new(work) as Box<dyn FnOnce() -> T + Send>)
     }
 }
 
