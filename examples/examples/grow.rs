@@ -1,5 +1,5 @@
 //! A cluster grows from one region to three while it runs, and then outlives its first region.
-//! `cargo run --example grow`.
+//! `cargo run -F cli --example grow`.
 //!
 //! The three nodes share this process. In production, each is a process on a machine of its own.
 

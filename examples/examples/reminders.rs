@@ -1,5 +1,5 @@
 //! A cart reminds its customer a day after the last item, although its node was killed meanwhile.
-//! `cargo run --example reminders`.
+//! `cargo run -F test-util --example reminders`.
 
 use quorate::prelude::*;
 use quorate_regions::testing::TestCluster;

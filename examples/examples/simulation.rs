@@ -4,7 +4,7 @@
 //! so without an idempotency key some order is charged twice. The example runs the mended shop, and
 //! then searches for a seed that breaks the other one. It needs Linux.
 //!
-//! `cargo run --example simulation`
+//! `cargo run -F test-util --example simulation`
 
 use quorate::testing::{Simulation, SimulationError, note};
 use quorate_regions::prelude::*;

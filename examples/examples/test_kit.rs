@@ -1,5 +1,5 @@
 //! Tests an actor in virtual time, with the feature `test-util` of `quorate`. In your tests,
-//! `#[test]` functions take the place of `main`. `cargo run --example test_kit`.
+//! `#[test]` functions take the place of `main`. `cargo run -F test-util --example test_kit`.
 
 use quorate::prelude::*;
 use quorate::testing::{self, ActorWatch, Probe};

@@ -10,7 +10,7 @@
 //! `cargo run --release -p benches --bin instructions` compares with `benches/instructions.txt`,
 //! and fails when a figure has grown by more than 5 %.
 //! `-- --write` renews the file. Do that when a figure has become smaller, or larger for a good
-//! reason, or with another rustc. Without `-p benches`, tokio is built for tests, and a call takes
+//! reason, or with another rustc. With `--workspace`, tokio is built for tests, and a call takes
 //! 13 % more instructions.
 //!
 //! Exit codes: 0 within the bound, 1 above it, 2 for a wrong argument or a failure, 77 when

@@ -1,6 +1,7 @@
 //! A singleton that keeps its data in PostgreSQL. The database refuses the write of an old
-//! instance, which was paused and has been replaced. It replaces the schema `fencing_example`:
-//! `DATABASE_URL=postgres://user:password@localhost/test cargo run --example fencing_postgres`.
+//! instance, which was paused and has been replaced. It replaces the schema `fencing_example`.
+//! Set `DATABASE_URL=postgres://user:password@localhost/test`, and run
+//! `cargo run -F databases --example fencing_postgres`.
 
 mod stock_error;
 

@@ -1,5 +1,5 @@
 //! A singleton that keeps its data in SQLite. The database refuses the write of an old instance,
-//! which was paused and has been replaced. `cargo run --example fencing_sqlite`.
+//! which was paused and has been replaced. `cargo run -F databases --example fencing_sqlite`.
 
 mod stock_error;
 

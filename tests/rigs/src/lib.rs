@@ -14,12 +14,23 @@
 //!
 //! All rigs start their nodes as a [`three_regions::process::Process`].
 
+#[cfg(feature = "rigs")]
 pub mod cluster_file;
+#[cfg(feature = "rigs")]
 pub mod cut_regions;
+#[cfg(feature = "distance")]
 pub mod distance;
 pub mod dns;
+#[cfg(feature = "rigs")]
 pub mod fencing;
+#[cfg(feature = "rigs")]
 pub mod live_page;
+#[cfg(feature = "rigs")]
 pub mod many_nodes;
+#[cfg(feature = "rigs")]
 pub mod records;
+#[cfg_attr(
+    not(feature = "rigs"),
+    allow(dead_code, reason = "other rigs use its parts")
+)]
 pub mod three_regions;

@@ -1,7 +1,7 @@
 //! Runs nine nodes in three regions, each node in its own network, and cuts these networks.
 //!
 //! ```text
-//! cargo run --bin cut_regions
+//! cargo run -F rigs --bin cut_regions
 //! ```
 //!
 //! It needs Linux, root, iproute2 and util-linux for network namespaces, and bind9 and dnsmasq-base
@@ -12,8 +12,11 @@
 //! cannot be cut here, so that nothing was tried. stderr has the reason.
 //! `tests/rigs/src/cut_regions/` describes how it works.
 
+#[path = "../../../../examples/examples/three_regions/main.rs"]
+mod three_regions;
+
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    rigs::cut_regions::main()
+    rigs::cut_regions::main(three_regions::main)
 }

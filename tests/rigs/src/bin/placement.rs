@@ -1,8 +1,8 @@
 //! Measures what the regions cost, on loopback addresses.
 //!
-//! `cargo run --release --bin placement saves` counts saves a second, `take-over` measures the time
-//! until the shards of a lost node run elsewhere, and `rest` the writes to disk of 10,000 leases.
-//! These have three nodes in this process. `nodes 100` starts so many processes instead.
+//! `cargo run --release -F rigs --bin placement saves` counts saves a second, `take-over` measures
+//! the time until the shards of a lost node run elsewhere, and `rest` the writes to disk of 10,000
+//! leases. These have three nodes in this process. `nodes 100` starts so many processes instead.
 
 use std::collections::BTreeMap;
 use std::error::Error;

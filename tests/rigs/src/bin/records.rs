@@ -1,6 +1,6 @@
 //! Measures clusters with few and with many keys, and kills their nodes.
 //!
-//! `cargo run --release --bin records` runs clusters with 1,000, 100,000 and 1,000,000 keys.
+//! `cargo run --release -F rigs --bin records` runs clusters of 1,000, 100,000 and 1,000,000 keys.
 //! `records SECONDS KEYS...` measures each rate for another time, with other numbers of keys.
 //! `records service ACTORS` measures planned stops, repeated requests and a group instead.
 //! `records grow CYCLES [SEED]` goes from one region to three and back, and kills nodes meanwhile.

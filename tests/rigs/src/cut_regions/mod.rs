@@ -43,12 +43,12 @@ const USAGE: &str = "usage: cut_regions [--keep]
   --keep          keep configurations, data and logs, and say where";
 
 /// Runs the driver, which first starts itself again in its namespaces, or one of the processes that
-/// the driver starts.
-pub fn main() -> ExitCode {
+/// the driver starts. Those run `example`, the `main` of `three_regions`.
+pub fn main(example: fn() -> ExitCode) -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match words.as_slice() {
-        ["node" | "ledger", ..] => three_regions::main(),
+        ["node" | "ledger", ..] => example(),
         [] | ["--keep"] => namespaces::start_inside(&words),
         [namespaces::INSIDE, options @ ..] => {
             three_regions::on_this_thread(run::drive(options.contains(&"--keep")))

@@ -109,7 +109,6 @@ mod tests {
     use quorate_regions::config::{Config, SingletonScope};
 
     use super::*;
-    use crate::three_regions::till::TILL;
 
     #[test]
     fn every_node_can_read_its_configuration() {
@@ -119,10 +118,7 @@ mod tests {
         for node in &layout.nodes {
             let config = Config::load(layout.config_file(node)).unwrap();
             assert_eq!(config.node.listen, node.listen);
-            assert_eq!(
-                config.singleton(TILL.as_str()).scope,
-                SingletonScope::Regional
-            );
+            assert_eq!(config.singleton("till").scope, SingletonScope::Regional);
         }
     }
 }

@@ -11,14 +11,14 @@ use std::process::ExitCode;
 
 use self::browser::Browser;
 use crate::three_regions::driver::scenario;
+use crate::three_regions::on_this_thread;
 use crate::three_regions::promises::BrokenPromise;
-use crate::three_regions::{self, on_this_thread};
 
-/// Runs the checks, or one of the processes that they start. The argument is a directory for the
-/// pictures.
-pub fn main() -> ExitCode {
+/// Runs the checks, or one of the processes that they start. Those run `example`, the `main` of
+/// `three_regions`. The command line names a directory for the pictures.
+pub fn main(example: fn() -> ExitCode) -> ExitCode {
     let pictures = match std::env::args().nth(1).as_deref() {
-        Some("node" | "ledger") => return three_regions::main(),
+        Some("node" | "ledger") => return example(),
         Some(directory) => PathBuf::from(directory),
         None => {
             eprintln!("usage: live_page DIRECTORY_FOR_PICTURES");

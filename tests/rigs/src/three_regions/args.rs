@@ -36,6 +36,8 @@ pub enum Role {
 pub struct NodeArgs {
     /// Its `regions.toml`.
     pub config: PathBuf,
+    /// Its name.
+    pub name: String,
     /// The file in which its instances record what they do.
     pub record: PathBuf,
     /// The address of the ledger.
@@ -117,6 +119,7 @@ mod tests {
         for (calls, till) in [(true, false), (false, true)] {
             let node = NodeArgs {
                 config: "a.toml".into(),
+                name: "a".into(),
                 record: "b.record".into(),
                 ledger: ([127, 0, 0, 1], 7).into(),
                 calls,

@@ -6,12 +6,13 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use quorate_regions::config::ConfigBuilder;
 use quorate_regions::generate_secret;
+use toml::{Table, Value};
 
 use super::promises::NODES;
-use super::till::TILL;
-use crate::cluster_file;
+
+/// The file that each node's own is made from. The constants below repeat some of its values.
+const FILE: &str = include_str!("../../../../examples/examples/three_regions/regions.toml");
 
 /// The regions. The first is the singleton's home; the last hosts no singleton, and only calls it.
 pub const REGIONS: [&str; 3] = ["us-east", "us-west", "eu-central"];
@@ -208,30 +209,36 @@ impl Layout {
         self.dir.join("logs").join(format!("{process}.log"))
     }
 
-    fn config(&self, node: &NodePlan) -> ConfigBuilder {
-        let data = self.dir.join("data");
-        let mut file = cluster_file::node(CLUSTER, node.region, &node.name, node.listen, &data)
-            .set("tls.secret_file", self.secret_file())
-            .set("timings.lease", format!("{LEASE_SECS}s"))
-            .set("formation.stable_margin", "1s")
-            .set("formation.replace_after", format!("{REPLACE_AFTER_SECS}s"))
-            .set(&format!("singletons.{SINGLETON}.home"), HOMES)
-            .set(&format!("singletons.{SINGLETON}.failback"), "manual");
+    fn config(&self, node: &NodePlan) -> Table {
+        let mut file: Table = FILE.parse().expect("the example's file is TOML");
+        let mut set = |key: &str, value: Value| {
+            let (sections, key) = key.rsplit_once('.').expect("each key is in a section");
+            let section = sections.split('.').fold(&mut file, |table, name| {
+                let section = table.entry(name).or_insert(Table::new().into());
+                section.as_table_mut().expect("a section is a table")
+            });
+            section.insert(key.to_owned(), value);
+        };
+        let path = |path: PathBuf| path.display().to_string().into();
+        set("node.name", node.name.as_str().into());
+        set("node.region", node.region.into());
+        set("node.listen", node.listen.to_string().into());
+        set("node.data_dir", path(self.data_dir(&node.name)));
+        set("tls.secret_file", path(self.secret_file()));
+        for region in REGIONS {
+            let resolvers = vec![self.dns.to_string()].into();
+            set(&format!("regions.{region}.discovery.resolvers"), resolvers);
+        }
         if node.name == OPERATOR {
-            file = file.set("admin.listen", self.admin);
+            set("admin.listen", self.admin.to_string().into());
             if self.token_file().exists() {
-                file = file
-                    .set("admin.token_file", self.token_file())
-                    .set("admin.write", true);
+                set("admin.token_file", path(self.token_file()));
+                set("admin.write", true.into());
             }
         }
         if self.nodes.iter().any(|it| it.till) {
-            file = file.set(&format!("singletons.{}.scope", TILL.as_str()), "region");
-            file = file.set(&format!("singletons.{}.home", TILL.as_str()), HOMES);
-        }
-        for region in REGIONS {
-            let (voters, service) = (NODES_PER_REGION as u8, srv_name(region));
-            file = cluster_file::dns_region(file, region, voters, &service, self.dns);
+            set("singletons.till.scope", "region".into());
+            set("singletons.till.home", HOMES.to_vec().into());
         }
         file
     }
@@ -360,6 +367,7 @@ mod tests {
             assert_eq!(config.node.listen, node.listen);
             assert_eq!(config.regions.len(), 3);
             assert_eq!(config.timings.lease.as_secs(), LEASE_SECS);
+            assert_eq!(config.formation.replace_after.as_secs(), REPLACE_AFTER_SECS);
             let home = config.singleton(SINGLETON).home;
             assert_eq!(
                 home.iter().map(RegionName::as_str).collect::<Vec<_>>(),

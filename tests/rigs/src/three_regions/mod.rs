@@ -1,5 +1,5 @@
-//! The program `three_regions`: nine nodes in three regions run one `billing`, while the driver
-//! kills, pauses and restarts some of them.
+//! The driver of the example `three_regions`, which has the actors and the `regions.toml`. Nine
+//! nodes in three regions run one `billing`, while the driver kills, pauses and restarts some.
 //!
 //! ```text
 //!  driver ── starts, kills, pauses ──► nine nodes ── form three regions, run `billing`
@@ -14,17 +14,15 @@
 //! show whether two instances ever acted at once.
 //!
 //! ```text
-//! billing, ledger, till, stale_writer   the actors, as a user of Quorate writes them
-//! workers                              importers and carts, which move with their state
+//! ledger, stale_writer                  the store with a fence, and a writer that it must refuse
 //! args, subcommands, node, caller       what each process does
 //! protocol, stdio                       how the driver controls the processes
 //! driver/, layout, process, timeline    the driver, which starts, disturbs and watches them
-//! record, calls, overlap                what instances and the caller recorded: pure
+//! record, work, calls, overlap          what instances and the caller recorded: pure
 //! report, promises, times               the report of a run, its verdict and its times: pure
 //! ```
 
 pub mod args;
-pub mod billing;
 pub mod caller;
 pub mod calls;
 pub mod clock;
@@ -41,17 +39,17 @@ pub mod report;
 pub mod stale_writer;
 pub mod stdio;
 pub mod subcommands;
-pub mod till;
 pub mod timeline;
 pub mod times;
-pub mod workers;
+pub mod work;
 
 use std::process::ExitCode;
 
-use self::args::{Role, USAGE};
+use self::args::{NodeArgs, Role, USAGE};
+use self::node::{DriverLink, Ended};
 
-/// Runs the driver, or one of the processes that the driver starts.
-pub fn main() -> ExitCode {
+/// Runs the driver, or one of the processes that the driver starts. Each node runs `program`.
+pub fn main(program: impl AsyncFnOnce(NodeArgs, DriverLink) -> Ended) -> ExitCode {
     let role = match Role::read(std::env::args().skip(1)) {
         Ok(role) => role,
         Err(error) => {
@@ -75,7 +73,7 @@ pub fn main() -> ExitCode {
                     ExitCode::FAILURE
                 })
             }
-            Role::Node(arguments) => subcommands::node(arguments).await,
+            Role::Node(arguments) => subcommands::node(arguments, program).await,
             Role::Ledger(listen) => subcommands::ledger(listen).await,
         }
     })

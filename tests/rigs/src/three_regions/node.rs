@@ -1,25 +1,19 @@
-//! A node of the cluster, started by the driver.
+//! The side of a node that the driver controls: its orders, and the reports of its calls.
 
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::io;
 use std::time::Duration;
 
-use quorate_regions::config::Config;
 use quorate_regions::{Cluster, HandOffTarget, Status};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{mpsc, watch};
 
-use super::args::NodeArgs;
-use super::billing::{BILLING, Billing, Setup};
-use super::caller::{self, CallerSettings};
-use super::layout::{CALLER, OPERATOR, SINGLETON};
+use super::caller::{CallerSettings, call_repeatedly};
+use super::calls::Outcome;
+use super::layout::{CALLER, SINGLETON};
 use super::protocol::{Holder, Line, Order};
-use super::record::Recorder;
 use super::stdio::Orders;
-use super::till::{TILL, Till};
-use super::workers::{self, CARTS, Cart, IMPORTERS, Importer, WORK_EXTENSION, WorkLog};
 
 /// Stands before the leader in the line of each region.
 pub const LED_BY: &str = "; led by ";
@@ -32,98 +26,94 @@ const OTHERS_EVERY: Duration = Duration::from_millis(200);
 /// The deadline of calls until the driver sets another one.
 const DEADLINE: Duration = Duration::from_millis(500);
 
-/// Joins the cluster and carries out the driver's orders, until the order to leave or SIGTERM.
-///
-/// # Errors
-///
-/// The node cannot join, or cannot leave in order.
-pub async fn run(
-    arguments: &NodeArgs,
-    lines: &mpsc::Sender<Line>,
-) -> Result<(), Box<dyn Error + Send + Sync>> {
-    let mut terminated = signal(SignalKind::terminate())?;
-    let config = Config::load(&arguments.config)?;
-    let leaving = Arc::new(AtomicBool::new(false));
-    let setup = Setup {
-        node: config.node.name.to_string(),
-        ledger: arguments.ledger,
-        recorder: Recorder::create(&arguments.record)?,
-        // Nodes with a till are in a network that is cut. There a save would wait, and so would
-        // the callers that still reach `billing`.
-        saves: !arguments.till,
-        leaving: Arc::clone(&leaving),
-    };
-    let node = setup.node.clone();
-    let is_operator = node == OPERATOR;
-    let every = if node == CALLER {
-        CALLER_EVERY
-    } else {
-        OTHERS_EVERY
-    };
-    let log = WorkLog::create(&arguments.record.with_extension(WORK_EXTENSION))?;
-    let importers = log.clone();
-    let mut builder = Cluster::builder(config)
-        .singleton(BILLING, Billing::spec(setup))
-        .supervisor(IMPORTERS, move |id, ()| {
-            Importer::spec(importers.clone(), id.to_owned())
+/// The result of a process that the driver has started.
+pub type Ended = Result<(), Box<dyn Error + Send + Sync>>;
+
+/// A node's connection to the driver.
+#[derive(Debug)]
+pub struct DriverLink {
+    lines: mpsc::Sender<Line>,
+    settings: watch::Sender<CallerSettings>,
+    terminated: Signal,
+}
+
+impl DriverLink {
+    pub(super) fn new(node: &str, lines: mpsc::Sender<Line>) -> io::Result<Self> {
+        let every = if node == CALLER {
+            CALLER_EVERY
+        } else {
+            OTHERS_EVERY
+        };
+        Ok(Self {
+            lines,
+            settings: watch::Sender::new(CallerSettings {
+                every,
+                deadline: DEADLINE,
+                calling: true,
+            }),
+            terminated: signal(SignalKind::terminate())?,
         })
-        .keyed(CARTS, move |key| Cart::spec(log.clone(), key.to_owned()));
-    if arguments.till {
-        builder = builder.singleton(TILL, Till::spec(node));
     }
-    let cluster = builder.join().await?;
-    lines.send(Line::Ready).await?;
-    let (settings, wished) = watch::channel(CallerSettings {
-        every,
-        deadline: DEADLINE,
-        calling: true,
-    });
-    if arguments.calls {
-        tokio::spawn(caller::call_billing(
-            cluster.singleton(BILLING),
-            wished.clone(),
-            lines.clone(),
-        ));
+
+    /// Tells the driver that the node has joined.
+    pub async fn report_ready(&self) -> Ended {
+        Ok(self.lines.send(Line::Ready).await?)
     }
-    if is_operator {
-        let (importers, carts) = (cluster.supervisor(IMPORTERS), cluster.keyed(CARTS));
-        tokio::spawn(workers::keep_busy(importers, carts));
+
+    /// Starts a task that calls `billing` at a fixed rate, and reports each outcome. `call` gets
+    /// the number of the call and its timeout.
+    pub fn measure_billing<F: Future<Output = Outcome> + Send + 'static>(
+        &self,
+        call: impl Fn(u64, Duration) -> F + Send + 'static,
+    ) {
+        let (settings, lines) = (self.settings.subscribe(), self.lines.clone());
+        tokio::spawn(async move {
+            call_repeatedly(call, Line::Call, settings, &lines).await;
+            // Fails only when the driver is gone.
+            let _gone = lines.send(Line::CallsEnded).await;
+        });
     }
-    if arguments.till {
-        tokio::spawn(caller::call_till(
-            cluster.singleton(TILL),
-            wished,
-            lines.clone(),
-        ));
+
+    /// Does the same for the till of the node's region.
+    pub fn measure_till<F: Future<Output = Outcome> + Send + 'static>(
+        &self,
+        call: impl Fn(u64, Duration) -> F + Send + 'static,
+    ) {
+        let (settings, lines) = (self.settings.subscribe(), self.lines.clone());
+        tokio::spawn(async move { call_repeatedly(call, Line::TillCall, settings, &lines).await });
     }
-    let mut orders = Orders::open();
-    loop {
-        let order = tokio::select! {
-            order = orders.next() => order,
-            _ = terminated.recv() => Order::Leave,
-        };
-        let line = match order {
-            Order::Leave => break,
-            Order::Status => Line::Status(
-                cluster
-                    .status()
-                    .await
-                    .map_or_else(String::new, |status| describe(&status)),
-            ),
-            Order::HandOff => Line::HandOff(hand_off(&cluster).await),
-            Order::Deadline(ms) => {
-                settings.send_modify(|settings| settings.deadline = Duration::from_millis(ms));
-                Line::DeadlineSet(ms)
-            }
-            Order::EndCalls => {
-                settings.send_modify(|settings| settings.calling = false);
-                continue;
-            }
-        };
-        lines.send(line).await?;
+
+    /// Carries out the driver's orders, until the order to leave or SIGTERM.
+    pub async fn follow_orders(&mut self, cluster: &Cluster) -> Ended {
+        let mut orders = Orders::open();
+        loop {
+            let order = tokio::select! {
+                order = orders.next() => order,
+                _ = self.terminated.recv() => Order::Leave,
+            };
+            let line = match order {
+                Order::Leave => return Ok(()),
+                Order::Status => Line::Status(
+                    cluster
+                        .status()
+                        .await
+                        .map_or_else(String::new, |status| describe(&status)),
+                ),
+                Order::HandOff => Line::HandOff(hand_off(cluster).await),
+                Order::Deadline(ms) => {
+                    self.settings
+                        .send_modify(|settings| settings.deadline = Duration::from_millis(ms));
+                    Line::DeadlineSet(ms)
+                }
+                Order::EndCalls => {
+                    self.settings
+                        .send_modify(|settings| settings.calling = false);
+                    continue;
+                }
+            };
+            self.lines.send(line).await?;
+        }
     }
-    leaving.store(true, Ordering::Release);
-    Ok(cluster.leave().await?)
 }
 
 async fn hand_off(cluster: &Cluster) -> Result<Holder, String> {

@@ -8,7 +8,7 @@
 use std::fmt;
 
 use super::report::{Cause, FailOver, Report, SCHEMA};
-use super::workers::{KEYS, WorkDone};
+use super::work::{KEYS, WorkDone};
 
 /// The fewest stale writes that prove something: one after each change of the holder.
 pub const STALE_WRITES_MIN: u32 = 4;

@@ -11,7 +11,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::overlap::max_concurrent;
-use super::workers::WorkDone;
+use super::work::WorkDone;
 
 /// The version of the format that [`Report`] reads and writes.
 pub const SCHEMA: u32 = 2;

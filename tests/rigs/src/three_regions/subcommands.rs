@@ -1,6 +1,5 @@
 //! The processes that the driver starts. Each is one future that ends with an exit code.
 
-use std::error::Error;
 use std::net::SocketAddr;
 use std::process::ExitCode;
 
@@ -8,16 +7,21 @@ use tokio::sync::mpsc;
 
 use super::args::NodeArgs;
 use super::ledger::{self, LEDGER, Totals};
-use super::node;
+use super::node::{DriverLink, Ended};
 use super::process::die_with_the_parent;
 use super::protocol::{Line, Order};
 use super::stdio::{self, Orders};
 
-type Ended = Result<(), Box<dyn Error + Send + Sync>>;
-
 /// Runs a node until the driver tells it to leave.
-pub async fn node(arguments: NodeArgs) -> ExitCode {
-    run(async |lines| node::run(&arguments, &lines).await).await
+pub async fn node(
+    arguments: NodeArgs,
+    program: impl AsyncFnOnce(NodeArgs, DriverLink) -> Ended,
+) -> ExitCode {
+    run(async |lines| {
+        let driver = DriverLink::new(&arguments.name, lines)?;
+        program(arguments, driver).await
+    })
+    .await
 }
 
 /// Runs the ledger until the driver tells it to leave.

@@ -1,8 +1,8 @@
 //! Chats in Chromium between two nodes of the example `chat`, while the room's node is killed.
 //!
 //! ```text
-//! cargo build --bin chat
-//! cargo run --bin chat_page -- target/pictures
+//! cargo build -p chat
+//! cargo run -F rigs --bin chat_page -- target/pictures
 //! ```
 //!
 //! The README shows `chat.png`: copy a new one to `docs/diagrams`. The rig needs Debian's packages

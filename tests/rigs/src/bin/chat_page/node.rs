@@ -54,7 +54,7 @@ impl Node {
     pub(crate) fn start(&mut self) -> Outcome {
         let program = std::env::current_exe()?.with_file_name("chat");
         if !program.exists() {
-            return Err("run `cargo build --bin chat` first".into());
+            return Err("run `cargo build -p chat` first".into());
         }
         let log = self.dir.join("log");
         let log = File::options().create(true).append(true).open(log)?;

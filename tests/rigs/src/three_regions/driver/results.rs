@@ -12,7 +12,7 @@ use crate::three_regions::record::{self, InstanceRecord};
 use crate::three_regions::report::{End, Interval, Report, SCHEMA};
 use crate::three_regions::timeline::{Grouped, Millis, Seconds, Timeline};
 use crate::three_regions::times::{Measured, times};
-use crate::three_regions::workers::{Effect, WORK_EXTENSION, WorkDone};
+use crate::three_regions::work::{Effect, WORK_EXTENSION, WorkDone};
 
 /// The number of lines that are shown from the end of a log.
 const LOG_LINES_MAX: usize = 15;

@@ -19,7 +19,7 @@ use crate::three_regions::report::Cause;
 use crate::three_regions::stale_writer::Answer;
 use crate::three_regions::timeline::{Grouped, Millis};
 use crate::three_regions::times::median;
-use crate::three_regions::workers::{KEYS, keys_since};
+use crate::three_regions::work::{KEYS, keys_since};
 
 /// How often the holder's process is killed alone.
 const CRASHES: usize = if HAS_GUARDS { 5 } else { 2 };

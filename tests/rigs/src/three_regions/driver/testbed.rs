@@ -80,6 +80,7 @@ impl Testbed {
                 .expect("nodes are started by the names in the layout");
             let arguments = NodeArgs {
                 config: layout.config_file(node),
+                name: name.to_owned(),
                 record: layout.record_file(name, run),
                 ledger: layout.ledger,
                 calls: node.calls,

@@ -1,7 +1,7 @@
 //! The singleton: it charges orders, one after the other, and writes each charge to the ledger.
 //!
-//! It records each effect in a [`record`](super::record). These records alone decide at the end of
-//! the run whether two instances ever acted at once.
+//! It records each effect in a file. These records alone decide at the end of the run whether two
+//! instances ever acted at once.
 
 use std::error::Error;
 use std::future::poll_fn;
@@ -13,15 +13,13 @@ use std::task::Poll;
 use std::time::Instant;
 
 use quorate::prelude::*;
-
-use super::clock::now_ns;
-use super::layout::SINGLETON;
-use super::ledger::{self, Ledger, Refusal};
-use super::record::{InstanceRecorder, PendingEffect, Recorder};
-use super::report::End;
+use rigs::three_regions::clock::now_ns;
+use rigs::three_regions::ledger::{self, Ledger, Refusal};
+use rigs::three_regions::record::{InstanceRecorder, PendingEffect, Recorder};
+use rigs::three_regions::report::End;
 
 /// The name of the singleton.
-pub static BILLING: Name<Billing> = Name::new(SINGLETON);
+pub static BILLING: Name<Billing> = Name::new("billing");
 
 /// The time between two saves of the total.
 const SAVE_EVERY: Duration = Duration::from_millis(500);
@@ -213,8 +211,8 @@ mod tests {
 
     use quorate::remote::Listener;
     use quorate::{Lease, MemoryStore, Validity};
+    use rigs::three_regions::record;
 
-    use super::super::record;
     use super::*;
 
     /// A lease that expires when the test says so.

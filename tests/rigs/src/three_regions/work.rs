@@ -1,9 +1,8 @@
-//! Actors with saved state that move while nodes and regions die: supervised importers, and keyed
-//! carts.
+//! The records of the importers and the carts, which move while nodes and regions die.
 //!
-//! Each of them records its effects in a file of its process, after the regions have its state. The
-//! second half of this file reads these records: no key may have two live actors, and no state may
-//! go back. Pure.
+//! Each of these actors records its effects in a file of its process, after the regions have its
+//! state. The second half of this file is pure, and reads the records: no key may have two live
+//! actors, and no state may go back.
 //!
 //! ```text
 //! feed-3 2 123456789 17     actor 2 of this process has acted for `feed-3`, whose state is 17 now
@@ -17,24 +16,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use quorate::prelude::*;
-use quorate_regions::{ClusterSupervisor, KeyedActors, StartChildError};
 use serde::{Deserialize, Serialize};
 
 use super::clock::{ms_between, now_ns};
 use super::overlap::max_concurrent;
 
-/// The name of the importers' supervisor.
-pub static IMPORTERS: Name<ClusterSupervisor<Importer, ()>> = Name::new("importers");
-/// The name of the carts.
-pub static CARTS: Name<Cart> = Name::new("carts");
 /// The end of the name of a record of importers and carts.
 pub const WORK_EXTENSION: &str = "work";
 /// The number of importers, and that of carts.
 pub const KEYS: usize = 8;
-/// The pause between two changes of carts.
-const CART_EVERY: Duration = Duration::from_millis(250);
-/// The deadline of a change. The cart may have to start first.
-const CART_DEADLINE: Duration = Duration::from_secs(2);
 
 /// The record of one process.
 #[derive(Clone, Debug)]
@@ -53,98 +43,30 @@ impl WorkLog {
     }
 }
 
-/// The saved state of one key, and the record of the actor that has it.
+/// The record of one actor.
 #[derive(Debug)]
-struct Work {
+pub struct WorkRecorder {
     log: WorkLog,
     key: String,
     /// The number of this actor in its process.
     actor: u32,
-    state: u64,
 }
 
-impl Work {
-    fn begin(log: WorkLog, key: String, state: Option<u64>) -> Self {
+impl WorkRecorder {
+    /// Begins the record of a new actor for this key.
+    pub fn begin(log: WorkLog, key: String) -> Self {
         let actor = log.0.1.fetch_add(1, Ordering::Relaxed);
-        let state = state.unwrap_or(0);
-        Self {
-            log,
-            key,
-            actor,
-            state,
-        }
+        Self { log, key, actor }
     }
 
-    /// Records that the regions have the state. Only an actor with a valid lease does so.
-    fn record<A: Actor>(&self, cx: &Context<A>) {
+    /// Records that the regions have this state. Only an actor with a valid lease does so.
+    pub fn saved<A: Actor>(&self, state: u64, cx: &Context<A>) {
         let at_ns = now_ns();
         if cx.may_act() {
-            let Self {
-                key, actor, state, ..
-            } = self;
-            let line = format!("{key} {actor} {at_ns} {state}\n");
+            let line = format!("{} {} {at_ns} {state}\n", self.key, self.actor);
             let written = (&self.log.0.0).write_all(line.as_bytes());
             written.expect("the record of this process can be written");
         }
-    }
-}
-
-/// Imports items without being called.
-#[actor]
-pub struct Importer(Work);
-
-#[actor]
-impl Importer {
-    #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: Option<u64>) -> Self {
-        Self(Work::begin(log, key, items))
-    }
-
-    #[tick(every = "1s")]
-    async fn import(&mut self, cx: &mut Context<Self>) {
-        self.0.state += 1;
-        // After an error, this actor is made anew from its last saved state.
-        if cx.save(&self.0.state).await.is_ok() {
-            self.0.record(cx);
-        }
-    }
-}
-
-/// The cart of one customer.
-#[actor]
-pub struct Cart(Work);
-
-#[actor]
-impl Cart {
-    #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: Option<u64>) -> Self {
-        Self(Work::begin(log, key, items))
-    }
-
-    /// Adds an item and returns the number of items.
-    pub async fn add(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
-        self.0.state += 1;
-        cx.save(&self.0.state).await?;
-        self.0.record(cx);
-        Ok(self.0.state)
-    }
-}
-
-/// Starts all importers, and adds items to the carts until the process ends.
-pub async fn keep_busy(importers: ClusterSupervisor<Importer, ()>, carts: KeyedActors<Cart>) {
-    for number in 0..KEYS {
-        let id = format!("feed-{number}");
-        while let Err(error) = importers.start(&id, ()).await {
-            if let StartChildError::AlreadyStarted(_) = error {
-                break;
-            }
-            tracing::warn!(id, %error, "an importer did not start; trying again");
-        }
-    }
-    for number in (0..KEYS).cycle() {
-        let cart = carts.get(&format!("customer-{number}"));
-        let _in_doubt = cart.add().timeout(CART_DEADLINE).await;
-        tokio::time::sleep(CART_EVERY).await;
     }
 }
 
