@@ -4,18 +4,28 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        # Each change gets the first tier. The other groups run each night, and on request.
+        group: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '["change"]' || '["world", "processes", "shipping", "core"]') }}
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
         with:
@@ -28,5 +38,5 @@ jobs:
           rustup default "$version"
       - uses: mamba-org/setup-micromamba@v2
       # Root can install missing tools and create network namespaces.
-      - name: Run every check
-        run: sudo env "PATH=$PATH" "HOME=$HOME" "CI=$CI" .ci/run
+      - name: Run the checks
+        run: sudo env "PATH=$PATH" "HOME=$HOME" "CI=$CI" .ci/run ${{ matrix.group }}

@@ -4,7 +4,7 @@
 //! A second annotated `impl` is an exception: rustc finds it and reports more than one error.
 //!
 //! Each file in `ui` is a case of one rule. To write the expected errors anew, run
-//! `TRYBUILD=overwrite cargo test -p compile_errors`.
+//! `TRYBUILD=overwrite cargo test -p compile_errors --test ui`.
 //!
 //! This is a package of its own because trybuild compiles the dependencies of its package again.
 

@@ -34,7 +34,7 @@ pub(crate) fn is_found_by(
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn a_reply_before_its_save() {
     let kinds = || Faults::CUTS | Faults::KILLS;
     let scenario = async || sweeps::disturbed(&[1, 1, 1], Program::Keys, kinds).await;
@@ -42,7 +42,7 @@ fn a_reply_before_its_save() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn a_missing_sync() {
     // A region that has lost log entries may not come back. The search must go on to a lost save.
     let scenario = async || match sweeps::faults().await {
@@ -53,7 +53,7 @@ fn a_missing_sync() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn a_recovery_that_ends_too_early() {
     is_found(
         Mutation::EndsRecoveryEarly,

@@ -26,7 +26,7 @@ fn new_regions_have_all_records_when_they_have_settled() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_region_that_settles_early() {
     is_found(
         Mutation::SettlesEarly,

@@ -17,19 +17,19 @@ use crate::{Outcome, one_of};
 pub(crate) const REGIONS: [&str; 3] = ["east", "south", "west"];
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn promises_hold_under_faults() {
     Simulation::new().seeds(8).run(faults);
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn promises_hold_when_a_region_is_restored_from_a_copy() {
     Simulation::new().seeds(2).run(restored_region);
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn promises_hold_while_regions_are_added_and_removed() {
     Simulation::new().seeds(2).run(changing_regions);
 }

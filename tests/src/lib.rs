@@ -20,7 +20,7 @@ pub mod workers;
 /// machine, so it ends only a test that hangs.
 pub const PATIENCE: std::time::Duration = std::time::Duration::from_mins(2);
 
-/// Runs a test in a simulation of one seed. `.ci/run` plays it twice, and compares the runs.
+/// Runs a test in a simulation of one seed. `.ci/run scenarios` plays it twice.
 #[track_caller]
 pub fn simulate<T: quorate::testing::SimulationOutcome>(test: impl AsyncFn() -> T + Sync) {
     if cfg!(target_os = "linux") {

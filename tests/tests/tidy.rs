@@ -4,6 +4,8 @@
 //! at nothing. It reads text and knows no syntax: comments and the tests at the end of a file are
 //! left out where a rule is about code.
 
+#[path = "tidy/checks.rs"]
+mod checks;
 #[path = "tidy/framework_layers.rs"]
 mod framework_layers;
 #[path = "tidy/layers.rs"]

@@ -33,7 +33,7 @@ const FAULTS_TIME: Duration = Duration::from_secs(25);
 const FAILURES_MAX: usize = 4;
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn backups_have_confirmed_states_and_exact_ones_the_right_sum() {
     Simulation::new().seeds(1).run(async || {
         let bank = open(one_of(&[&[1, 1, 1], &[1, 1, 1], &[2, 1, 1]])).await?;
@@ -50,7 +50,7 @@ fn backups_have_confirmed_states_and_exact_ones_the_right_sum() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_backup_reads_from_holders_whose_region_has_no_majority() {
     Simulation::new().run(async || {
         let bank = open(&[2, 1, 1]).await?;
@@ -65,7 +65,7 @@ fn a_backup_reads_from_holders_whose_region_has_no_majority() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_cut_without_old_records() {
     is_found(
         Mutation::CutLosesRecords,
@@ -75,19 +75,19 @@ fn finds_a_cut_without_old_records() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_cut_without_old_rows() {
     is_found(Mutation::CutLosesRows, faultless, "differ from its state");
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_cleaning_under_a_cut() {
     is_found(Mutation::CleansUnderCut, faultless, "differ from its state");
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_cut_of_busy_actors() {
     // Few handlers outlast the round trips before the mark, which are shortest from the east.
     let scenario = async || {

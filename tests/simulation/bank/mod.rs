@@ -31,7 +31,7 @@ const BUSY_ACCOUNTS: u32 = 4;
 const LEAP: Duration = Duration::from_mins(65);
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn transfers_keep_their_sum() {
     Simulation::new().seeds(4).run(transfers);
 }

@@ -15,7 +15,7 @@ use crate::planted::is_found_by;
 macro_rules! planted {
     ($($name:ident: $fault:expr, $scenario:ident, $reason:literal;)*) => {$(
         #[test]
-        #[ignore = "needs an optimised build; .ci/run runs it"]
+        #[ignore = "slow: .ci/run planted"]
         fn $name() {
             is_found_by($fault, || $fault.plant(), $scenario, $reason);
         }

@@ -15,7 +15,7 @@ use crate::{Outcome, observer};
 static CHILDREN: Name<ClusterSupervisor<Room, ()>> = Name::new("children");
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_subscriber_learns_that_its_history_was_replaced_or_pruned() {
     Simulation::new().run(async || {
         let cluster = distant_regions(&["lobby", "rooms"], &["east"], room::register).await?;
@@ -37,7 +37,7 @@ fn a_subscriber_learns_that_its_history_was_replaced_or_pruned() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_subscription_to_an_actor_that_does_not_exist_fails() {
     Simulation::new().run(async || {
         let cluster = TestCluster::start(&[("east", 2)], |node| {

@@ -49,7 +49,7 @@ fn a_singleton_finishes_its_open_work_before_it_moves() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn keyed_actors_finish_their_open_work_before_they_move() {
     Simulation::new().run(async || {
         let cluster = distant_regions(&["assistants"], &HOME, assistant::keyed).await?;
@@ -84,7 +84,7 @@ fn keyed_actors_finish_their_open_work_before_they_move() {
 
 /// A shard stops its actors in rounds, and new work must not make each round last.
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_call_fails_when_a_node_leaves_amid_a_steady_flow_of_answers() {
     Simulation::new().run(async || {
         let cluster = distant_regions(&["assistants"], &HOME, assistant::keyed).await?;

@@ -19,7 +19,7 @@ use crate::{Outcome, observer, one_of};
 const FAULTS_TIME: Duration = Duration::from_secs(35);
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run sweeps"]
 fn subscribers_get_each_event_once_and_in_order() {
     Simulation::new().seeds(3).run(chats);
 }

@@ -16,7 +16,7 @@ fn a_node_that_wins_a_lease_as_it_drains_runs_no_actor() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_start_in_a_drain() {
     is_found(
         Mutation::StartsWhileDraining,
@@ -65,7 +65,7 @@ fn a_drain_waits_for_a_slow_start() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_drain_that_ends_early() {
     is_found(
         Mutation::EndsDrainEarly,
@@ -92,7 +92,7 @@ fn a_node_that_leaves_lets_the_lease_of_a_stuck_actor_expire() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_release_for_a_stuck_actor() {
     is_found(
         Mutation::ReleasesWhenStuck,

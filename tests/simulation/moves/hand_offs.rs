@@ -20,7 +20,7 @@ fn a_target_that_cannot_read_the_state_is_refused() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_move_that_ignores_shapes() {
     is_found(
         Mutation::IgnoresShapes,
@@ -56,7 +56,7 @@ fn a_hand_off_that_was_overtaken_changes_nothing() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_move_that_begins_late() {
     is_found(
         Mutation::MovesLate,
@@ -94,7 +94,7 @@ fn the_next_instance_waits_for_a_slow_stop() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_release_before_the_end_of_the_actor() {
     is_found(
         Mutation::ReleasesAtShutDown,
@@ -123,7 +123,7 @@ fn a_refusal_after_the_stop_is_reported_as_unconfirmed() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_refusal_that_is_passed_on() {
     is_found(
         Mutation::PassesRefusalOn,
@@ -156,7 +156,7 @@ fn a_hand_off_waits_for_a_slow_start() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_confirmation_before_the_start() {
     is_found(
         Mutation::ConfirmsBeforeStart,
@@ -187,7 +187,7 @@ fn a_late_notice_of_an_older_holder_changes_nothing() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_ref_that_follows_an_older_holder() {
     is_found(
         Mutation::FollowsOlderHolder,

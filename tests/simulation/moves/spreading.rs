@@ -24,7 +24,7 @@ fn shards_spread_four_at_a_time() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_shards_that_spread_all_at_once() {
     is_found(
         Mutation::SpreadsAllAtOnce,
@@ -34,7 +34,7 @@ fn finds_shards_that_spread_all_at_once() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_ranks_that_are_kept() {
     is_found(
         Mutation::KeepsOldRanks,
@@ -78,7 +78,7 @@ fn a_shard_pauses_after_a_move_that_it_has_given_up() {
 }
 
 #[test]
-#[ignore = "needs an optimised build; .ci/run runs it"]
+#[ignore = "slow: .ci/run planted"]
 fn finds_a_retry_without_a_pause() {
     is_found(Mutation::RetriesAtOnce, abandoned_move, "without its pause");
 }

@@ -93,7 +93,7 @@ async fn simple_one_for_one_scale_many_temporary_children_r12() {
 }
 
 #[tokio::test]
-#[ignore = "prints times; up to a million children"]
+#[ignore = "slow: .ci/run many-children"]
 async fn scale_start_stop_up_to_a_million_children() {
     for restart in [Restart::Permanent, Restart::Temporary] {
         for number in [10_000, 100_000, 1_000_000] {

@@ -44,7 +44,7 @@ fn broken_by(mutation: Mutation, seeds: impl Iterator<Item = u64>, is_quiet: boo
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_seed_breaks_an_invariant_while_regions_come_and_go() {
     let seeds = seeds(SEEDS);
     let count = (seeds.end - seeds.start) as usize;
@@ -92,7 +92,7 @@ fn settling_without_scopes_breaks_i1() {
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_change_before_the_regions_have_settled_is_found() {
     let broken = broken_by(Mutation::ChangesUnsettled, 0..SEARCHED_SEEDS, false);
     assert!(["I1", "I2", "I13", "I14"].contains(&broken), "{broken}");

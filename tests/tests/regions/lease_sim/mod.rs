@@ -83,7 +83,7 @@ fn run_with(
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn no_seed_breaks_an_invariant() {
     let seeds = seeds(SEEDS);
     let count = seeds.end - seeds.start;
@@ -172,7 +172,7 @@ fn a_state_from_too_few_regions_breaks_i13() {
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_name_with_two_scopes_in_the_files_never_runs_under_both() {
     let mut leases = [0, 0];
     for seed in 0..SCOPE_CONFLICT_SEEDS {
@@ -209,7 +209,7 @@ fn run_replaced(seed: u64, mutation: Option<Mutation>) -> (World, Result<(), Vio
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_new_group_of_a_region_never_makes_a_second_holder_though_the_old_one_answers() {
     let mut returned = 0;
     for seed in 0..REPLACED_SEEDS {

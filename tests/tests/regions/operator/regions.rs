@@ -167,7 +167,7 @@ async fn homes(node: &Cluster) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn one_region_grows_to_three_and_then_is_not_needed_any_more() {
     let site = Site::new("");
     let [first] = site.cluster(["mid"]).await;
@@ -230,7 +230,7 @@ async fn one_region_grows_to_three_and_then_is_not_needed_any_more() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_region_that_was_away_during_a_renaming_learns_of_it_and_votes_again() {
     let site = Site::new("singletons.till.home = ['mid', 'east']");
     let [mid, east, west] = site.cluster(["mid", "east", "west"]).await;
@@ -254,7 +254,7 @@ async fn a_region_that_was_away_during_a_renaming_learns_of_it_and_votes_again()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn regional_singletons_end_with_their_region_only_if_the_operator_says_so() {
     let site = Site::new("singletons.till.scope = 'region'");
     let [mid, east, _west] = site.cluster(["mid", "east", "west"]).await;
@@ -280,7 +280,7 @@ fn types_that_east_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn one_of_two_regions_goes_on_alone_when_the_operator_confirms_the_loss_of_the_other() {
     let site = Site::new("");
     let [mid] = site.cluster(["mid"]).await;
@@ -309,7 +309,7 @@ async fn one_of_two_regions_goes_on_alone_when_the_operator_confirms_the_loss_of
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 #[cfg_attr(
     quorate_portable,
     ignore = "a region refuses set-scope while it recovers"
@@ -341,7 +341,7 @@ async fn a_name_gets_another_scope_when_it_has_no_holder() {
 
 /// The first two steps of growing a cluster, in `docs/operate/regions.md`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn one_node_moves_to_another_address_gets_two_more_voters_and_then_is_not_needed() {
     let site = Site::new("");
     let [first] = site.cluster(["mid"]).await;

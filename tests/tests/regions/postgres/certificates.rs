@@ -59,7 +59,7 @@ fn present(server: &Server, certificate: &str, options: &str, parameters: &str) 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_node_connects_with_the_urls_and_certificates_of_providers() {
     let server = certified_server().await;
     let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
@@ -95,7 +95,7 @@ async fn a_node_connects_with_the_urls_and_certificates_of_providers() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_node_refuses_a_server_that_its_authorities_have_not_certified() {
     let server = certified_server().await;
     let configure = |config| {

@@ -6,7 +6,7 @@ use super::server::Server;
 use super::{CARTS, add, assert_refused, impatient, items, program, start, views};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn confirmed_saves_outlive_failures_and_late_writes_change_nothing() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE_EACH, impatient, program).await;

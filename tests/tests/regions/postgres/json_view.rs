@@ -40,7 +40,7 @@ fn program(node: ClusterBuilder) -> ClusterBuilder {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn sql_finds_a_state_by_a_field_and_a_rejected_view_loses_no_save() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE, in_postgres, program).await;

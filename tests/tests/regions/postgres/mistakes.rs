@@ -20,7 +20,7 @@ fn from_the_manual(start: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
     let server = Server::new().await;
     let with_tls = |config| impatient(config).set("postgres.ca", server.file("ca"));
@@ -75,7 +75,7 @@ async fn a_node_uses_only_the_certified_server_and_the_agreed_database() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_cluster_gets_the_records_of_another_only_from_an_operator() {
     let server = Server::new().await;
     let high_epochs = |config| in_postgres(config).set("cluster.epochs_after", 1_i64 << 50);
@@ -119,7 +119,7 @@ async fn a_cluster_gets_the_records_of_another_only_from_an_operator() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn new_nodes_whose_files_name_different_stores_agree_on_one() {
     let server = Server::new().await;
     let cluster = start(&server, &[("east", 2)], identity, identity).await;

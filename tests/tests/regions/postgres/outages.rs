@@ -9,7 +9,7 @@ use super::{
 };
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_save_succeeds_although_all_idle_connections_have_died_silently() {
     let server = Server::new().await;
     let configure = |config| in_postgres(config).set("postgres.timeout", "24s");
@@ -26,7 +26,7 @@ async fn a_save_succeeds_although_all_idle_connections_have_died_silently() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_save_succeeds_although_each_write_takes_half_of_the_timeout() {
     let server = Server::new().await;
     let configure = |config| in_postgres(config).set("postgres.timeout", "20s");
@@ -44,7 +44,7 @@ async fn a_save_succeeds_although_each_write_takes_half_of_the_timeout() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_late_first_commit_of_a_shard_is_not_taken_for_an_emptied_database() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
@@ -71,7 +71,7 @@ async fn a_late_first_commit_of_a_shard_is_not_taken_for_an_emptied_database() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_read_only_server_fails_saves_without_doubt_and_gets_few_connections() {
     let server = Server::new().await;
     let configure = |config| in_postgres(config).set("postgres.timeout", "4s");

@@ -48,7 +48,7 @@ impl Drop for PgBouncer<'_> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_transaction_pooler_works_and_its_sessions_stay_as_they_were() {
     let server = Server::new().await;
     let pooler = PgBouncer::start(&server).await;
@@ -70,7 +70,7 @@ async fn a_transaction_pooler_works_and_its_sessions_stay_as_they_were() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn reads_that_a_pooler_sends_to_a_lagging_standby_miss_no_save() {
     let primary = Server::new().await;
     let cluster = start(&primary, &ONE_NODE, in_postgres, program).await;

@@ -25,7 +25,7 @@ async fn list(node: &TestNode) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn actors_work_in_the_database_as_in_the_regions_and_sql_reads_them() {
     let server = Server::new().await;
     let configure = |config| {
@@ -88,7 +88,7 @@ async fn actors_work_in_the_database_as_in_the_regions_and_sql_reads_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn records_move_there_and_back_under_calls() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE_EACH, identity, program).await;

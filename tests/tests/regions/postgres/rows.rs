@@ -25,7 +25,7 @@ async fn move_to(node: &TestNode, store: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn entries_survive_crashes_and_leave_the_database_with_their_actor() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE, in_postgres, only_rooms).await;
@@ -57,7 +57,7 @@ async fn entries_survive_crashes_and_leave_the_database_with_their_actor() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn entries_move_there_and_back_under_calls_and_across_a_crash() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE, identity, only_rooms).await;
@@ -103,7 +103,7 @@ async fn entries_move_there_and_back_under_calls_and_across_a_crash() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_new_cluster_inherits_the_entries_of_released_records() {
     let server = Server::new().await;
     let lost = start(&server, &ONE_NODE, in_postgres, only_rooms).await;
@@ -123,7 +123,7 @@ async fn a_new_cluster_inherits_the_entries_of_released_records() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn the_status_names_entries_that_the_database_keeps_refusing() {
     let server = Server::new().await;
     let cluster = start(&server, &ONE_NODE, in_postgres, only_rooms).await;

@@ -12,7 +12,7 @@ use super::{
 const SESSIONS: &str = "SELECT count(*) FROM pg_stat_activity WHERE application_name = 'quorate'";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_standby_that_answers_in_place_of_the_primary_serves_no_load() {
     let primary = Server::new().await;
     let cluster = start(&primary, &ONE_NODE, impatient, program).await;
@@ -40,7 +40,7 @@ async fn a_standby_that_answers_in_place_of_the_primary_serves_no_load() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn a_node_finds_the_primary_behind_a_silent_host_and_a_standby() {
     let primary = Server::new().await;
     let standby = primary.lagging_standby().await;
@@ -57,7 +57,7 @@ async fn a_node_finds_the_primary_behind_a_silent_host_and_a_standby() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn only_a_fail_over_that_loses_a_commit_stays_in_the_status() {
     let primary = Server::new().await;
     let cluster = start(&primary, &ONE_NODE, in_postgres, program).await;
@@ -85,7 +85,7 @@ async fn only_a_fail_over_that_loses_a_commit_stays_in_the_status() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "needs PostgreSQL: run .ci/postgres"]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
 async fn commits_that_wait_for_a_standby_neither_succeed_nor_pile_up() {
     let server = Server::new().await;
     let configure = |config| impatient(config).set("postgres.connections", 2);

@@ -253,7 +253,7 @@ async fn manage(config: String, case: &str, lines: mpsc::Sender<(Instant, String
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_fatal_reminder_pauses_on_all_nodes_and_its_neighbour_is_delivered() {
     let mut nodes = Nodes::start(3, "reminder");
     assert!(nodes.time_after_death(2).await > PAUSE);
@@ -264,7 +264,7 @@ async fn a_fatal_reminder_pauses_on_all_nodes_and_its_neighbour_is_delivered() {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_key_whose_init_is_fatal_is_not_woken_before_its_pause() {
     let mut nodes = Nodes::start(1, "init");
     assert!(nodes.time_after_death(2).await > PAUSE);
@@ -272,7 +272,7 @@ async fn a_key_whose_init_is_fatal_is_not_woken_before_its_pause() {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_child_with_a_fatal_start_pauses_and_is_named_while_its_neighbour_runs() {
     let mut nodes = Nodes::start(1, "child");
     assert!(nodes.time_after_death(1).await > PAUSE);
@@ -284,7 +284,7 @@ async fn a_child_with_a_fatal_start_pauses_and_is_named_while_its_neighbour_runs
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_singleton_whose_first_tick_is_fatal_pauses_and_is_named() {
     let mut nodes = Nodes::start(1, "singleton");
     assert!(nodes.time_after_death(1).await > PAUSE);
@@ -293,7 +293,7 @@ async fn a_singleton_whose_first_tick_is_fatal_pauses_and_is_named() {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_node_can_leave_during_the_pause_of_its_singleton() {
     let mut nodes = Nodes::start(1, "leaves");
     nodes.nth(1, &["has left"]).await;
@@ -301,7 +301,7 @@ async fn a_node_can_leave_during_the_pause_of_its_singleton() {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_guard_does_not_pass_a_fatal_start_on_at_once() {
     let mut nodes = Nodes::start(3, "guarded");
     assert!(nodes.time_after_death(1).await > Duration::from_secs(1));

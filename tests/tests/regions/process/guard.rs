@@ -84,7 +84,7 @@ fn config(node: usize, addresses: &[SocketAddr], dir: &Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 #[cfg_attr(quorate_portable, ignore = "a guard needs Linux")]
 async fn a_killed_node_is_replaced_long_before_its_lease_would_expire() {
     let dir = tempfile::tempdir().expect("a directory");

@@ -91,7 +91,7 @@ async fn expire_while_blocked(blocks: &str) -> (ExitStatus, String) {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_process_aborts_when_a_handler_or_a_task_outlasts_its_lease() {
     let ends = tokio::join!(
         expire_while_blocked("handler"),
@@ -103,7 +103,7 @@ async fn a_process_aborts_when_a_handler_or_a_task_outlasts_its_lease() {
 }
 
 #[tokio::test]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_process_goes_on_when_its_actor_only_gets_no_time_to_end() {
     let (status, errors) = expire_while_blocked("other").await;
     assert!(status.success(), "{status}: {errors}");

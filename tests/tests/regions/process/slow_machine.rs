@@ -165,7 +165,7 @@ fn config(dir: &Path, addresses: &[SocketAddr], node: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[cfg_attr(not(quorate_portable), ignore = "slow; .ci/run runs it")]
+#[cfg_attr(not(quorate_portable), ignore = "slow: .ci/run scenarios")]
 async fn a_cluster_forms_on_slow_machines_and_recovers_when_they_had_no_time() {
     let (percent, count) = (
         number("QUORATE_SLOW_SHARE", 12),

@@ -190,7 +190,7 @@ fn no_call_fails_and_no_state_changes_in_a_rollout_with_a_rollback() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_rollout_with_a_rollback_also_works_without_a_schema_file() {
     simulate(async || Box::pin(roll_out_and_back(&Default::default())).await);
 }

@@ -235,7 +235,7 @@ fn a_sender_with_a_store_of_its_own_delivers_at_its_next_start() {
 }
 
 #[test]
-#[ignore = "slow; .ci/run runs it"]
+#[ignore = "slow: .ci/run scenarios"]
 fn more_stuck_senders_than_couriers_starve_nobody() {
     simulate(async || {
         let world = World::alone().await;
