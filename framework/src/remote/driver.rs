@@ -90,7 +90,7 @@ async fn drive(
     let (reading, writing) = tokio::io::split(connection);
     let written = Arc::clone(&session);
     let writer = tokio::spawn(erased(async move {
-        written.writer.run(&written, writing).await
+        written.writer.run(&written, writing).await;
     }));
     let (monitor, watcher) = (MonitorId::next(), Arc::clone(&session));
     let root = system.root().header();

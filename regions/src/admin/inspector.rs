@@ -200,7 +200,7 @@ impl Inspector {
     pub(crate) fn backup(&mut self, run: u64, request: Vec<u8>, reply: ReplyPort<Vec<u8>>) {
         let node = self.node.clone();
         tokio::spawn(erased(async move {
-            reply.send(node.backup(run, &request).await)
+            reply.send(node.backup(run, &request).await);
         }));
     }
 

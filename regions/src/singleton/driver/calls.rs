@@ -193,7 +193,7 @@ impl NodeCalls {
     fn spawn(&self, call: impl Future<Output = ManagerInput> + Send + 'static) {
         let manager = self.manager.clone();
         tokio::spawn(erased(async move {
-            drop(manager.send(Event::Input(call.await)).await)
+            drop(manager.send(Event::Input(call.await)).await);
         }));
     }
 }
