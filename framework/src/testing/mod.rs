@@ -64,6 +64,7 @@ mod schema_check;
 mod simulation;
 
 use std::panic::Location;
+use std::pin::Pin;
 use std::time::Duration;
 
 use tokio::time::timeout;
@@ -104,6 +105,11 @@ pub const INLINE_CALLS_VAR: &str = "QUORATE_TEST_INLINE_CALLS";
 /// When the test panics, when it runs within another runtime, and when the variable has any other
 /// value.
 pub fn run<F: Future>(test: F) -> F::Output {
+    run_boxed(Box::pin(test))
+}
+
+/// Runs a test without knowing its type, so that tokio's `block_on` is not compiled for each test.
+fn run_boxed<T>(test: Pin<Box<dyn Future<Output = T> + '_>>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .start_paused(true)
