@@ -9,6 +9,7 @@ use std::task::Poll;
 use quorate::prelude::*;
 use quorate::testing::{self, Log};
 use quorate::{InlineCalls, InlinePolicy};
+use tokio::sync::oneshot;
 use tokio::task;
 
 /// Records the numbers that it receives, and the task that runs each handler.
@@ -33,8 +34,7 @@ impl Recorder {
 
     /// Blocks the thread for this long, then records `n`.
     pub fn block_and_record(&mut self, n: u64, time: Duration) {
-        let start = std::time::Instant::now();
-        while start.elapsed() < time {}
+        spin(time);
         self.record(n);
     }
 
@@ -78,6 +78,12 @@ async fn start_recorder_in(system: &System, inline_calls: InlineCalls) -> Runnin
         seen,
         run_by,
     }
+}
+
+/// Blocks the thread for this long.
+fn spin(time: Duration) {
+    let start = std::time::Instant::now();
+    while start.elapsed() < time {}
 }
 
 /// Polls the future once.
@@ -330,16 +336,18 @@ impl Forwarder {
         Self { to }
     }
 
-    /// Sends this many messages, and waits for room where there is none.
-    pub async fn forward(&mut self, count: u64) {
-        for n in 0..count {
-            let sent = self
-                .to
-                .block_and_record(n, Duration::from_micros(50))
-                .cast_when_room()
-                .await;
-            sent.unwrap();
+    /// Fills the recorder's mailbox, and returns whether one more cast has to wait.
+    pub async fn overfill(&mut self) -> bool {
+        for n in 0..8 {
+            self.to.record(n).cast().unwrap();
         }
+        let sent = first_poll(self.to.record(8).cast_when_room()).await;
+        sent.is_pending()
+    }
+
+    /// Waits for the signal, and does nothing else.
+    pub async fn wait(&mut self, signal: oneshot::Receiver<()>) {
+        signal.await.unwrap();
     }
 
     /// Returns the task that runs this handler.
@@ -348,40 +356,42 @@ impl Forwarder {
     }
 }
 
-/// Returns whether an actor still runs on its caller's thread after its async method has often
-/// waited for a slower actor.
-async fn runs_inline_after_waiting() -> bool {
-    let system = System::builder("test")
-        .inline_calls(InlinePolicy::Measured)
-        .start();
-    // With one message of room the forwarder waits at once: its own work before the first wait is
-    // measured, and takes long in a debug build.
-    let recorder = Recorder::spec(Log::default(), Log::default()).mailbox(1);
-    let recorder = system.spawn(recorder).await.unwrap();
-    let forwarder = system.spawn(Forwarder::spec(recorder)).await.unwrap();
-    for _ in 0..65 {
-        forwarder.run_by().await.unwrap();
-    }
-    for _ in 0..65 {
-        forwarder.forward(20).await.unwrap();
-    }
-    // Lets both actors finish, so that they are idle.
-    for _ in 0..4 {
-        task::yield_now().await;
-    }
-    forwarder.run_by().await.unwrap() == task::try_id()
+async fn start_forwarder(policy: InlinePolicy) -> ActorRef<Forwarder> {
+    let system = System::builder("test").inline_calls(policy).start();
+    let recorder = start_recorder_in(&system, InlineCalls::Auto).await;
+    system.spawn(Forwarder::spec(recorder.actor)).await.unwrap()
+}
+
+/// Otherwise the receiver's time would count as the handler's own.
+#[test]
+fn a_handler_that_waits_for_room_does_not_run_the_receiver() {
+    run_in_task(async {
+        let forwarder = start_forwarder(InlinePolicy::Always).await;
+        assert_eq!(forwarder.overfill().await, Ok(true));
+    });
 }
 
 #[test]
-fn a_handler_that_waits_for_a_slower_actor_does_not_count_as_slow() {
+fn a_handler_that_waits_does_not_count_as_slow() {
     run_in_task(async {
+        let forwarder = start_forwarder(InlinePolicy::Measured).await;
         // Durations are measured by the real clock, so a busy machine may disturb attempts. If the
         // handler's waits counted, every attempt would fail.
-        let mut runs_inline = false;
-        for _ in 0..20 {
-            runs_inline = runs_inline || runs_inline_after_waiting().await;
+        for _ in 0..200 {
+            // At least one handler in 64 is measured.
+            for _ in 0..64 {
+                let (end, signal) = oneshot::channel();
+                forwarder.wait(signal).cast().unwrap();
+                testing::settle().await;
+                spin(Duration::from_micros(100));
+                end.send(()).unwrap();
+                testing::settle().await;
+            }
+            if forwarder.run_by().await == Ok(task::try_id()) {
+                return;
+            }
         }
-        assert!(runs_inline);
+        panic!("the actor never ran inline");
     });
 }
 
