@@ -178,6 +178,7 @@ fn deliver(regions: &mut [Region], to: &RegionName, binding: Binding, kind: Requ
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn regions_that_are_replaced_at_once_follow_each_other() {
     for seed in 0..300 {
         assert!(replace_two_at_once(seed), "seed {seed}");

@@ -80,6 +80,7 @@ fn a_change_ends_no_lease_while_all_regions_answer() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn settling_without_states_breaks_i13() {
     let broken = broken_by(Mutation::CopiesNoStates, 0..SEARCHED_SEEDS, false);
     assert_eq!(broken, "I13");

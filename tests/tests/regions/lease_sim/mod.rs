@@ -132,6 +132,7 @@ fn a_promise_without_evidence_breaks_i6() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn evidence_without_the_renewal_breaks_i6() {
     assert_eq!(broken_by(Mutation::EvidenceWithoutRenewal), Some("I6"));
 }
@@ -162,6 +163,7 @@ fn versions_that_are_used_again_break_i15() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_save_that_counts_after_the_lease_has_ended_breaks_i13() {
     assert_eq!(broken_by(Mutation::SavesAfterLeaseEnd), Some("I13"));
 }
@@ -222,6 +224,7 @@ fn a_new_group_of_a_region_never_makes_a_second_holder_though_the_old_one_answer
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn a_new_group_that_votes_at_once_breaks_i13() {
     // Some seeds break I1 first.
     let mut broken =

@@ -237,6 +237,7 @@ fn no_walk_loses_forks_or_revives_a_state_and_each_one_settles() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn walks_find_deliberate_faults() {
     let faults = [
         Mutation::IgnoresLabels,

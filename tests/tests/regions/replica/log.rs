@@ -202,6 +202,7 @@ async fn a_group_of_one_replica_elects_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run scenarios"]
 async fn a_replica_that_lacks_many_long_entries_catches_up() {
     let mut region = Region::of_three(fast_timing()).await;
     let leader = region.leader().await;

@@ -51,6 +51,7 @@ fn no_seed_breaks_a_rule_of_moves() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run scenarios"]
 fn each_deliberate_fault_breaks_its_rule() {
     for (mutation, rule) in [
         (Mutation::IgnoresShapes, "M1"),
