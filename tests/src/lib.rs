@@ -20,6 +20,27 @@ pub mod workers;
 /// machine, so it ends only a test that hangs.
 pub const PATIENCE: std::time::Duration = std::time::Duration::from_mins(2);
 
+/// The pause after an attempt that failed at once.
+const PAUSE: std::time::Duration = std::time::Duration::from_millis(10);
+
+/// Tries until there is a result, as a caller must after an error in doubt.
+///
+/// # Panics
+///
+/// When there is none within [`PATIENCE`]. `what` says what is missing then.
+pub async fn until<T>(what: &'static str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
+    let found = async {
+        loop {
+            if let Some(found) = attempt().await {
+                return found;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    };
+    let found = tokio::time::timeout(PATIENCE, found).await;
+    found.unwrap_or_else(|_| panic!("not within {PATIENCE:?}: {what}"))
+}
+
 /// Runs a test in a simulation of one seed. `.ci/run scenarios` plays it twice.
 #[track_caller]
 pub fn simulate<T: quorate::testing::SimulationOutcome>(test: impl AsyncFn() -> T + Sync) {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use quorate_regions::Config;
 use tempfile::TempDir;
 
-use crate::PATIENCE;
 use crate::ports::free_address;
+pub use crate::until;
 
 /// The names of the regions. Node `n` is in region `n % 3`.
 pub const REGIONS: [&str; 3] = ["east", "south", "west"];
@@ -15,8 +15,6 @@ pub const REGIONS: [&str; 3] = ["east", "south", "west"];
 pub const ONE_NODE_EACH: [(&str, usize); 3] = [("east", 1), ("south", 1), ("west", 1)];
 /// The default lease term of the cluster. All times are half of their defaults.
 pub const TERM: Duration = Duration::from_secs(2);
-/// The pause after an attempt that failed at once.
-const PAUSE: Duration = Duration::from_millis(10);
 
 /// The addresses and directories of the nodes `n0`, `n1` and so on. The first three vote.
 #[derive(Debug)]
@@ -69,22 +67,4 @@ impl ThreeRegions {
     pub fn config(&self, node: usize) -> Config {
         Config::parse(&self.file(node), "test.toml").expect("a valid configuration")
     }
-}
-
-/// Tries until there is a result, as a caller must after an error in doubt.
-///
-/// # Panics
-///
-/// When there is none within [`PATIENCE`]. `what` says what is missing then.
-pub async fn until<T>(what: &'static str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
-    let found = async {
-        loop {
-            if let Some(found) = attempt().await {
-                return found;
-            }
-            tokio::time::sleep(PAUSE).await;
-        }
-    };
-    let found = tokio::time::timeout(PATIENCE, found).await;
-    found.unwrap_or_else(|_| panic!("not within {PATIENCE:?}: {what}"))
 }

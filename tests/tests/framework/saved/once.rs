@@ -8,7 +8,7 @@ use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing::Log;
 use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
-use tests::three_regions::until;
+use tests::until;
 use tokio::time::{Instant, advance};
 
 const ACCOUNT: Name<Account> = Name::new("account");

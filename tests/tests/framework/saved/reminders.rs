@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use proptest::prelude::{any, proptest};
 use quorate::prelude::*;
 use quorate::{FileStore, MemoryStore, REMINDERS_MAX, StateStore, StoredState, Storing, WallClock};
-use tests::three_regions::until;
+use tests::until;
 use tokio::time::{Instant, sleep};
 
 type Saved = Result<(), SaveError>;
