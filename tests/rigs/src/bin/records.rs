@@ -5,7 +5,7 @@
 //! `records service ACTORS` measures planned stops, repeated requests and a group instead.
 //! `records grow CYCLES [SEED]` goes from one region to three and back, and kills nodes meanwhile.
 //! `records restore DATABASE_URL` restores a lost cluster in one region, and in an empty database.
-//! That needs `-F databases` in place of `-F rigs`.
+//! This mode needs `-F databases` in place of `-F rigs`.
 //! `records backup KEYS...` measures backups and restores.
 
 use std::process::ExitCode;
