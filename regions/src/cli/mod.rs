@@ -30,6 +30,7 @@ use std::io::{self, IsTerminal as _};
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, Parser as _};
+use futures_util::future::BoxFuture;
 
 use self::arguments::{Arguments, CliCommand};
 use self::print::Printer;
@@ -88,7 +89,17 @@ pub async fn run(
     output: &mut (dyn io::Write + Send),
     is_terminal: bool,
 ) -> Exit {
-    let mut printer = Printer::new(output, is_terminal);
+    let arguments = arguments.into_iter().collect();
+    boxed_run(arguments, Printer::new(output, is_terminal)).await
+}
+
+/// Without the box, each caller of [`run`] would compile all commands again.
+#[inline(never)]
+fn boxed_run(arguments: Vec<OsString>, printer: Printer<'_>) -> BoxFuture<'_, Exit> {
+    Box::pin(parse_and_run(arguments, printer))
+}
+
+async fn parse_and_run(arguments: Vec<OsString>, mut printer: Printer<'_>) -> Exit {
     let arguments = match Arguments::try_parse_from(arguments) {
         Ok(arguments) => arguments,
         Err(error) => {

@@ -8,6 +8,7 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 use std::sync::LazyLock;
 
+use futures_util::future::BoxFuture;
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
@@ -23,8 +24,14 @@ thread_local! {
 }
 
 /// Runs a future of the engine without its log lines.
-pub(in super::super) fn quietly<F: Future>(future: F) -> impl Future<Output = F::Output> {
-    let mut future = Box::pin(future);
+pub(in super::super) fn quietly<'a, T>(
+    future: impl Future<Output = T> + Send + 'a,
+) -> impl Future<Output = T> {
+    run_filtered(Box::pin(future))
+}
+
+/// Must not know the type of the future: an optimised build would compile it for each `poll` here.
+fn run_filtered<T>(mut future: BoxFuture<'_, T>) -> impl Future<Output = T> {
     poll_fn(move |cx| {
         // The first condition also holds within another call of this function.
         if !enabled!(target: ENGINE, Level::ERROR) || enabled!(target: ENGINE, Level::DEBUG) {
