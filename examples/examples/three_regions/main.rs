@@ -14,14 +14,14 @@
 //!
 //! ```text
 //! regions.toml   the three regions, and where `billing` may run
-//! billing        a singleton, which writes to a ledger outside of the cluster
 //! workers        supervised importers and keyed carts, which move with their state
-//! till           a singleton in each region, for the rig `cut_regions`
+//! billing        a singleton, which writes to a ledger outside of the cluster
+//! till           a singleton in each home region, for the rig `cut_regions`
 //! calls          the calls to both singletons
 //! ```
 //!
 //! The driver in `tests/rigs/src/three_regions` starts this program once for each node, disturbs
-//! these processes, and checks what their actors have recorded.
+//! these processes, and checks what their actors have recorded. It also runs the ledger.
 
 #![allow(unreachable_pub, reason = "an actor's messages are its `pub` methods")]
 

@@ -6,7 +6,7 @@
 //!
 //! It needs Linux, root, iproute2 and util-linux for network namespaces, and bind9 and dnsmasq-base
 //! for their DNS servers. All traffic stays in these namespaces, and the kernel removes them with
-//! the last process. It takes about a minute and a half.
+//! the last process.
 //!
 //! The exit code is 0 when all promises were kept, 1 when one was broken, and 2 when networks
 //! cannot be cut here, so that nothing was tried. stderr has the reason.

@@ -4,8 +4,8 @@
 //! cargo run -F rigs --bin live_page -- target/pictures
 //! ```
 //!
-//! The README shows `readme-light.png` and `readme-dark.png`: copy new ones to
-//! `docs/diagrams`.
+//! To renew the README's pictures, copy `readme-light.png` to `docs/diagrams/live-page-light.png`,
+//! and the dark one likewise.
 //!
 //! It needs Debian's packages `chromium` and `chromium-driver`. The exit code is 0 when the page
 //! shows what it must, 1 when not, and 2 when it could not be tried.
