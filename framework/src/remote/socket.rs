@@ -171,6 +171,10 @@ pub(crate) enum Connection {
     Tls(Box<TlsConnection>),
 }
 
+#[cfg_attr(
+    not(feature = "tls"),
+    expect(clippy::unused_async, clippy::unused_self, reason = "TLS needs them")
+)]
 impl Connection {
     /// Accepts the connection: with certificates it does the handshake of TLS.
     pub(crate) async fn accept(socket: Socket, tls: &OptionalTls) -> io::Result<Self> {
