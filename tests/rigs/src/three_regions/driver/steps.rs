@@ -64,7 +64,8 @@ pub(super) async fn restart_the_region(testbed: &mut Testbed) -> Result<(), Brok
     let home = REGIONS[0];
     testbed.timeline.heading("The region comes back.");
     let began_ns = now_ns();
-    let nodes = testbed.layout.region(home).map(|node| node.name.clone());
+    // On a busy machine, a killed holder may have been in the other home.
+    let nodes = testbed.layout.nodes.iter().map(|node| node.name.clone());
     let back: Vec<String> = nodes.filter(|name| !testbed.runs(name)).collect();
     for name in &back {
         testbed.start_node(name)?;
