@@ -15,7 +15,7 @@ mod deferred;
 mod entry;
 mod requests;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -254,20 +254,28 @@ impl Driver {
         }
         self.step().run();
         self.state.clear();
-        let mut stuck = std::mem::take(&mut self.stuck);
-        stuck.retain(|stuck| stuck.header.is_alive());
+        self.prune_stuck();
+        let stuck = std::mem::take(&mut self.stuck);
         Ended { outcome, stuck }
     }
 
-    /// Adds stuck actors to the list, once each, and drops those that have ended since.
+    /// Adds stuck actors to the list. Pruning waits until the list is full, because it would else
+    /// take quadratic time when many children miss the same deadline.
     fn add_stuck(&mut self, found: Vec<StuckActor>) {
-        if !found.is_empty() {
-            let is_found =
-                |old: &StuckActor| found.iter().any(|new| new.header.id == old.header.id);
-            self.stuck
-                .retain(|old| old.header.is_alive() && !is_found(old));
-            self.stuck.extend(found);
+        if self.stuck.len() + found.len() > self.stuck.capacity() {
+            self.prune_stuck();
+            self.stuck.reserve(self.stuck.len());
         }
+        self.stuck.extend(found);
+    }
+
+    /// Keeps only the last entry of each stuck actor that still runs.
+    fn prune_stuck(&mut self) {
+        let mut seen = HashSet::new();
+        self.stuck.reverse();
+        self.stuck
+            .retain(|stuck| stuck.header.is_alive() && seen.insert(stuck.header.id));
+        self.stuck.reverse();
     }
 }
 

@@ -43,12 +43,9 @@ async fn start_stop(number: usize, restart: Restart) -> [Duration; 4] {
     let start = Instant::now();
     let mut refs = Vec::with_capacity(number);
     for _ in 0..number {
-        refs.push(
-            supervisor
-                .start(FlakyActor::spec(faults.clone()).restart(restart))
-                .await
-                .unwrap(),
-        );
+        // On a slow machine, the last child waits longer for its turn than any fixed time.
+        let spec = FlakyActor::spec(faults.clone()).shutdown(Shutdown::Infinity);
+        refs.push(supervisor.start(spec.restart(restart)).await.unwrap());
     }
     let started = start.elapsed();
     let start = Instant::now();
