@@ -27,7 +27,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 43] = [
+const PURE: [&str; 44] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/entries/spaces",
     "framework/src/actor/saved/entries/tail",
@@ -37,6 +37,7 @@ const PURE: [&str; 43] = [
     "framework/src/actor/saved/sends/unsent",
     "framework/src/actor/saved/tables/key",
     "framework/src/actor/stream/queue",
+    "framework/src/actor/turn/verdict",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",

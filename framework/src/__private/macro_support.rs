@@ -9,8 +9,6 @@
 use std::time::Duration;
 
 use crate::actor::Actor;
-use crate::actor::context::Context;
-use crate::actor::request::reply::ReplyPort;
 use crate::actor::spec::{ChildSpec, Spec};
 use crate::supervision::Supervisor;
 
@@ -117,12 +115,15 @@ pub fn with_intensity<S: HasIntensity, C: Spec>(
 ///
 /// The lifetime has no meaning. With it, the compiler checks the bound where `spec()` is called,
 /// and not where it is generated: an actor without `Default` can still use `spec_with`.
+///
+/// A struct with a `#[saved]` field implements this by the defaults of its fields. If the struct
+/// has its own `Default`, that impl sets `IS_UNUSED`, and so does not collide with the one below.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` has no `#[init]` and no `Default`",
     label = "`spec()` does not know how to start it",
     note = "derive `Default`, mark an associated function with `#[init]`, or write `{Self}::spec_with(move || ...)`"
 )]
-pub trait StartsAsDefault<'a>: Sized {
+pub trait StartsAsDefault<'a, const IS_UNUSED: bool = false>: Sized {
     /// Returns the new actor.
     fn start() -> Self;
 }
@@ -133,19 +134,20 @@ impl<T: Default> StartsAsDefault<'_> for T {
     }
 }
 
-/// Answers with a reply that is not a `Result`.
-///
-/// Generated code calls `port.__finish_result(..)` for every method. For a `Result` that is the
-/// method of [`ReplyPort`] itself, which reports the error of a cast. The compiler prefers it to
-/// this one.
-pub trait FinishResult<T> {
-    /// Sends the reply. The context and the name of the method are not used.
-    fn __finish_result<A: Actor>(self, cx: &mut Context<A>, method: &'static str, reply: T);
+/// Tells whether a type without parameters has a default: the compiler prefers the constant of this
+/// struct to that of [`LacksDefault`].
+#[derive(Debug)]
+pub struct DefaultProbe<T>(T);
+
+impl<T: Default> DefaultProbe<T> {
+    /// See [`DefaultProbe`].
+    pub const HAS_DEFAULT: bool = true;
 }
 
-impl<T> FinishResult<T> for ReplyPort<T> {
-    #[inline]
-    fn __finish_result<A: Actor>(self, _: &mut Context<A>, _: &'static str, reply: T) {
-        self.send(reply);
-    }
+/// See [`DefaultProbe`].
+pub trait LacksDefault {
+    /// See [`DefaultProbe`].
+    const HAS_DEFAULT: bool = false;
 }
+
+impl<T> LacksDefault for DefaultProbe<T> {}

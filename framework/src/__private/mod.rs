@@ -12,8 +12,8 @@ pub use self::fields::{
     BY_CODEC, Describes, Field, FieldProbe, FieldType, NATIVE, ProbeFallback, SerdeProbe, SerdeType,
 };
 pub use self::macro_support::{
-    ActorMovesBetweenThreads, Checked, ChildOf, DefaultSpec, FinishResult, NeedsArguments,
-    StartsAsDefault, Visible, expect_actor, expect_send, with_intensity,
+    ActorMovesBetweenThreads, Checked, ChildOf, DefaultProbe, DefaultSpec, LacksDefault,
+    NeedsArguments, StartsAsDefault, Visible, expect_actor, expect_send, with_intensity,
 };
 pub use self::structure::{FieldShape, NoShape, VariantTags, has_empty_value, shape_of};
 pub use self::values::{
@@ -33,14 +33,15 @@ pub use crate::actor::request::{
 #[cfg(feature = "test-util")]
 pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
-    EntryContent, EntryFacts, EntryReader, MarkQuery, ROW_KEY_BYTES_MAX, ReminderFacts,
-    RestoredRecord, RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries, SavedMark,
-    SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts, deliver_unsent, drop_unsent,
-    pause_after_death, read_state,
+    EntryContent, EntryFacts, EntryReader, HasSavedField, MarkQuery, ROW_KEY_BYTES_MAX,
+    ReminderFacts, RestoredRecord, RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries,
+    SavedField, SavedMark, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
+    deliver_unsent, drop_unsent, load_field, pause_after_death, read_state,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
 pub use crate::actor::subscription::NO_SUCH_CHILD;
+pub use crate::actor::turn::{LAST_WRITE_FAILED, PlainReply, end_port_method};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;

@@ -155,6 +155,8 @@ pub(crate) enum Happened {
     Ignored,
     StartFailed(ExitReason),
     Exited(ExitReason),
+    /// See [`Exit::Excused`].
+    ExitedExcused(ExitReason),
     /// The child has ended by `stop_after_idle`.
     ExitedIdle,
 }
@@ -224,6 +226,7 @@ impl Report {
     fn send_exit(self, runtime: &Handle, exit: &Exit) {
         let event = self.event(match exit {
             Exit::Ended(reason) => Happened::Exited(reason.clone()),
+            Exit::Excused(reason) => Happened::ExitedExcused(reason.clone()),
             Exit::Idle => Happened::ExitedIdle,
             Exit::Ignored => Happened::Ignored,
             Exit::NotStarted(reason) => Happened::StartFailed(reason.clone()),

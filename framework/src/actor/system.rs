@@ -24,6 +24,7 @@ use crate::actor::saved::FirstAttempts;
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::actor::subscription::Topics;
+use crate::actor::turn::Repetitions;
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
@@ -65,6 +66,7 @@ struct Inner {
     /// Has at most an entry for each method of the program, and one for each type of actor.
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
     first_attempts: FirstAttempts,
+    repetitions: Repetitions,
     topics: Topics,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
@@ -94,6 +96,7 @@ impl System {
             has_peers: AtomicBool::new(false),
             refused_methods: Mutex::default(),
             first_attempts: FirstAttempts::default(),
+            repetitions: Repetitions::default(),
             topics: Topics::default(),
             owner: OnceLock::new(),
         }))
@@ -226,6 +229,10 @@ impl System {
     /// Returns the system for which a message is being read.
     pub(crate) fn receiver() -> Option<Self> {
         RECEIVER.try_with(Self::clone).ok()
+    }
+
+    pub(crate) fn repetitions(&self) -> &Repetitions {
+        &self.0.repetitions
     }
 
     pub(crate) fn first_attempts(&self) -> &FirstAttempts {

@@ -1,7 +1,7 @@
 //! `#[actor]`: on a struct or an enum the policy, on its impl the messages.
 //!
 //! ```text
-//! policy: tokens -> policy_keys -> policy -> tokens
+//! policy: tokens -> policy_keys, saved_state -> policy -> tokens
 //! impl:   tokens -> parse -> build (model) -> validate -> expand -> tokens
 //! ```
 
@@ -13,6 +13,7 @@ mod names;
 mod parse;
 mod policy;
 pub(crate) mod policy_keys;
+mod saved_state;
 mod self_type;
 mod validate;
 

@@ -159,6 +159,12 @@ impl Message {
         })
     }
 
+    /// Returns whether the method takes `&mut self`.
+    pub(crate) fn is_mut(&self) -> bool {
+        let kind = self.input.sig.receiver().map(|it| &it.kind);
+        matches!(kind, Some(syn::ReceiverKind::Reference(_, _, Some(_))))
+    }
+
     /// Returns the type that a call is answered with.
     pub(crate) fn reply(&self) -> &Type {
         self.port().unwrap_or(&self.output)

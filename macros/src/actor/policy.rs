@@ -1,18 +1,19 @@
-//! Expands `#[actor(...)]` on a struct or an enum: the policy, as constants.
+//! Expands `#[actor(...)]` on a struct or an enum: the policy and the saved field, as constants.
 
 use proc_macro2::TokenStream;
-use quote::{quote, quote_spanned};
+use quote::{ToTokens, quote, quote_spanned};
 use syn::{Attribute, Generics, Ident, ItemStruct};
 
 use super::build;
 use super::policy_keys::{self, Policy};
+use super::saved_state::{SavedField, take_marks};
 use crate::attr;
 use crate::diag::Problems;
 use crate::fallback;
 
 /// Expands the annotation on a struct or an enum.
 pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
-    let target: Target = match syn::parse2(item.clone()) {
+    let mut target: Target = match syn::parse2(item.clone()) {
         Ok(target) => target,
         Err(_) => return fallback::unreadable(item, not_a_type(item)),
     };
@@ -40,17 +41,26 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
         }
     }
     policy.check(&mut problems);
+    let (item, field) = without_marks(item, &mut problems);
+    let is_generic = !target.generics.params.is_empty();
+    if let Some(field) = field.as_ref().filter(|_| is_generic) {
+        field.add_bounds(&mut target.generics);
+    }
     let errors = problems.into_tokens();
     let (cfgs, ident): (Vec<_>, _) = (target.cfgs().collect(), &target.ident);
     let (names, values): (Vec<_>, Vec<_>) = policy.settings().unzip();
     let (generics, arguments, clause) = target.generics.split_for_impl();
     let bounds = clause.iter().flat_map(|it| &it.predicates);
-    let is_generic = !target.generics.params.is_empty();
     let is_static = is_generic.then(|| quote!(Self: 'static,));
     // Only the impl says which instances of a generic type are actors.
     let check = (!is_generic).then(|| {
         let function = quote_spanned!(ident.span()=> ::quorate::__private::expect_actor::<#ident>);
         quote!(#(#cfgs)* const _: fn() = #function;)
+    });
+    let constant = field.as_ref().map(SavedField::constant);
+    let impls = field.map(|field| {
+        let impls = field.impls(ident, &target.generics);
+        quote!(#(#cfgs)* #impls)
     });
     quote! {
         #errors
@@ -65,9 +75,30 @@ pub(crate) fn expand(args: TokenStream, item: &TokenStream) -> TokenStream {
             #ident #arguments: for<'__any> ::quorate::__private::ActorMovesBetweenThreads<'__any>,
         {
             const POLICY: ::quorate::Policy = ::quorate::Policy { #(#names: #values,)* ..::quorate::Policy::DEFAULT };
+            #constant
         }
 
+        #impls
         #check
+    }
+}
+
+/// Returns the item without `#[saved]`, and the field that had it.
+fn without_marks(item: &TokenStream, problems: &mut Problems) -> (TokenStream, Option<SavedField>) {
+    match syn::parse2(item.clone()) {
+        Ok(syn::Item::Struct(mut item)) => {
+            let field = SavedField::take(&mut item, problems);
+            (item.into_token_stream(), field)
+        }
+        Ok(syn::Item::Enum(mut item)) => {
+            let variants = item.variants.iter_mut();
+            for (_, mark) in variants.flat_map(|it| take_marks(&mut it.fields)) {
+                let text = "only a struct can have a saved field: make this enum the type of one";
+                problems.at(mark, text);
+            }
+            (item.into_token_stream(), None)
+        }
+        _ => (item.clone(), None),
     }
 }
 

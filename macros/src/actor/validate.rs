@@ -9,6 +9,7 @@ use syn::{GenericParam, Ident, ReceiverKind, Safety, Type};
 
 use super::model::{Actor, Hook, Message, Param, ParamKind, last_segment, type_argument};
 use super::names;
+use super::saved_state::ONE_STATE;
 use crate::diag::Problems;
 use crate::types;
 
@@ -294,16 +295,13 @@ fn check_init(init: &Hook, actor: &Ident, problems: &mut Problems) {
     check_every_build(init, problems);
     let saved = init.params.iter().filter(|param| param.saved().is_some());
     for (index, param) in saved.enumerate() {
-        param.saved_from(problems);
+        let older = param.saved_from(problems);
         if index > 0 {
+            problems.at(param.saved(), ONE_STATE);
+        } else if param.saved_type().is_none() && !older.is_empty() {
             problems.at(
                 param.saved(),
-                "an actor has one saved state: put both parts into a struct with `#[message]`",
-            );
-        } else if param.saved_type().is_none() {
-            problems.at(
-                &param.ty,
-                "there is no saved state at the first start: write `Option<T>`",
+                "the field converts older states: write `from` in the `#[saved]` of the struct",
             );
         }
     }

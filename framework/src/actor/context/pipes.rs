@@ -50,6 +50,9 @@ impl<A: Actor> Context<A> {
         reply: ReplyPort<M::Reply>,
         message: impl FnOnce(&ActorRef<A>, T) -> Request<'_, M> + Send + 'static,
     ) -> Result<(), TooManyTasks> {
+        if let Some(storage) = self.storage() {
+            storage.turn.note_pipe();
+        }
         let (me, cell) = (self.me(), Arc::clone(&self.cell));
         let work = OpenWork::new(cell.header_ref(), WorkKind::Pipe);
         let incarnation = cell.header.incarnation();

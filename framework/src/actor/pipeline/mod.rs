@@ -71,6 +71,11 @@ impl Pipeline {
         self.gate().failure().is_some()
     }
 
+    /// See [`Gate::check`].
+    pub(crate) fn check(&self) -> Result<(), SaveError> {
+        self.gate().check()
+    }
+
     /// Waits until such code may begin, or the gate has failed.
     pub(crate) async fn ready(&self, is_pipelined: bool) -> Result<(), SaveError> {
         self.until(|gate| gate.may_begin(is_pipelined) || gate.failure().is_some())

@@ -108,7 +108,7 @@ impl fmt::Display for HandlerError {
 
 /// Returns the text of a method's error for the log. Other types than these need not have one.
 #[cold]
-pub(super) fn text_of(error: &dyn Any) -> String {
+pub(crate) fn text_of(error: &dyn Any) -> String {
     fn text<E: fmt::Display + 'static>(error: &dyn Any) -> Option<String> {
         error.downcast_ref::<E>().map(E::to_string)
     }

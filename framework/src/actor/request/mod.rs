@@ -20,7 +20,7 @@ pub(crate) mod converted;
 pub(crate) mod delayed;
 mod error;
 mod forward;
-mod handler_error;
+pub(crate) mod handler_error;
 pub(crate) mod held_casts;
 mod inline_calls;
 mod method;

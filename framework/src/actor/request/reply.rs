@@ -9,10 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::Actor;
-use crate::actor::context::Context;
 use crate::actor::pipeline::{Effect, Pipeline};
-use crate::actor::request::handler_error::text_of;
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::open_work::OpenWork;
@@ -20,7 +17,6 @@ use crate::header::{HeaderRef, current, panics};
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{EncodeError, FrameBuf};
-use crate::runtime::log_limiter::LogLimiter;
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::oneshot;
 
@@ -30,6 +26,9 @@ pub(crate) type LocalReply<T> = Result<T, Box<Failure>>;
 
 /// Appends the archive of a reply.
 type EncodeReply<T> = fn(&T, &mut FrameBuf<'_>) -> Result<(), EncodeError>;
+
+/// Sees a reply before it is sent. Returns whether it is an `Err` of the method that runs.
+type PortWatch<T> = Box<dyn FnOnce(&T) -> bool + Send + Sync>;
 
 /// The port through which a handler answers one call.
 ///
@@ -54,13 +53,14 @@ enum PortTarget<T> {
     Ext(PoolBox<PortExt<T>>),
 }
 
-/// A port of a message from another node, or for an actor with a lease or a gate.
+/// A port of a message from another node, or for an actor with a lease, a gate or a store.
 struct PortExt<T> {
     caller: Caller<T>,
     /// The incarnation with a lease that got the message. Any task that holds the port answers in
     /// the name of that incarnation.
     answerer: Option<OpenWork>,
     gate: Option<Box<PortGate<T>>>,
+    watch: Option<PortWatch<T>>,
 }
 
 /// The gate that a reply must pass (G5).
@@ -73,6 +73,8 @@ struct PortGate<T> {
 }
 
 enum Caller<T> {
+    /// The port of a cast is only watched.
+    None,
     Local(oneshot::Sender<LocalReply<T>>),
     Remote {
         port: RemotePort,
@@ -107,7 +109,7 @@ impl<T> ReplyPort<T> {
     /// actor has expired, the caller gets [`CallError::LeaseExpired`] instead.
     #[inline(always)]
     pub fn send(self, reply: T) {
-        if self.is_call() {
+        if matches!(self.0, PortTarget::Local(_) | PortTarget::Ext(_)) {
             self.answer(reply);
         } else {
             // The port of a cast has nothing to drop.
@@ -132,7 +134,8 @@ impl<T> ReplyPort<T> {
     pub fn is_call(&self) -> bool {
         match &self.0 {
             PortTarget::None | PortTarget::Unattached(_) => false,
-            PortTarget::Local(_) | PortTarget::Ext(_) => true,
+            PortTarget::Local(_) => true,
+            PortTarget::Ext(ext) => !matches!(ext.caller, Caller::None),
         }
     }
 
@@ -150,7 +153,7 @@ impl<T> ReplyPort<T> {
         match &self.0 {
             PortTarget::Ext(ext) => match &ext.caller {
                 Caller::Remote { port, .. } => port.node(),
-                Caller::Local(_) => None,
+                Caller::None | Caller::Local(_) => None,
             },
             PortTarget::None | PortTarget::Unattached(_) | PortTarget::Local(_) => None,
         }
@@ -163,7 +166,7 @@ impl<T> ReplyPort<T> {
             PortTarget::Local(sender) => Some(sender),
             PortTarget::Ext(ext) => match &ext.caller {
                 Caller::Local(sender) => Some(sender),
-                Caller::Remote { .. } => None,
+                Caller::None | Caller::Remote { .. } => None,
             },
         }
     }
@@ -180,7 +183,40 @@ impl<T> ReplyPort<T> {
                 },
                 answerer: None,
                 gate: None,
+                watch: None,
             }));
+        }
+    }
+
+    pub(crate) fn watch(&mut self, watch: PortWatch<T>) {
+        self.ext().watch = Some(watch);
+    }
+
+    /// Notes that the reply will be an error of its method, which a closed gate still takes (G8).
+    pub(crate) fn expect_error(&mut self) {
+        if let PortTarget::Ext(ext) = &mut self.0
+            && let Some(gate) = &mut ext.gate
+        {
+            gate.is_returned_error = true;
+        }
+    }
+
+    fn ext(&mut self) -> &mut PortExt<T> {
+        if !matches!(self.0, PortTarget::Ext(_)) {
+            let caller = match std::mem::replace(&mut self.0, PortTarget::None) {
+                PortTarget::Local(sender) => Caller::Local(sender),
+                _ => Caller::None,
+            };
+            self.0 = PortTarget::Ext(PoolBox::new(PortExt {
+                caller,
+                answerer: None,
+                gate: None,
+                watch: None,
+            }));
+        }
+        match &mut self.0 {
+            PortTarget::Ext(ext) => ext,
+            _ => unreachable!("the port has just been extended"),
         }
     }
 
@@ -195,6 +231,10 @@ impl<T> ReplyPort<T> {
 
 impl<T> PortExt<T> {
     fn send(mut self, reply: T) {
+        let is_error = match self.watch.take() {
+            Some(watch) => watch(&reply),
+            None => false,
+        };
         if let Some(gate) = self.gate.take()
             && !gate.pipeline.is_open()
         {
@@ -202,9 +242,10 @@ impl<T> PortExt<T> {
             if let Some(work) = &mut self.answerer {
                 work.close();
             }
-            return gate
-                .pipeline
-                .hold((gate.effect)(self, reply), gate.is_returned_error);
+            return gate.pipeline.hold(
+                (gate.effect)(self, reply),
+                is_error || gate.is_returned_error,
+            );
         }
         let Self {
             caller, answerer, ..
@@ -217,6 +258,7 @@ impl<T> PortExt<T> {
             return;
         }
         match caller {
+            Caller::None => {}
             Caller::Local(sender) => sender.send(Ok(reply)),
             Caller::Remote {
                 mut port, encode, ..
@@ -240,44 +282,10 @@ impl<T: Send + 'static> PortExt<T> {
 impl<T> Caller<T> {
     fn fail(self, failure: Failure) {
         match self {
+            Self::None => {}
             Self::Local(sender) => sender.send(Err(Box::new(failure))),
             Self::Remote { mut port, .. } => port.fail(failure),
         }
-    }
-}
-
-impl<U, E: 'static> ReplyPort<Result<U, E>> {
-    /// Answers with a handler's `Result`. Logs a warning (target `quorate::cast`) when a cast ends
-    /// in `Err`, as no caller gets the error. A reminder that ends in `Err` comes again.
-    #[doc(hidden)]
-    pub fn __finish_result<A: Actor>(
-        mut self,
-        cx: &mut Context<A>,
-        method: &'static str,
-        reply: Result<U, E>,
-    ) {
-        if let Err(error) = &reply
-            && !cx
-                .storage()
-                .and_then(|it| it.note_error(|| text_of(error)))
-                .unwrap_or(self.is_call())
-        {
-            log_failed_cast(A::NAME, method);
-        }
-        if A::HAS_PIPELINED
-            && let PortTarget::Ext(ext) = &mut self.0
-            && let Some(gate) = &mut ext.gate
-        {
-            gate.is_returned_error = reply.is_err();
-        }
-        self.send(reply);
-    }
-}
-
-fn log_failed_cast(actor: &str, method: &str) {
-    static LIMITER: LogLimiter = LogLimiter::new();
-    if let Some(last_10s) = LIMITER.count() {
-        tracing::warn!(target: "quorate::cast", last_10s, actor, method, "a cast ended in an error");
     }
 }
 
@@ -342,6 +350,7 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
             PortTarget::None | PortTarget::Unattached(_) => None,
             PortTarget::Local(sender) => Some(sender.deadline()),
             PortTarget::Ext(ext) => match &ext.caller {
+                Caller::None => None,
                 Caller::Local(sender) => Some(sender.deadline()),
                 Caller::Remote { deadline, .. } => *deadline,
             },
@@ -353,26 +362,18 @@ impl<T: Send + 'static> Port for ReplyPort<T> {
     }
 
     fn bind(&mut self, answerer: &Answerer) {
-        let gate = answerer.1.clone().map(|pipeline| {
+        if !self.is_call() {
+            return;
+        }
+        let ext = self.ext();
+        ext.gate = answerer.1.clone().map(|pipeline| {
             Box::new(PortGate {
                 pipeline,
                 effect: PortExt::into_effect,
                 is_returned_error: false,
             })
         });
-        let answerer = Some(OpenWork::of_port(answerer.0.clone()));
-        self.0 = match std::mem::replace(&mut self.0, PortTarget::None) {
-            PortTarget::Local(sender) => PortTarget::Ext(PoolBox::new(PortExt {
-                caller: Caller::Local(sender),
-                answerer,
-                gate,
-            })),
-            PortTarget::Ext(mut ext) => {
-                (ext.answerer, ext.gate) = (answerer, gate);
-                PortTarget::Ext(ext)
-            }
-            to @ (PortTarget::None | PortTarget::Unattached(_)) => to,
-        };
+        ext.answerer = Some(OpenWork::of_port(answerer.0.clone()));
     }
 
     fn refuse(&mut self, refusal: Refusal) {

@@ -1,6 +1,7 @@
 //! Deliberate faults, by which the simulations show that they check each rule of entries.
 
-/// A fault that breaks one rule of `docs/internals/tables.md` or `durable-sends.md`.
+/// A fault that breaks one rule of `docs/internals/tables.md` or `durable-sends.md`, or one of
+/// `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
 pub enum EntryFault {
@@ -36,6 +37,14 @@ pub enum EntryFault {
     TakesLateAttempts,
     /// `forget` deletes the marks (D8).
     ForgetsMarks,
+    /// An actor stops in order although its last write has failed.
+    StopsAfterFailedWrite,
+    /// A message counts as handled although its method has called `fail` before any save.
+    DeliversFailed,
+    /// A save that was never polled costs the lease.
+    AbandonsDropped,
+    /// The error of a failed read is the final reply of a `once` call.
+    KeepsFailedRead,
 }
 
 #[cfg(feature = "test-util")]
@@ -48,7 +57,7 @@ impl EntryFault {
         assert_eq!(PLANTED.set(self), Ok(()), "a process has one fault");
     }
 
-    pub(super) fn is_planted(self) -> bool {
+    pub(crate) fn is_planted(self) -> bool {
         PLANTED.get() == Some(&self)
     }
 }
@@ -56,7 +65,7 @@ impl EntryFault {
 #[cfg(not(feature = "test-util"))]
 impl EntryFault {
     #[allow(clippy::unused_self)]
-    pub(super) fn is_planted(self) -> bool {
+    pub(crate) fn is_planted(self) -> bool {
         false
     }
 }

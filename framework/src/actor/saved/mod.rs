@@ -3,6 +3,7 @@
 //! ```text
 //! stores, clock    the stores, and their time
 //! saving, storage  one write; the contents that an incarnation knows to be saved
+//! field            the state as a field of the actor
 //! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
 //! attempts         the count of attempts that may take their process down
@@ -32,6 +33,7 @@ mod encoding;
 mod entries;
 mod facts;
 mod faults;
+mod field;
 mod format;
 mod packed;
 mod pauses;
@@ -61,6 +63,8 @@ pub(crate) use self::entries::UnwrittenRecord;
 pub use self::facts::ReminderFacts;
 #[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
 pub use self::faults::EntryFault;
+pub(crate) use self::field::reset_field;
+pub use self::field::{HasSavedField, SavedField, load_field};
 pub(crate) use self::packed::SavedMessage;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::ReceivedAttempt;
@@ -91,12 +95,12 @@ use crate::header::exit::ExitReason;
 use crate::message::schema::Mismatch;
 use crate::message::{DecodeError, Storable, shape};
 
-/// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when
-/// `#[init]` has a parameter with `#[saved]`.
+/// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when a
+/// field of the struct, or a parameter of `#[init]`, has `#[saved]`.
 #[diagnostic::on_unimplemented(
     message = "`{Self}` saves no state of this type",
     label = "this actor does not save that",
-    note = "let its `#[init]` take the saved state, `#[saved] state: Option<State>`, and save a `&State`"
+    note = "give its struct the field `#[saved] state: State`, and save a `&State`"
 )]
 pub trait Stateful<S: Storable>: Actor {
     /// Reads a state that was saved with an earlier type. `None` if its type is not known.
@@ -126,6 +130,10 @@ impl SaveError {
     pub fn may_have_been_saved(&self) -> bool {
         // A store with several copies may be full in only some of them.
         !matches!(self, Self::TooLarge(_))
+    }
+
+    pub(crate) fn dropped() -> Self {
+        Self::Failed("the method has built a save, and has not awaited it".to_owned())
     }
 }
 
@@ -169,8 +177,9 @@ impl<A: Actor> Context<A> {
     /// monitors and registrations end. Those who [monitor](Self::monitor) it get a `Down`.
     ///
     /// # Cancel safety
-    /// Do not drop this future before its end. An actor with a lease loses it then, so that it
-    /// cannot answer; any other is made anew.
+    /// A save that is dropped before its first poll, as by a `?` in an argument, writes nothing,
+    /// and the changes in memory are discarded after the method. Do not drop it later than that. An
+    /// actor with a lease loses it then, so that it cannot answer; any other is made anew.
     pub fn save<S: Storable>(&mut self, state: &S) -> Saving<'_, A>
     where
         A: Stateful<S>,

@@ -232,6 +232,12 @@ impl Reminder {
         self.unfinished.map_or(0, |it| it.attempts)
     }
 
+    /// Returns the unfinished attempts without one that this incarnation has counted ahead.
+    pub(super) fn unfinished_before(&self) -> u32 {
+        let own = u32::from(self.risk == Risk::Counted);
+        self.unfinished_attempts().saturating_sub(own)
+    }
+
     fn encode_unfinished(&self) -> Option<Vec<u8>> {
         let unfinished = self.unfinished?;
         let mut out = [self.number, self.due].map(u64::to_le_bytes).concat();

@@ -183,7 +183,11 @@ impl Driver {
                 }
                 ("exited", Err(StartError::Failed(ExitReason::Shutdown)))
             }
-            Happened::Exited(reason) => {
+            Happened::ExitedExcused(reason) if expired.is_none() => {
+                self.state.handle_exited_excused(now, key, &reason);
+                ("exited", Err(StartError::Failed(reason)))
+            }
+            Happened::Exited(reason) | Happened::ExitedExcused(reason) => {
                 self.state
                     .handle_exited(now, key, expired.as_ref().unwrap_or(&reason));
                 ("exited", Err(StartError::Failed(reason)))

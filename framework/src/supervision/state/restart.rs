@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{Cause, ChildState, Command, Ending, Key, StateMachine, SupervisorKind};
+use super::{Cause, ChildState, Command, Ending, Key, Phase, StateMachine, SupervisorKind};
 use crate::header::exit::ExitReason;
 use crate::header::policy::Restart;
 use crate::supervision::intensity::RestartWindow;
@@ -36,6 +36,21 @@ impl<E> StateMachine<E> {
         self.close_child(key);
         if policy.is_significant && self.should_auto_shutdown() {
             self.stop_all(now, Ending::AutoShutdown);
+        }
+    }
+
+    /// Restarts a child at once and without counting that. It has failed in a message that the
+    /// framework repeats, and the pauses of those repetitions bound the restarts.
+    pub(crate) fn handle_exited_excused(&mut self, now: Instant, key: Key, reason: &ExitReason) {
+        let comes_back = self.children.get(key).is_some_and(|child| {
+            child.state == ChildState::Running && should_restart(child.policy().restart, reason)
+        });
+        if !comes_back || self.phase != Phase::Running {
+            self.handle_exited(now, key, reason);
+        } else if self.restarts_groups() {
+            self.restart_group(now, key, None);
+        } else {
+            self.start(key, Cause::Restart);
         }
     }
 

@@ -39,7 +39,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
     let policy = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::POLICY);
     let (dispatch, conversions, hooks) = (dispatch(actor), conversions(actor), hooks(actor));
     let pipelined = pipelined(actor);
-    let saved_schemas = super::start::saved_schemas(actor);
+    let state = super::start::state_constants(actor);
     let where_send = where_send(actor);
     let (generics, _) = declared(actor);
     let addressable = (!actor.options.local)
@@ -55,7 +55,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
             const WIRE: ::core::option::Option<::quorate::__private::ActorWire<Self>> = #wire;
             const POLICY: ::quorate::Policy = #policy;
             const METHODS: &'static [&'static str] = &[#(#names),*];
-            #saved_schemas
+            #state
             #pipelined
             #dispatch
             #conversions
@@ -138,17 +138,20 @@ pub(super) fn is_async(message: &Message) -> bool {
 /// Generates the arm that calls the user's method and answers the port.
 fn dispatch_arm(actor: &Actor, message: &Message) -> TokenStream {
     let (cfgs, envelope) = (cfgs(message), envelope_ident(actor));
-    let (variant, method) = (&message.variant, &message.ident);
+    let (variant, is_mut) = (&message.variant, message.is_mut());
     let pattern = tuple(actor, &values(message));
     let wait = message.input.sig.asyncness.map(|_| quote!(.await));
     let call = call(actor, message, &quote!(self));
     let answer = if message.port().is_some() {
-        quote!(#call #wait;)
+        quote! {
+            let __port = __port.__watched(__cx);
+            #call #wait;
+            ::quorate::__private::end_port_method(self, __cx, #is_mut);
+        }
     } else {
-        let name = method.unraw().to_string();
         quote! {
             let __reply = #call #wait;
-            __port.__finish_result(__cx, #name, __reply);
+            __port.__finish(self, __cx, #is_mut, __reply);
         }
     };
     let answer = if is_async(message) {

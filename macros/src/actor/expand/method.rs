@@ -116,14 +116,16 @@ fn inline_call(actor: &Actor, message: &Message) -> TokenStream {
         return TokenStream::new();
     }
     let (ty, reply, pattern) = (&actor.ty, message.reply(), tuple(actor, &values(message)));
-    let call = call(actor, message, &quote!(__actor));
+    let (call, is_mut) = (call(actor, message, &quote!(__actor)), message.is_mut());
     quote! {
         const RUNS_NOW: bool = true;
 
         #[inline]
         fn run(self, __actor: &mut #ty, __cx: &mut ::quorate::Context<#ty>) -> ::core::result::Result<#reply, Self> {
             let #pattern = self.args;
-            ::core::result::Result::Ok(#call)
+            let __reply = #call;
+            <::quorate::ReplyPort<#reply>>::__finish_inline(__actor, __cx, #is_mut, &__reply);
+            ::core::result::Result::Ok(__reply)
         }
     }
 }

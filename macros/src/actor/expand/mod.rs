@@ -49,7 +49,7 @@ pub(crate) fn expand(actor: &Actor) -> TokenStream {
         #(#cfgs)*
         #allow_lints
         const _: () = {
-            use ::quorate::__private::FinishResult as _;
+            use ::quorate::__private::PlainReply as _;
             impl #generics ::quorate::__private::ActorMovesBetweenThreads<'_> for #ty #bounds {}
             #stand_ins
             #envelope

@@ -6,6 +6,7 @@ use quote::{format_ident, quote, quote_spanned};
 use syn::spanned::Spanned;
 
 use super::super::model::{Actor, Hook, ParamKind};
+use super::super::saved_state::StateTypes;
 use super::generics::declared;
 use super::{allow_lints, where_send};
 use crate::diag::Problems;
@@ -22,27 +23,8 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         Some(init) => from_init(actor, init),
         None => from_default(actor),
     };
-    let saved = init.and_then(|init| init.params.iter().find(|param| param.saved().is_some()));
-    let stateful = saved.and_then(|param| Some((param, param.saved_type()?)));
-    let stateful = stateful.map(|(param, state)| {
-        // The validation has reported the problems.
-        let older = param.saved_from(&mut Problems::default());
-        let reads = older.iter().map(|older| {
-            // The parameter keeps its own span: that of a type from `macro_rules!` would hide it.
-            let saved = quote!(__saved);
-            quote_spanned! {older.span()=>
-                .or_else(|| #saved.read::<#older>().map(|__old| __old.map(::core::convert::Into::into)))
-            }
-        });
-        let read_older = (!older.is_empty()).then(|| {
-            quote! {
-                fn read_older(
-                    __saved: &::quorate::StoredState,
-                ) -> ::core::option::Option<::core::result::Result<#state, ::quorate::__private::DecodeError>> {
-                    ::core::option::Option::None #(#reads)*
-                }
-            }
-        });
+    let stateful = state_types(actor).map(|types| {
+        let (state, read_older) = (&types.own, types.read_older());
         quote! {
             #(#cfgs)*
             impl #generics ::quorate::Stateful<#state> for #ty #where_send { #read_older }
@@ -120,14 +102,19 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
     let mut params = Vec::new();
     let mut clones = Vec::new();
     let mut arguments = Vec::new();
-    let mut has_state = false;
+    let mut with_state = None;
     for (index, param) in init.params.iter().enumerate() {
         if matches!(param.kind, ParamKind::Context) {
             arguments.push(quote!(__cx));
             continue;
         }
         if param.saved().is_some() {
-            has_state = true;
+            let ty = &param.ty;
+            with_state = Some(if param.saved_type().is_some() {
+                quote!(with_saved_state)
+            } else {
+                quote_spanned!(ty.span()=> with_saved_field::<#ty, _>)
+            });
             arguments.push(quote!(__saved));
             continue;
         }
@@ -138,8 +125,8 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
         arguments.push(quote!(#value));
     }
     let start = quote!(::quorate::IntoStart::into_start(<#ty>::#ident(#(#arguments),*) #wait));
-    let spec = if has_state {
-        quote!(with_saved_state(move |__cx, __saved| { #(#clones)* ::std::boxed::Box::pin(async move { #start }) }))
+    let spec = if with_state.is_some() {
+        quote!(#with_state(move |__cx, __saved| { #(#clones)* ::std::boxed::Box::pin(async move { #start }) }))
     } else if wait.is_some() {
         quote!(with_context_async(move |__cx| { #(#clones)* ::std::boxed::Box::pin(async move { #start }) }))
     } else {
@@ -155,20 +142,32 @@ fn from_init(actor: &Actor, init: &Hook) -> TokenStream {
     }
 }
 
-/// Generates `Actor::SAVED_SCHEMAS`, for an actor that saves a state.
-pub(super) fn saved_schemas(actor: &Actor) -> Option<TokenStream> {
+/// Generates the constants of `Actor` that describe its state.
+pub(super) fn state_constants(actor: &Actor) -> TokenStream {
+    let ty = &actor.ty;
+    let field = quote_spanned!(ty.ident.span()=> <#ty as ::quorate::ActorPolicy>::FIELD_WITH_SAVED);
+    let schemas = state_types(actor).map(|types| {
+        let schemas = types.schemas();
+        quote!(const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = #schemas;)
+    });
+    let check = schemas.is_some().then(|| {
+        let text =
+            "the struct has a `#[saved]` field: let `#[init]` take its type, without `Option`";
+        quote!(::core::assert!(#field.is_none(), #text);)
+    });
+    quote! {
+        const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = { #check #field };
+        #schemas
+    }
+}
+
+/// Returns the types of a state that is no `#[saved]` field, and that `#[init]` takes.
+fn state_types(actor: &Actor) -> Option<StateTypes> {
     let init = actor.hooks.init.as_ref()?;
     let param = init.params.iter().find(|param| param.saved().is_some())?;
-    // The validation has reported the problems.
-    let (state, older) = (
-        param.saved_type()?,
-        param.saved_from(&mut Problems::default()),
-    );
-    let types = std::iter::once(state).chain(&older);
-    Some(quote! {
-        const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = {
-            use ::quorate::__private::NoShape as _;
-            &[#(<::quorate::__private::FieldShape<#types>>::SCHEMA),*]
-        };
+    Some(StateTypes {
+        own: param.saved_type()?.clone(),
+        // The validation has reported the problems.
+        older: param.saved_from(&mut Problems::default()),
     })
 }

@@ -16,13 +16,14 @@ use crate::actor::saved::entries::{ActorEntries, PAGE_ROWS_MAX};
 use crate::actor::saved::saving::no_store;
 use crate::actor::saved::{RowRange, SaveError, SpaceId, StoredState};
 use crate::actor::system::System;
+use crate::actor::turn::TurnRecord;
 use crate::message::{Body, Storable};
 
 /// The rows in the first page of a cursor without a limit. Each further page has twice as many.
 const FIRST_PAGE_ROWS: u16 = 64;
 
-/// Reason why an entry was not read. Nothing has changed, and the actor goes on. It can be a reply,
-/// also to another node.
+/// Reason why an entry was not read. The read has changed nothing. It can be a reply, also to
+/// another node.
 #[quorate::message]
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -52,6 +53,7 @@ pub struct TableCursor<'c, K, V> {
 struct TableReader<'c, K, V> {
     table: Table<K, V>,
     entries: &'c ActorEntries,
+    turn: &'c TurnRecord,
     space: SpaceId,
     system: &'c System,
     actor: &'static str,
@@ -86,7 +88,7 @@ impl<A: Actor> Context<A> {
                 .entries
                 .get((reader.space, key.clone()))
                 .await
-                .map_err(unavailable)?
+                .map_err(|it| reader.failed(it))?
             {
                 Some(value) => reader.value(&key, &value).await.map(Some),
                 None => Ok(None),
@@ -126,6 +128,7 @@ impl<A: Actor> Context<A> {
         Ok(tables.map(|(entries, space)| TableReader {
             table,
             entries,
+            turn: &storage.turn,
             space,
             system: self.system(),
             actor: A::NAME,
@@ -179,7 +182,7 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
                 .entries
                 .page(reader.space, range)
                 .await
-                .map_err(unavailable)?;
+                .map_err(|it| reader.failed(it))?;
             self.page = page.into();
             self.rest = rest.map(|it| RowRange {
                 limit: PAGE_ROWS_MAX.min(2 * it.limit),
@@ -236,7 +239,7 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
                 .stored()
                 .with_schema(self.entries, self.space, value)
                 .await
-                .map_err(unavailable)?;
+                .map_err(|it| self.failed(it))?;
             let data = stored.as_ref().and_then(StoredState::data);
             let data = data.ok_or_else(|| self.unreadable(key, "its value is damaged"))?;
             let converted = self
@@ -251,6 +254,11 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
                 .read_saved(|| self.table.readers()[reader].1(&body))
         };
         decoded.map_err(|error| self.unreadable(key, error))
+    }
+
+    fn failed(&self, error: SaveError) -> ReadError {
+        self.turn.note_failed_read();
+        unavailable(error)
     }
 
     fn unreadable(&self, key: &[u8], why: impl fmt::Display) -> ReadError {

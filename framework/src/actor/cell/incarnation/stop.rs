@@ -1,0 +1,158 @@
+//! The end of an incarnation: its last messages, its last writes, `#[stopped]`, and its log line.
+
+use std::sync::Arc;
+
+use super::Exit;
+use super::runner::{CodeRunner, Runner};
+use crate::actor::Actor;
+use crate::actor::cell::state::{ActorState, Turn, drop_state};
+use crate::actor::cell::{ActorCell, Inbox};
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::request::Refusal;
+use crate::actor::saved::reset_field;
+use crate::header::Header;
+use crate::header::exit::{ExitReason, log_failure};
+use crate::header::signals::Signal;
+use crate::metrics;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+/// Ends the message loop: answers for the messages that the actor will not handle any more.
+#[inline]
+pub(super) fn end_messages<A: Actor>(cell: &ActorCell<A>, inbox: &mut Inbox<A>, exit: &Exit) {
+    cell.header.set_ending(exit.reason());
+    if cell.header.signals.has_shutdown() {
+        cell.header.end_work_wait();
+    }
+    if matches!(exit, Exit::Idle) {
+        // The mailbox was empty. A message that has come since is for the next incarnation.
+        cell.header.life.stop();
+        report_lost_ticks(&cell.header, A::TICKS.len());
+        return;
+    }
+    if matches!(exit, Exit::Excused(_)) {
+        return cell.header.life.stop();
+    }
+    // After a request of the supervisor, the waiting calls of a redirected ref go to the next
+    // location, even if the last handler was killed or panicked.
+    cell.drain(inbox, || {
+        Refusal::Exited(if cell.header.signals.has_shutdown() {
+            ExitReason::Shutdown
+        } else {
+            exit.reason().clone()
+        })
+    });
+}
+
+/// Runs `#[stopped]`, drops the actor's state, and waits until its tasks have ended.
+pub(super) async fn stop<A: Actor>(cell: Arc<ActorCell<A>>, mut exit: Exit) -> Exit {
+    // SAFETY: the loop has the turn while it polls this, and no `Turn` in this stage.
+    let Some(state) = unsafe { Turn::new(&cell) }.take_state() else {
+        return exit;
+    };
+    let ActorState { mut actor, mut cx } = state;
+    if A::HAS_PIPELINED {
+        Box::pin(end_pipeline(cx.any(), &mut exit)).await;
+    }
+    cx.any().check_last_write(&mut exit);
+    if let Some(hook) = stopped_hook(&mut actor, &mut cx, &exit) {
+        run_stopped(&cell.header, hook).await;
+    }
+    cx.any().check_last_write(&mut exit);
+    drop_state::<A>(actor);
+    end_work(cx.any(), exit.reason()).await;
+    exit
+}
+
+/// Returns the future of `#[stopped]`, if that may run. This function is not async, because a
+/// constant does not keep the code behind an `await` from being compiled.
+fn stopped_hook<'a, A: Actor>(
+    actor: &'a mut A,
+    cx: &'a mut Context<A>,
+    exit: &'a Exit,
+) -> Option<PooledFuture<'a, ()>> {
+    if A::STOPPED {
+        if cx.any().verdict_on(exit).is_some_and(|it| it.resets_field) {
+            reset_field(actor, cx);
+        }
+        // The state may have the effect of a request whose key is not saved, and would get it
+        // twice.
+        if cx.storage().is_some_and(|it| it.request.is_some()) {
+            cx.any().end_saves();
+        }
+        if Runner::new(cx.cell())
+            .interruption(Signal::LeaseExpired)
+            .is_none()
+        {
+            return Some(PooledFuture::new(actor.stopped(exit.reason(), cx)));
+        }
+    }
+    None
+}
+
+async fn run_stopped(header: &Header, hook: PooledFuture<'_, ()>) {
+    let stopped = CodeRunner { header }.run(hook, Signal::LeaseExpired).await;
+    if let Err(ExitReason::Panic { message, location }) = stopped {
+        tracing::error!(target: "quorate::exit", actor = header.type_name(), %message, %location, "`stopped` panicked");
+    }
+}
+
+/// Ends the tasks of an actor, and lets its durable sends catch up after a stop of its own.
+async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
+    let runner = CodeRunner {
+        header: cx.header(),
+    };
+    cx.end_tasks().await;
+    if *reason == ExitReason::Normal && cx.storage().is_some() {
+        drop(Box::pin(runner.run(cx.catch_up_sends(), Signal::LeaseExpired)).await);
+    }
+}
+
+/// Waits for an empty gate, unless the actor is killed or loses its lease (G9).
+async fn end_pipeline(mut cx: AnyContext<'_>, exit: &mut Exit) {
+    let runner = CodeRunner {
+        header: cx.header(),
+    };
+    let Some(writer) = cx.storage().and_then(|it| it.writer.take()) else {
+        return;
+    };
+    let pipeline = Arc::clone(writer.pipeline());
+    let emptied = runner.run(pipeline.emptied(), Signal::LeaseExpired).await;
+    writer
+        .end(emptied.err().unwrap_or_else(|| exit.reason().clone()))
+        .await;
+    if let (Err(error), Some(turn)) = (pipeline.check(), cx.turn()) {
+        turn.note_failed_save(error);
+        cx.check_last_write(exit);
+        cx.end_saves();
+    }
+}
+
+/// Counts the next run of each `#[tick]` method as lost, at an idle end.
+#[cold]
+fn report_lost_ticks(header: &Header, ticks: usize) {
+    let actor = header.type_name();
+    if ticks > 0 {
+        (0..ticks).for_each(|_| metrics::lost(actor, "idle_tick"));
+        tracing::debug!(
+            target: "quorate::dead_letter", name = header.name(), actor, ticks,
+            "ticks are lost: the actor ends by `stop_after_idle`, and a tick does not start it again"
+        );
+    }
+}
+
+#[inline]
+pub(super) fn log_exit(header: &Header, exit: &Exit) {
+    let actor = header.type_name();
+    match exit {
+        Exit::Ended(reason) | Exit::Excused(reason) if !reason.is_expected() => {
+            metrics::failed(actor, reason.label());
+            log_failure!(header, ERROR, "an actor ended", %reason);
+        }
+        // A planned stop may come during the start.
+        Exit::NotStarted(reason) if *reason != ExitReason::Shutdown => {
+            metrics::failed(actor, reason.label());
+            log_failure!(header, ERROR, "an actor was not started", %reason);
+        }
+        _ => {}
+    }
+}

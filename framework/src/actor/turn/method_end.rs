@@ -1,0 +1,189 @@
+//! The calls by which generated code tells how a method has ended.
+//!
+//! The compiler chooses among them by the declared reply. It prefers the methods of [`ReplyPort`]
+//! itself, which exist for a `Result` and for [`Events`], to those of [`PlainReply`].
+
+use std::any::Any;
+use std::sync::{Arc, Weak};
+
+use tokio::time::Instant;
+
+use super::record::PortAnswer;
+use super::verdict::{Continuation, MethodResult, TurnWarning};
+use super::{ActorEnd, Delivery, TurnAnswer, TurnFacts};
+use crate::actor::Actor;
+use crate::actor::context::{AnyContext, Context};
+use crate::actor::request::handler_error::text_of;
+use crate::actor::request::reply::{Port, ReplyPort};
+use crate::actor::saved::reset_field;
+use crate::actor::subscription::Events;
+
+/// The port of a reply that cannot be an error. `is_mut` says that the method takes `&mut self`.
+pub trait PlainReply<T> {
+    /// Sends the value that a method has returned.
+    fn __finish<A: Actor>(self, actor: &mut A, cx: &mut Context<A>, is_mut: bool, reply: T);
+
+    /// Ends an inline call, which has no port.
+    #[inline]
+    fn __finish_inline<A: Actor>(_: &mut A, _: &mut Context<A>, _is_mut: bool, _reply: &T) {}
+
+    /// Returns the port for a method that takes it. [`end_port_method`] must follow.
+    #[must_use]
+    fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self;
+}
+
+impl<T: Send + 'static> PlainReply<T> for ReplyPort<T> {
+    #[inline]
+    fn __finish<A: Actor>(self, _: &mut A, _: &mut Context<A>, _: bool, reply: T) {
+        self.send(reply);
+    }
+
+    #[inline]
+    fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self {
+        watched(self, &mut cx.any(), |_| None)
+    }
+}
+
+#[doc(hidden)]
+impl<U: Send + 'static, E: Send + 'static> ReplyPort<Result<U, E>> {
+    pub fn __finish<A: Actor>(
+        mut self,
+        actor: &mut A,
+        cx: &mut Context<A>,
+        is_mut: bool,
+        reply: Result<U, E>,
+    ) {
+        if let Err(error) = &reply {
+            end_with_error(actor, cx, (is_mut, self.is_call()), error);
+            if A::HAS_PIPELINED {
+                self.expect_error();
+            }
+        }
+        self.send(reply);
+    }
+
+    #[inline]
+    pub fn __finish_inline<A: Actor>(
+        actor: &mut A,
+        cx: &mut Context<A>,
+        is_mut: bool,
+        reply: &Result<U, E>,
+    ) {
+        if const { A::SAVED_FIELD.is_some() }
+            && let Err(error) = reply
+        {
+            end_with_error(actor, cx, (is_mut, true), error);
+        }
+    }
+
+    #[inline]
+    pub fn __watched<A: Actor>(self, cx: &mut Context<A>) -> Self {
+        watched(self, &mut cx.any(), |it| Some(it.as_ref().err()?))
+    }
+}
+
+#[doc(hidden)]
+impl<T> ReplyPort<Events<T>> {
+    pub fn __finish<A: Actor>(self, _: &mut A, cx: &mut Context<A>, _: bool, reply: Events<T>) {
+        self.send(refusal_of_subscriber(&cx.any()).map_or(reply, Events::refused));
+    }
+}
+
+/// Ends a method that has taken its port.
+#[inline]
+pub fn end_port_method<A: Actor>(actor: &mut A, cx: &mut Context<A>, is_mut: bool) {
+    if cx.storage().is_some() && cx.any().note_port(is_mut) {
+        reset_field(actor, cx);
+    }
+}
+
+fn end_with_error<A: Actor>(
+    actor: &mut A,
+    cx: &mut Context<A>,
+    (is_mut, is_call): (bool, bool),
+    error: &dyn Any,
+) {
+    if cx.any().note_error(is_mut, is_call, error) {
+        reset_field(actor, cx);
+    }
+}
+
+#[inline]
+fn watched<T: Send + 'static>(
+    mut port: ReplyPort<T>,
+    cx: &mut AnyContext<'_>,
+    error_of: fn(&T) -> Option<&dyn Any>,
+) -> ReplyPort<T> {
+    if let Some(answer) = cx.expect_answer(port.deadline()) {
+        port.watch(Box::new(move |reply| note_answer(&answer, error_of(reply))));
+    }
+    port
+}
+
+/// Returns whether the answer is an error, and comes while its method runs.
+fn note_answer(answer: &Weak<PortAnswer>, error: Option<&dyn Any>) -> bool {
+    let answer = answer.upgrade();
+    answer.is_some_and(|it| it.get_or_init(|| error.map(text_of)).is_some())
+}
+
+fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
+    let reason = cx.exit()?;
+    let facts = TurnFacts {
+        delivery: Delivery::Subscription,
+        end: Some(ActorEnd::of(reason)),
+        ..TurnFacts::default()
+    };
+    (facts.decide().answer == TurnAnswer::Exited).then(|| format!("its method {reason}"))
+}
+
+/// Each `note_` method returns whether the `#[saved]` field must be reset.
+impl AnyContext<'_> {
+    fn expect_answer(&mut self, deadline: Option<Instant>) -> Option<Weak<PortAnswer>> {
+        let storage = self.storage()?;
+        storage.last_port_deadline = storage.last_port_deadline.max(deadline);
+        Some(Arc::downgrade(storage.turn.port.insert(Arc::default())))
+    }
+
+    fn note_port(&mut self, is_mut: bool) -> bool {
+        let Some(turn) = self.turn() else {
+            return false;
+        };
+        match turn.port.take().and_then(|it| it.get().cloned()) {
+            None => turn.facts.result = MethodResult::Open,
+            Some(None) => {}
+            Some(Some(text)) => return self.note_result(MethodResult::PortError, is_mut, text),
+        }
+        false
+    }
+
+    fn note_error(&mut self, is_mut: bool, is_call: bool, error: &dyn Any) -> bool {
+        let Some(turn) = self.turn() else {
+            if !is_call {
+                self.warn(TurnWarning::LostError);
+            }
+            return false;
+        };
+        if turn.facts.delivery == Delivery::Call && !is_call {
+            turn.facts.delivery = Delivery::Cast;
+        }
+        self.note_result(MethodResult::Error, is_mut, text_of(error))
+    }
+
+    fn note_result(&mut self, result: MethodResult, is_mut: bool, text: String) -> bool {
+        let end = self.exit().map(ActorEnd::of);
+        let Some(turn) = self.turn() else {
+            return false;
+        };
+        (turn.facts.result, turn.facts.is_mut, turn.error) = (result, is_mut, Some(text));
+        let (facts, verdict) = (turn.facts, turn.decide(end));
+        if facts.fault.is_some() && verdict.next == Continuation::NextMessage {
+            // The reset discards the changes of the save that was dropped.
+            self.cancel_start_anew();
+        }
+        // Any other delivery has a driver, which ends the turn after its last write.
+        if matches!(facts.delivery, Delivery::Call | Delivery::Cast) {
+            self.end_turn(verdict);
+        }
+        verdict.resets_field
+    }
+}

@@ -1,0 +1,24 @@
+//! The end of a turn: one decision for all ways in which a message comes and its method ends.
+//!
+//! ```text
+//! verdict      decides what is saved, answered, repeated and reported                  (pure)
+//! record       collects the facts while the method runs, and carries out the verdict
+//! method_end   the calls of generated code after a method
+//! exit         the verdict on a turn that ends its actor
+//! repetitions  the numbers of attempts, and the warnings that come once for each method
+//! ```
+//! Only an actor with a store has a record. `docs/concepts/failing-methods.md` has the rules.
+
+mod exit;
+mod method_end;
+mod record;
+mod repetitions;
+mod verdict;
+
+pub use self::exit::LAST_WRITE_FAILED;
+pub use self::method_end::{PlainReply, end_port_method};
+pub(crate) use self::record::TurnRecord;
+pub(crate) use self::repetitions::Repetitions;
+pub(crate) use self::verdict::{
+    ActorEnd, Delivery, FieldForm, LastSave, LastWrite, TurnAnswer, TurnFacts,
+};

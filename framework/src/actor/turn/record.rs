@@ -1,0 +1,155 @@
+//! [`TurnRecord`]: collects the facts of one turn, and carries out the actor's part of the verdict.
+//!
+//! A plain call or cast does not touch the record unless something fails, so it may find the saves
+//! and reads of earlier ones there. Its verdict depends on neither. The record of a turn stays if
+//! the actor ends or is reinitialised, because the [exit](super::exit) needs it.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
+use super::{ActorEnd, Delivery, FieldForm, LastSave, TurnFacts};
+use crate::actor::context::AnyContext;
+use crate::actor::saved::{SaveError, log_not_saved};
+
+/// The answer that a port has taken: the text of an `Err`, or `None` for any other.
+pub(super) type PortAnswer = OnceLock<Option<String>>;
+
+#[derive(Default)]
+pub(crate) struct TurnRecord {
+    pub(crate) facts: TurnFacts,
+    /// The earlier attempts of the message, as far as they are known.
+    pub(super) earlier_attempts: u32,
+    /// The text of the method's `Err`.
+    pub(crate) error: Option<String>,
+    /// The error of the first save that has failed.
+    save_error: Option<SaveError>,
+    /// Whether a dropped save had entries. A later one could have a debit without its message.
+    pub(crate) has_dropped_entries: bool,
+    /// An atomic, because reads share the context. It guards no other memory.
+    has_failed_read: AtomicBool,
+    pub(super) port: Option<Arc<PortAnswer>>,
+}
+
+impl TurnRecord {
+    /// Forgets the last turn.
+    pub(crate) fn begin(&mut self, delivery: Delivery, earlier_attempts: u32) {
+        let facts = TurnFacts {
+            delivery,
+            form: self.facts.form,
+            ..TurnFacts::default()
+        };
+        *self = Self {
+            facts,
+            earlier_attempts,
+            ..Self::default()
+        };
+    }
+
+    pub(crate) fn note_failed_save(&mut self, error: SaveError) {
+        self.facts.fault = Some(SaveFault::Failed);
+        self.save_error.get_or_insert(error);
+    }
+
+    /// Returns whether the save must fail like one that was refused.
+    pub(crate) fn note_dropped_save(&mut self, had_entries: bool) -> bool {
+        self.has_dropped_entries |= had_entries;
+        self.facts.fault = Some(match self.save_error {
+            Some(_) => SaveFault::Failed,
+            None => SaveFault::Dropped,
+        });
+        self.facts.is_spoilt()
+    }
+
+    pub(crate) fn note_failed_read(&self) {
+        self.has_failed_read.store(true, Ordering::Relaxed);
+    }
+
+    /// Notes that no method has run, because this program cannot read the message.
+    pub(crate) fn note_unreadable(&mut self, why: String) {
+        (self.facts.result, self.error) = (MethodResult::Error, Some(why));
+    }
+
+    pub(crate) fn note_pipe(&mut self) {
+        self.facts.result = MethodResult::Open;
+    }
+
+    /// Returns the reason why the effect of the turn is not saved.
+    pub(crate) fn why_not_saved(&self) -> SaveError {
+        match (&self.save_error, &self.error) {
+            (Some(error), _) => error.clone(),
+            (None, Some(error)) => {
+                SaveError::Failed(format!("its method has returned an error: {error}"))
+            }
+            (None, None) => SaveError::dropped(),
+        }
+    }
+
+    pub(super) fn decide(&self, end: Option<ActorEnd>) -> TurnVerdict {
+        let facts = TurnFacts {
+            end,
+            has_failed_read: self.has_failed_read.load(Ordering::Relaxed),
+            ..self.facts
+        };
+        facts.decide()
+    }
+}
+
+impl AnyContext<'_> {
+    pub(crate) fn turn(&mut self) -> Option<&mut TurnRecord> {
+        Some(&mut self.storage()?.turn)
+    }
+
+    /// Notes a save that has returned `Ok` to the actor's own code.
+    pub(crate) fn note_save(&mut self, save: LastSave) {
+        let Some(TurnRecord { facts, .. }) = self.turn() else {
+            return;
+        };
+        facts.save = Some(save);
+        match facts.fault {
+            Some(SaveFault::Dropped) if facts.form == FieldForm::Saved => {
+                facts.fault = None;
+                self.cancel_start_anew();
+            }
+            Some(fault) if save == LastSave::Confirmed => {
+                facts.fault = (fault != SaveFault::Dropped).then_some(SaveFault::Overcome);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the verdict on a method that has returned or panicked; `None` without a store.
+    pub(crate) fn verdict(&mut self, has_panicked: bool) -> Option<TurnVerdict> {
+        let asked = self.exit().map(ActorEnd::of);
+        let end = has_panicked.then_some(ActorEnd::Panic).or(asked);
+        Some(self.turn()?.decide(end))
+    }
+
+    /// Logs why the actor is reinitialised, unless a failed save has done so.
+    pub(crate) fn log_dropped_save(&mut self) {
+        if self.turn().and_then(|it| it.facts.fault) == Some(SaveFault::Dropped) {
+            log_not_saved(self.header(), &SaveError::dropped());
+        }
+    }
+
+    /// Reports and goes on as the verdict says, after its write.
+    pub(crate) fn end_turn(&mut self, verdict: TurnVerdict) {
+        if let Some(warning) = verdict.warning {
+            self.warn(warning);
+        }
+        if verdict.next == Continuation::Reinitialise {
+            self.start_anew();
+        }
+        let Some(storage) = self.storage().filter(|it| !it.turn.facts.is_spoilt()) else {
+            return;
+        };
+        // While the request is open, `#[stopped]` cannot save what its method has left.
+        let is_orderly = matches!(verdict.next, Continuation::NextMessage | Continuation::Stop);
+        if is_orderly || !verdict.repeats {
+            storage.request = None;
+        }
+        if verdict.next == Continuation::NextMessage {
+            storage.turn.begin(Delivery::Call, 0);
+        }
+    }
+}

@@ -1,0 +1,262 @@
+//! [`TurnFacts::decide`]: what follows from the end of a method. Pure code.
+
+use crate::actor::saved::EntryFault;
+use crate::header::exit::ExitReason;
+
+/// All that is known about one turn.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct TurnFacts {
+    pub(crate) delivery: Delivery,
+    pub(crate) form: FieldForm,
+    /// Whether the method takes `&mut self`. Only set together with an error.
+    pub(crate) is_mut: bool,
+    pub(crate) result: MethodResult,
+    pub(crate) end: Option<ActorEnd>,
+    pub(crate) save: Option<LastSave>,
+    pub(crate) fault: Option<SaveFault>,
+    /// Whether the store was unavailable for the read of a table.
+    pub(crate) has_failed_read: bool,
+}
+
+/// The way in which a message has come.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Delivery {
+    /// Also stands for hooks, and for a reminder that its own method has removed or replaced.
+    #[default]
+    Call,
+    Cast,
+    Once,
+    Reminder {
+        /// Whether the reminder has failed before, and its next attempt will be later again.
+        backs_off: bool,
+    },
+    Durable,
+    Subscription,
+}
+
+/// The place of an actor's state in memory.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum FieldForm {
+    #[default]
+    Stateless,
+    /// Only its `#[init]` knows the place.
+    Kept,
+    /// The struct has a `#[saved]` field.
+    Saved,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum MethodResult {
+    #[default]
+    Value,
+    Error,
+    PortError,
+    /// The method has not answered its port, or has begun a pipe.
+    Open,
+}
+
+/// The way in which a turn ends its actor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ActorEnd {
+    Stop,
+    Fail,
+    Panic,
+    Kill,
+}
+
+/// The last save that has returned `Ok` to the method.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LastSave {
+    /// It waits for the reply of a `once` call.
+    Deferred,
+    /// It waits in the gate of a pipelined method.
+    InFlight,
+    Confirmed,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SaveFault {
+    /// The last save was built, and dropped before its first poll.
+    Dropped,
+    /// The last save was refused, has failed, or is in doubt.
+    Failed,
+    /// A save has failed, and a later one is confirmed.
+    Overcome,
+}
+
+/// The consequences of one turn.
+#[derive(Clone, Copy)]
+pub(crate) struct TurnVerdict {
+    pub(crate) write: Option<LastWrite>,
+    pub(crate) answer: TurnAnswer,
+    /// Whether the method runs again when the message is repeated.
+    pub(crate) repeats: bool,
+    /// Whether the `#[saved]` field becomes what a restart would load.
+    pub(crate) resets_field: bool,
+    pub(crate) next: Continuation,
+    pub(crate) warning: Option<TurnWarning>,
+}
+
+/// The change that must be saved after the method.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LastWrite {
+    /// The idempotency key, the sender's mark, or the end of the reminder.
+    Receipt,
+    /// A later time for the reminder.
+    Postponement,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TurnAnswer {
+    /// The method's own reply. A durable message is confirmed.
+    Reply,
+    NotSaved,
+    Exited,
+}
+
+/// The way in which the actor goes on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Continuation {
+    NextMessage,
+    Reinitialise,
+    Stop,
+    Fail,
+    /// A failure that keeps the mailbox, and does not count towards the restart limit. Otherwise
+    /// the framework's own repetitions would take the actor away from all other callers.
+    FailExcused,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum TurnWarning {
+    /// Nobody gets the method's error.
+    LostError,
+    /// The method will run again on the fields that it may have changed.
+    KeptFields,
+    /// The message counts as handled, although its work goes on without a save.
+    OpenWork,
+}
+
+impl TurnFacts {
+    pub(crate) fn decide(self) -> TurnVerdict {
+        let repeats = self.repeats();
+        let next = self.continuation(repeats);
+        let is_undone = (self.is_mut && self.has_error()) || (repeats && self.end.is_some());
+        TurnVerdict {
+            write: self.write(repeats),
+            answer: self.answer(repeats),
+            repeats,
+            resets_field: self.form == FieldForm::Saved && is_undone,
+            next,
+            warning: self.warning(repeats, next),
+        }
+    }
+
+    fn repeats(self) -> bool {
+        let is_unfinished = self.is_aborted() || self.fails_unsaved() || self.fault.is_some();
+        match self.delivery {
+            Delivery::Call | Delivery::Cast => false,
+            Delivery::Once | Delivery::Durable if self.has_save() => false,
+            Delivery::Once if EntryFault::KeepsFailedRead.is_planted() => is_unfinished,
+            Delivery::Once => is_unfinished || (self.has_error() && self.has_failed_read),
+            Delivery::Durable => is_unfinished || self.has_error(),
+            Delivery::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
+            Delivery::Subscription => !matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Fail)),
+        }
+    }
+
+    fn write(self, repeats: bool) -> Option<LastWrite> {
+        match self.delivery {
+            Delivery::Call | Delivery::Cast | Delivery::Subscription => None,
+            Delivery::Reminder { .. } if repeats => Some(LastWrite::Postponement),
+            _ if repeats || self.is_aborted() || self.is_spoilt() => None,
+            _ => Some(LastWrite::Receipt),
+        }
+    }
+
+    fn answer(self, repeats: bool) -> TurnAnswer {
+        let has_failed_save = self.fault.is_some_and(|it| it != SaveFault::Dropped);
+        match self.delivery {
+            _ if self.is_aborted() => TurnAnswer::Exited,
+            Delivery::Call | Delivery::Cast | Delivery::Reminder { .. } => TurnAnswer::Reply,
+            Delivery::Once | Delivery::Durable if has_failed_save => TurnAnswer::NotSaved,
+            _ if self.fails_unsaved() => TurnAnswer::Exited,
+            Delivery::Once if self.has_error() => TurnAnswer::Reply,
+            Delivery::Once | Delivery::Durable if repeats => TurnAnswer::NotSaved,
+            _ => TurnAnswer::Reply,
+        }
+    }
+
+    fn continuation(self, repeats: bool) -> Continuation {
+        let has_pauses = matches!(
+            self.delivery,
+            Delivery::Durable | Delivery::Reminder { backs_off: true }
+        );
+        let has_lost_write = self.fault.is_some_and(|it| it != SaveFault::Overcome)
+            && !EntryFault::StopsAfterFailedWrite.is_planted();
+        let has_stray_changes = match self.form {
+            FieldForm::Saved => self.fault.is_some() && !self.has_error(),
+            FieldForm::Kept | FieldForm::Stateless => repeats && self.has_failed_read,
+        };
+        match self.end {
+            None if self.is_spoilt() || has_stray_changes => Continuation::Reinitialise,
+            None => Continuation::NextMessage,
+            Some(ActorEnd::Stop) if !has_lost_write => Continuation::Stop,
+            Some(end) if end != ActorEnd::Kill && repeats && has_pauses => {
+                Continuation::FailExcused
+            }
+            Some(_) => Continuation::Fail,
+        }
+    }
+
+    fn warning(self, repeats: bool, next: Continuation) -> Option<TurnWarning> {
+        if repeats {
+            let keeps_fields = self.form == FieldForm::Kept && next == Continuation::NextMessage;
+            return (keeps_fields && self.is_mut).then_some(TurnWarning::KeptFields);
+        }
+        let is_open = self.result == MethodResult::Open && self.save.is_none();
+        match self.delivery {
+            Delivery::Call | Delivery::Subscription => None,
+            Delivery::Once => is_open.then_some(TurnWarning::OpenWork),
+            Delivery::Durable | Delivery::Reminder { .. } if is_open => Some(TurnWarning::OpenWork),
+            _ => self.has_error().then_some(TurnWarning::LostError),
+        }
+    }
+
+    fn has_error(self) -> bool {
+        matches!(self.result, MethodResult::Error | MethodResult::PortError)
+    }
+
+    fn is_aborted(self) -> bool {
+        matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Kill))
+    }
+
+    fn fails_unsaved(self) -> bool {
+        self.end == Some(ActorEnd::Fail)
+            && !self.has_save()
+            && !EntryFault::DeliversFailed.is_planted()
+    }
+
+    /// Returns whether a save of the method is written, or will be.
+    fn has_save(self) -> bool {
+        let is_lost = self.is_aborted() || self.is_spoilt();
+        self.save
+            .is_some_and(|it| it == LastSave::Confirmed || !is_lost)
+    }
+
+    /// Returns whether only a load can make the memory agree with the store again.
+    pub(super) fn is_spoilt(self) -> bool {
+        self.fault
+            .is_some_and(|it| it != SaveFault::Dropped || self.form != FieldForm::Saved)
+    }
+}
+
+impl ActorEnd {
+    pub(crate) fn of(reason: &ExitReason) -> Self {
+        match reason {
+            _ if reason.is_expected() => Self::Stop,
+            ExitReason::Error(_) => Self::Fail,
+            ExitReason::Panic { .. } => Self::Panic,
+            _ => Self::Kill,
+        }
+    }
+}

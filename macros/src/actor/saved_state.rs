@@ -1,0 +1,170 @@
+//! Generates the code for a saved state, which is a field of the struct or a parameter of `#[init]`.
+
+use proc_macro2::TokenStream;
+use quote::{quote, quote_spanned};
+use syn::spanned::Spanned;
+use syn::{Attribute, Fields, Generics, Ident, Member, Type};
+
+use super::self_type::SelfType;
+use super::{allow_lints, with_names};
+use crate::attr;
+use crate::diag::Problems;
+
+/// The error for a second `#[saved]`.
+pub(super) const ONE_STATE: &str =
+    "an actor has one saved state: put both parts into a struct with `#[message]`";
+
+/// The type of a state, and the earlier types of `#[saved(from = Old)]`.
+pub(super) struct StateTypes {
+    pub(super) own: Type,
+    pub(super) older: Vec<Type>,
+}
+
+/// The field with `#[saved]`, among all fields of its struct.
+pub(super) struct SavedField {
+    member: Member,
+    types: StateTypes,
+    all: Fields,
+}
+
+impl StateTypes {
+    /// Generates the value of `Actor::SAVED_SCHEMAS`.
+    pub(super) fn schemas(&self) -> TokenStream {
+        let types = std::iter::once(&self.own).chain(&self.older);
+        quote!({
+            use ::quorate::__private::NoShape as _;
+            &[#(<::quorate::__private::FieldShape<#types>>::SCHEMA),*]
+        })
+    }
+
+    /// Generates the body of the impl of `Stateful`.
+    pub(super) fn read_older(&self) -> Option<TokenStream> {
+        let Self { own, older } = self;
+        let reads = older.iter().map(|older| {
+            // The parameter keeps its own span: that of a type from `macro_rules!` would hide it.
+            let saved = quote!(__saved);
+            quote_spanned! {older.span()=>
+                .or_else(|| #saved.read::<#older>().map(|__old| __old.map(::core::convert::Into::into)))
+            }
+        });
+        (!older.is_empty()).then(|| {
+            quote! {
+                fn read_older(
+                    __saved: &::quorate::StoredState,
+                ) -> ::core::option::Option<::core::result::Result<#own, ::quorate::__private::DecodeError>> {
+                    ::core::option::Option::None #(#reads)*
+                }
+            }
+        })
+    }
+}
+
+/// Removes each `#[saved]`, which the compiler does not know. Returns them with their positions.
+pub(super) fn take_marks(fields: &mut Fields) -> Vec<(usize, Attribute)> {
+    let mut marks = Vec::new();
+    for (index, field) in fields.iter_mut().enumerate() {
+        let own = field.attrs.extract_if(.., |it| it.path().is_ident("saved"));
+        marks.extend(own.map(|mark| (index, mark)));
+    }
+    marks
+}
+
+impl SavedField {
+    /// Finds the field, and removes its attribute.
+    pub(super) fn take(item: &mut syn::ItemStruct, problems: &mut Problems) -> Option<Self> {
+        let mut marks = take_marks(&mut item.fields).into_iter();
+        let (index, mark) = marks.next()?;
+        marks.for_each(|(_, second)| problems.at(second, ONE_STATE));
+        let (member, field) = item.fields.members().zip(&item.fields).nth(index)?;
+        if let Some(cfg) = with_names(&field.attrs, &["cfg"]).first() {
+            problems.at(cfg, "each build must have the saved state: remove this");
+        }
+        let (ident, arguments) = (&item.ident, item.generics.split_for_impl().1);
+        let actor = SelfType::new(&syn::parse_quote!(#ident #arguments))?;
+        let older = attr::types(&mark, "from", "OldState", problems);
+        let types = StateTypes {
+            own: actor.replace_in(&field.ty),
+            older: older.iter().map(|it| actor.replace_in(it)).collect(),
+        };
+        let all = item.fields.clone();
+        Some(Self { member, types, all })
+    }
+
+    /// Adds the bounds that a generic struct needs. The user may have written them on the impl.
+    pub(super) fn add_bounds(&self, generics: &mut Generics) {
+        let StateTypes { own, older } = &self.types;
+        let bounds: syn::WhereClause = syn::parse_quote! {
+            where
+                Self: ::quorate::Actor,
+                #own: ::quorate::message::Storable + ::core::default::Default,
+                #(#older: ::quorate::message::Storable + ::core::convert::Into<#own>,)*
+        };
+        let clause = generics.make_where_clause();
+        clause.predicates.extend(bounds.predicates);
+    }
+
+    /// Generates the constant of `ActorPolicy`.
+    pub(super) fn constant(&self) -> TokenStream {
+        let (member, own, schemas) = (&self.member, &self.types.own, self.types.schemas());
+        let allow_lints = allow_lints();
+        quote! {
+            #allow_lints
+            const FIELD_WITH_SAVED: ::core::option::Option<::quorate::__private::SavedField<Self>> =
+                ::core::option::Option::Some(::quorate::__private::SavedField {
+                    schemas: #schemas,
+                    load: |__actor, __system, __saved| {
+                        __actor.#member = ::quorate::__private::load_field::<Self, #own>(__system, __saved)?;
+                        ::core::result::Result::Ok(())
+                    },
+                });
+        }
+    }
+
+    /// Generates one item with the impls of the struct.
+    pub(super) fn impls(&self, ident: &Ident, generics: &Generics) -> TokenStream {
+        let (params, arguments, clause) = generics.split_for_impl();
+        let (own, read_older) = (&self.types.own, self.types.read_older());
+        let default = quote_spanned!(own.span()=> <#own as ::core::default::Default>::default());
+        let start = generics.params.is_empty().then(|| self.start(ident));
+        let allow_lints = allow_lints();
+        quote! {
+            #allow_lints
+            const _: () = {
+                impl #params ::quorate::Stateful<#own> for #ident #arguments #clause { #read_older }
+
+                impl #params ::quorate::__private::HasSavedField<#own> for #ident #arguments #clause {
+                    fn first_state() -> #own { #default }
+                }
+
+                #start
+            };
+        }
+    }
+
+    /// Generates the start of a struct that has neither an `#[init]` nor a `Default`.
+    fn start(&self, ident: &Ident) -> Option<TokenStream> {
+        let has_cfg = |it: &syn::Field| !with_names(&it.attrs, &["cfg"]).is_empty();
+        let starts = quote!(::quorate::__private::StartsAsDefault);
+        let others = self.all.members().zip(&self.all);
+        let others = others.filter(|(member, _)| *member != self.member);
+        let (members, types): (Vec<_>, Vec<_>) = others.map(|(name, it)| (name, &it.ty)).unzip();
+        let (member, own) = (&self.member, &self.types.own);
+        // A bound cannot have a `cfg`.
+        (!self.all.iter().any(has_cfg)).then(|| quote! {
+            use ::quorate::__private::LacksDefault as _;
+
+            #[diagnostic::do_not_recommend]
+            impl<'__any> #starts<'__any, { <::quorate::__private::DefaultProbe<#ident>>::HAS_DEFAULT }> for #ident
+            where
+                #(#types: #starts<'__any>,)*
+            {
+                fn start() -> Self {
+                    Self {
+                        #member: <Self as ::quorate::__private::HasSavedField<#own>>::first_state(),
+                        #(#members: <#types as #starts<'__any>>::start(),)*
+                    }
+                }
+            }
+        })
+    }
+}
