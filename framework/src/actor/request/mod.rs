@@ -10,6 +10,7 @@
 //! converted                   a request from a node whose program has other types
 //! node_link                   the interface between actors and sessions
 //! error, handler_error        the errors of requests; any error as a reply
+//! failure                     an error, and whether its method may have run
 //! method                      traits of generated code
 //! ```
 
@@ -19,6 +20,7 @@ pub(crate) mod cast;
 pub(crate) mod converted;
 pub(crate) mod delayed;
 mod error;
+mod failure;
 mod forward;
 pub(crate) mod handler_error;
 pub(crate) mod held_casts;
@@ -34,8 +36,9 @@ use std::time::Duration;
 pub use self::call::Call;
 pub use self::cast::CastWhenRoom;
 pub use self::delayed::Delayed;
+pub(crate) use self::error::Refusal;
 pub use self::error::{CallError, CastError};
-pub(crate) use self::error::{Failure, Refusal};
+pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
 pub(crate) use self::method::Interface;
 pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};

@@ -5,6 +5,7 @@ use std::fmt;
 use super::{NoEvents, Position};
 use crate::actor::request::CallError;
 use crate::actor::saved::ReadError;
+use crate::actor::turn::{ActorEnd, TurnFacts};
 use crate::header::exit::ExitReason;
 
 /// The failure of a ref to a stopped child of a cluster supervisor. All releases send this text.
@@ -23,12 +24,13 @@ pub enum SubscriptionError {
     /// The position is of another history: the actor was forgotten, has expired, or was restored
     /// from a backup. Discard what you have built from its events, and subscribe anew.
     Replaced,
-    /// The method has returned [`Events::refused`](crate::Events::refused) with this text.
+    /// The method has returned [`Events::refused`](crate::Events::refused) with this text, or has
+    /// called [`fail`](crate::Context::fail).
     Refused(String),
     /// The actor cannot read the next event from its table.
     Read(ReadError),
-    /// The actor is gone for good, the versions of the program do not fit, or the actor has not
-    /// answered a new subscription within 30 s.
+    /// The actor is gone for good, the method has panicked, the versions of the program do not fit,
+    /// or the actor has not answered a new subscription within 30 s.
     Failed(CallError),
 }
 
@@ -51,13 +53,16 @@ impl SubscriptionError {
         }
     }
 
-    /// Returns whether a later attempt may succeed.
-    pub(super) fn may_pass(&self) -> bool {
+    /// Returns whether a later attempt may succeed. `was_refused` says that the method has not run.
+    pub(super) fn may_pass(&self, was_refused: bool) -> bool {
         use CallError::{
             Exited, Full, Gone, LeaseExpired, NoReply, NodeDown, NotSaved, Overloaded, Timeout,
         };
         match self {
             Self::Read(error) => matches!(error, ReadError::Unavailable(_)),
+            Self::Failed(Exited(ExitReason::Panic { .. })) if !was_refused => {
+                TurnFacts::of_subscription(ActorEnd::Panic).decide().repeats
+            }
             Self::Failed(error) => matches!(
                 error,
                 Timeout

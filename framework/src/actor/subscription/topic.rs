@@ -16,7 +16,7 @@ use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::To;
 use crate::actor::recipient::Recipient;
 use crate::actor::request::node_link::archived;
-use crate::actor::request::{CallError, Method, Request};
+use crate::actor::request::{CallError, Method, Request, with_refusal};
 use crate::actor::system::System;
 use crate::header::policy::Backoff;
 use crate::id::random;
@@ -211,8 +211,12 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
             if self.give_up_if_unwanted() {
                 return;
             }
-            let outcome = topic.attempt(self.after).await;
-            let passing = outcome.as_ref().err().filter(|it| it.may_pass()).cloned();
+            let (outcome, was_refused) = with_refusal(topic.attempt(self.after)).await;
+            let passing = outcome
+                .as_ref()
+                .err()
+                .filter(|it| it.may_pass(was_refused))
+                .cloned();
             drop(self.report.send_replace(outcome));
             let Some(error) = passing else { return };
             let is_late = since.elapsed() >= PATIENCE;

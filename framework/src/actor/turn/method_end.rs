@@ -128,11 +128,7 @@ fn note_answer(answer: &Weak<PortAnswer>, error: Option<&dyn Any>) -> bool {
 
 fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
     let reason = cx.exit()?;
-    let facts = TurnFacts {
-        delivery: Delivery::Subscription,
-        end: Some(ActorEnd::of(reason)),
-        ..TurnFacts::default()
-    };
+    let facts = TurnFacts::of_subscription(ActorEnd::of(reason));
     (facts.decide().answer == TurnAnswer::Exited).then(|| format!("its method {reason}"))
 }
 

@@ -137,6 +137,14 @@ pub(crate) enum TurnWarning {
 }
 
 impl TurnFacts {
+    pub(crate) fn of_subscription(end: ActorEnd) -> Self {
+        Self {
+            delivery: Delivery::Subscription,
+            end: Some(end),
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn decide(self) -> TurnVerdict {
         let repeats = self.repeats();
         let next = self.continuation(repeats);

@@ -31,7 +31,8 @@ struct Feed {
     table: &'static str,
     id: u64,
     last: Position,
-    /// The keys and values of the write that is under way, or that waits for a reply.
+    /// The keys and values of the write that is under way, or that waits for a reply. The removal
+    /// of a new event has no key here.
     unsaved: Vec<(Option<u64>, Bytes)>,
     followers: Vec<Box<dyn Follower>>,
 }
@@ -108,15 +109,7 @@ impl Feeds {
     pub(in crate::actor::saved) fn collect(&mut self, changes: &[Change]) {
         for feed in &mut self.0 {
             for change in changes {
-                if let Change::Entry(EntryChange::Put(entry)) = change
-                    && let Some(table) =
-                        StoredTable::of_entry(&entry.key).filter(|it| it.0 == feed.table)
-                {
-                    feed.unsaved.push((
-                        u64::decode(&mut table.own_part(&entry.key)),
-                        entry.value.clone(),
-                    ));
-                }
+                feed.collect(change);
             }
         }
     }
@@ -133,6 +126,22 @@ impl Feeds {
 }
 
 impl Feed {
+    fn collect(&mut self, change: &Change) {
+        let (key, value) = match change {
+            Change::Entry(EntryChange::Put(entry)) => (&entry.key, Some(&entry.value)),
+            Change::Entry(EntryChange::Remove(key)) => (key, None),
+            _ => return,
+        };
+        if let Some(table) = StoredTable::of_entry(key).filter(|it| it.0 == self.table) {
+            let number = u64::decode(&mut table.own_part(key));
+            match value {
+                Some(value) => self.unsaved.push((number, value.clone())),
+                None if number > Some(self.last.number) => self.unsaved.push((None, Bytes::new())),
+                None => {}
+            }
+        }
+    }
+
     /// Returns false if the write has done anything else than to continue the history.
     fn publish(&mut self, history: u64) -> bool {
         if self
@@ -143,11 +152,15 @@ impl Feed {
         {
             return false;
         }
-        for (key, value) in self.unsaved.drain(..) {
-            let Some(number) = key.filter(|it| it.checked_sub(1) == Some(self.last.number)) else {
-                return false;
-            };
-            self.last.number = number;
+        // All are checked first, because a later change may have replaced or removed an event.
+        let mut keys = (1..).zip(&self.unsaved);
+        if !keys.all(|(step, (key, _))| {
+            key.and_then(|it| it.checked_sub(step)) == Some(self.last.number)
+        }) {
+            return false;
+        }
+        for (_, value) in self.unsaved.drain(..) {
+            self.last.number += 1;
             self.followers
                 .extract_if(.., |it| !it.send(self.last, &value))
                 .for_each(Follower::finish);

@@ -45,7 +45,9 @@ impl<A: Actor> Context<A> {
         let history = history_of(self.storage().ok_or_else(no_store)?);
         let mut after = match asked.history {
             None => last.saturating_sub(asked.number),
-            Some(of) if (of == history || of == 0) && asked.number <= last => asked.number,
+            // A position from a time without tables fits a later history only at its start.
+            Some(0) if asked.number == 0 => 0,
+            Some(of) if of == history && asked.number <= last => asked.number,
             Some(_) => return Err(NoEvents::Replaced),
         };
 

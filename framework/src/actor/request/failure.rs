@@ -1,0 +1,83 @@
+//! [`Failure`]: the error of a request, with the knowledge whether its method may have run.
+
+use std::cell::Cell;
+
+use super::{CallError, Refusal};
+use crate::header::exit::ExitReason;
+
+tokio::task_local! {
+    /// Whether a call within [`with_refusal`] has waited in the mailbox of an actor that ended.
+    static WAS_REFUSED: Cell<bool>;
+}
+
+/// Why a request has no reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Failure {
+    /// The request was certainly not handled.
+    Refused(Refusal),
+    /// The request may have been handled, in whole or in part. It is never sent again.
+    Lost(CallError),
+}
+
+impl Failure {
+    /// Returns the name of this reason in metrics.
+    pub(crate) fn label(&self) -> &'static str {
+        match self {
+            Self::Refused(refusal) => refusal.label(),
+            Self::Lost(error) => error.label(),
+        }
+    }
+
+    /// Returns the error that the caller of this method gets.
+    pub(crate) fn into_error(self, actor: &'static str, method: &'static str) -> CallError {
+        match self {
+            Self::Lost(error) => error,
+            Self::Refused(refusal) => match refusal {
+                Refusal::Gone => CallError::Gone,
+                Refusal::Exited(reason) => {
+                    let _ = WAS_REFUSED.try_with(|it| it.set(true));
+                    CallError::Exited(reason)
+                }
+                Refusal::Expired => CallError::Timeout,
+                Refusal::Full => CallError::Full,
+                Refusal::UnknownMessage => CallError::UnknownMessage { actor, method },
+                Refusal::SchemaMismatch => CallError::SchemaMismatch { actor, method },
+                Refusal::Malformed => CallError::Malformed,
+                Refusal::LeaseExpired | Refusal::Superseded => CallError::LeaseExpired,
+            },
+        }
+    }
+
+    /// Whether the request may be sent to another location.
+    pub(crate) fn may_redirect(&self) -> bool {
+        match self {
+            Self::Refused(Refusal::Gone | Refusal::LeaseExpired) => true,
+            // After any other end the supervisor restarts the actor at the same location.
+            Self::Refused(Refusal::Exited(reason)) => {
+                reason.is_expected() || *reason == ExitReason::LeaseExpired
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns the newest version of a location that is of no use any more, after the location of
+    /// version `tried` has refused a request that [may be redirected](Self::may_redirect).
+    ///
+    /// An actor that has stopped itself may be restarted in its place, and no other location comes
+    /// then. So the request goes there once more. If the actor is not restarted, it answers `Gone`.
+    pub(crate) fn outdated_version(&self, tried: u64) -> u64 {
+        match self {
+            Self::Refused(Refusal::Exited(ExitReason::Normal | ExitReason::ShutdownWith(_))) => {
+                tried.saturating_sub(1)
+            }
+            _ => tried,
+        }
+    }
+}
+
+/// Awaits one call. Also returns whether its actor has ended before the method began, which a
+/// [`CallError`] does not tell from an end within the method.
+pub(crate) async fn with_refusal<T>(call: impl Future<Output = T>) -> (T, bool) {
+    let watched = async { (call.await, WAS_REFUSED.with(Cell::get)) };
+    WAS_REFUSED.scope(Cell::new(false), watched).await
+}
