@@ -16,10 +16,12 @@
 
 mod actions;
 mod arguments;
+mod factory;
 mod list;
 mod pauses;
 
 pub(crate) use self::arguments::OlderArguments;
+pub(crate) use self::factory::ChildrenFactory;
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -27,16 +29,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{MarkQuery, SharedLog, StoredTypes, erased};
+use quorate::__private::{LAST_WRITE_FAILED, MarkQuery, SharedLog, erased};
+use quorate::ExitReason;
 use quorate::prelude::*;
-use quorate::{ExitReason, System};
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::backoff::Backoff;
-use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::{ShapedBytes, stored};
+use crate::hosting::{Obstacle, Task};
+use crate::persistence::ShapedBytes;
 use crate::records::Record;
 
 use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
@@ -45,69 +47,14 @@ use super::actors::{ShardActors, interrupted};
 use super::key_action::KeyAction;
 use super::key_spec::SupervisedSpec;
 use super::keyed::{caught, too_long};
-use super::lease::ShardLease;
-use super::name::HostedName;
 use super::readers::ShardData;
-use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused, ShardFactory};
+use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused};
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), PAUSE_MAX);
 const PAUSE_MAX: Duration = Duration::from_mins(1);
 /// The pause before another look whether the shard has begun to move.
 const MOVE_RETRY: Duration = Duration::from_millis(100);
-
-/// Makes the children of the shards that this node wins.
-pub(crate) struct ChildrenFactory {
-    pub(crate) log: Arc<SharedLog>,
-    pub(crate) spec: MakeChild,
-    /// The types of the arguments that `spec` reads.
-    pub(crate) arguments: StoredTypes,
-    pub(crate) state_types: fn() -> StoredTypes,
-    pub(crate) system: System,
-}
-
-impl ShardFactory for ChildrenFactory {
-    fn log(&self) -> Arc<SharedLog> {
-        Arc::clone(&self.log)
-    }
-
-    fn types(&self) -> RecordTypes {
-        RecordTypes {
-            states: (self.state_types)().in_system(&self.system),
-            arguments: Some(self.arguments.clone()),
-        }
-    }
-
-    fn view(&self, id: &str, record: &Record) -> Option<String> {
-        let (arguments, state) = (stored(record.arguments.clone()?), record.state.clone()?);
-        let spec = caught(|| self.system.read_saved(|| (self.spec)(id, arguments)));
-        spec.ok()?
-            .ok()?
-            .state_view()?
-            .of(&self.system, &stored(state))
-    }
-
-    fn create(
-        &self,
-        name: &Arc<HostedName>,
-        lease: ShardLease,
-        data: Arc<ShardData>,
-    ) -> Arc<dyn HeldShard> {
-        let (report, listed) = watch::channel(None);
-        let shard = Arc::new(ShardChildren {
-            log: self.log(),
-            node: self.system.node().name.to_string(),
-            spec: Arc::clone(&self.spec),
-            actors: ShardActors::new(self.system.clone(), name, lease, data, None),
-            children: Mutex::default(),
-            next_number: AtomicU64::new(0),
-            listed,
-        });
-        let following = Arc::clone(&shard).follow_list(report);
-        shard.data().records.spawn(following);
-        shard
-    }
-}
 
 /// A child in the list.
 #[message]
@@ -257,6 +204,12 @@ impl ShardChildren {
             let is_moving =
                 self.actors.is_closed().await || started.is_ok_and(|it| interrupted(&it));
             let reason = match (ended, restart) {
+                (Ok(Some(ExitReason::Error(why))), Restart::Temporary)
+                    if why.starts_with(LAST_WRITE_FAILED) =>
+                {
+                    self.remove_in_turn(&id, Removal::KeepState).await;
+                    return;
+                }
                 // The child's `#[init]` has answered that the child is not wanted.
                 (Ok(None), _) | (Ok(Some(_)), Restart::Temporary) => break,
                 // The next holder starts a child that was stopped for a move.

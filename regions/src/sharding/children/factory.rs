@@ -1,0 +1,74 @@
+//! [`ChildrenFactory`]: the part of a cluster supervisor that outlives the leases of its shards.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
+
+use quorate::__private::{SharedLog, StoredTypes};
+use quorate::System;
+use tokio::sync::watch;
+
+use crate::hosting::RecordTypes;
+use crate::persistence::stored;
+use crate::records::Record;
+use crate::sharding::actors::ShardActors;
+use crate::sharding::keyed::caught;
+use crate::sharding::lease::ShardLease;
+use crate::sharding::name::HostedName;
+use crate::sharding::readers::ShardData;
+use crate::sharding::shard::{HeldShard, ShardFactory};
+
+use super::ShardChildren;
+use super::arguments::MakeChild;
+
+/// Makes the children of the shards that this node wins.
+pub(crate) struct ChildrenFactory {
+    pub(crate) log: Arc<SharedLog>,
+    pub(crate) spec: MakeChild,
+    /// The types of the arguments that `spec` reads.
+    pub(crate) arguments: StoredTypes,
+    pub(crate) state_types: fn() -> StoredTypes,
+    pub(crate) system: System,
+}
+
+impl ShardFactory for ChildrenFactory {
+    fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.log)
+    }
+
+    fn types(&self) -> RecordTypes {
+        RecordTypes {
+            states: (self.state_types)().in_system(&self.system),
+            arguments: Some(self.arguments.clone()),
+        }
+    }
+
+    fn view(&self, id: &str, record: &Record) -> Option<String> {
+        let (arguments, state) = (stored(record.arguments.clone()?), record.state.clone()?);
+        let spec = caught(|| self.system.read_saved(|| (self.spec)(id, arguments)));
+        spec.ok()?
+            .ok()?
+            .state_view()?
+            .of(&self.system, &stored(state))
+    }
+
+    fn create(
+        &self,
+        name: &Arc<HostedName>,
+        lease: ShardLease,
+        data: Arc<ShardData>,
+    ) -> Arc<dyn HeldShard> {
+        let (report, listed) = watch::channel(None);
+        let shard = Arc::new(ShardChildren {
+            log: self.log(),
+            node: self.system.node().name.to_string(),
+            spec: Arc::clone(&self.spec),
+            actors: ShardActors::new(self.system.clone(), name, lease, data, None),
+            children: Mutex::default(),
+            next_number: AtomicU64::new(0),
+            listed,
+        });
+        let following = Arc::clone(&shard).follow_list(report);
+        shard.data().records.spawn(following);
+        shard
+    }
+}
