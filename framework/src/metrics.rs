@@ -79,6 +79,8 @@ const LOSSES: &[&str] = &[
     "sender_ended",
     "idle_tick",
     "pipelined",
+    "pipe",
+    "source",
 ];
 /// The reasons for which another node refuses a cast.
 const REMOTE_LOSSES: &[&str] = &[
@@ -140,7 +142,7 @@ pub(crate) fn describe() {
     describe_counter!(
         LOST,
         count,
-        "Casts and ticks that were accepted or planned, and not handled, by actor type and reason."
+        "Casts, ticks and pipes that were accepted or planned, and not handled, by actor type and reason."
     );
     describe_counter!(
         EXITS,

@@ -24,6 +24,7 @@ pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
 pub use crate::actor::raw_ref::RawRef;
+use crate::actor::raw_ref::To;
 pub use crate::actor::redirect::EarlyRedirector;
 pub use crate::actor::request::held_casts::CastLimits;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
@@ -82,6 +83,16 @@ pub fn waits_for_open_work<A: Actor>(actor: &ActorRef<A>) -> bool {
     ActorRef::raw(actor)
         .header()
         .is_some_and(|it| it.waits_for_open_work())
+}
+
+/// Sets whether a local actor with `stop_after_idle` ends as soon as it has nothing to do.
+pub fn set_evicted<A: Actor>(actor: &ActorRef<A>, is_evicted: bool) {
+    if let To::Local(cell) = &ActorRef::raw(actor).to {
+        cell.header.set_evicted(is_evicted);
+        if is_evicted {
+            cell.notify();
+        }
+    }
 }
 
 /// The simulated machines, for crates that build nodes on them.

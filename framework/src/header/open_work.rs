@@ -1,7 +1,7 @@
 //! [`OpenWork`]: the pipes, sources and reply ports for which a stopping actor waits (S12).
 
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
@@ -9,7 +9,10 @@ use tokio::time::{Instant, Sleep, sleep};
 
 use super::policy::Shutdown;
 use super::{Header, HeaderRef};
+use crate::lease::Lease;
 use crate::lease::hold::HoldState;
+use crate::metrics;
+use crate::runtime::log_limiter::log_limited;
 use crate::runtime::sync::{Mutex, lock};
 
 /// The longest wait of an actor with `shutdown = infinity`. A port may stay open for ever.
@@ -24,6 +27,8 @@ pub(crate) struct OpenWork {
     pub(crate) header: HeaderRef,
     /// `None` while this does not count.
     kind: Option<WorkKind>,
+    /// Work that is dropped without this is reported. It guards no other memory.
+    is_finished: AtomicBool,
 }
 
 #[derive(Clone, Copy)]
@@ -40,6 +45,8 @@ pub(super) struct WorkCounts {
     /// the counts. All is sequentially consistent, so the loop never waits for work that is over.
     by_kind: [AtomicU32; 3],
     stop: Mutex<Option<Box<Stop>>>,
+    /// See [`Header::set_evicted`]. It guards no other memory.
+    is_evicted: AtomicBool,
 }
 
 /// The last request of the supervisor to shut down.
@@ -65,6 +72,7 @@ impl OpenWork {
         Self {
             header,
             kind: Some(kind),
+            is_finished: AtomicBool::new(false),
         }
     }
 
@@ -72,8 +80,16 @@ impl OpenWork {
     pub(crate) fn of_port(header: HeaderRef) -> Self {
         match header.hold_state() {
             Some(_) => Self::new(header, WorkKind::Port),
-            None => Self { header, kind: None },
+            None => Self {
+                header,
+                kind: None,
+                is_finished: AtomicBool::new(false),
+            },
         }
+    }
+
+    pub(crate) fn finish(&self) {
+        self.is_finished.store(true, Ordering::Relaxed);
     }
 
     /// Stops counting before the drop.
@@ -95,8 +111,24 @@ impl OpenWork {
 
 impl Drop for OpenWork {
     fn drop(&mut self) {
+        match self.kind.filter(|_| !*self.is_finished.get_mut()) {
+            Some(WorkKind::Pipe) => report_cut(&self.header, "pipe"),
+            Some(WorkKind::Source) => report_cut(&self.header, "source"),
+            // The caller at a port gets an error.
+            Some(WorkKind::Port) | None => {}
+        }
         self.close();
     }
+}
+
+#[cold]
+fn report_cut(header: &Header, work: &'static str) {
+    metrics::lost(header.type_name(), work);
+    log_limited!(
+        target: "quorate::dead_letter", WARN,
+        "open work was cut, because it panicked, or its actor ended or was reinitialised; save a reminder for work that must finish",
+        name = header.name(), key = header.lease().and_then(Lease::key), actor = header.type_name(), work
+    );
 }
 
 impl Header {
@@ -104,6 +136,16 @@ impl Header {
         self.rare
             .get()
             .is_some_and(|it| it.work.by_kind[kind as usize].load(Ordering::SeqCst) > 0)
+    }
+
+    /// Sets whether the actor ends as idle as soon as it has neither a message nor open work.
+    pub(crate) fn set_evicted(&self, is_evicted: bool) {
+        (self.rare().work.is_evicted).store(is_evicted, Ordering::Relaxed);
+    }
+
+    #[inline]
+    pub(crate) fn is_evicted(&self) -> bool {
+        (self.rare.get()).is_some_and(|it| it.work.is_evicted.load(Ordering::Relaxed))
     }
 
     /// Notes that the `shutdown` time begins now, unless it runs already.

@@ -6,7 +6,7 @@
 use std::any::Any;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{is_busy, waits_for_open_work};
+use quorate::__private::{is_busy, set_evicted, waits_for_open_work};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
 
@@ -16,7 +16,7 @@ pub(crate) trait AnyActorRef: Any + Send + Sync {
     fn is_gone(&self) -> bool;
     fn is_busy(&self) -> bool;
     fn waits_for_open_work(&self) -> bool;
-    fn stop(&self);
+    fn set_evicted(&self, is_evicted: bool);
     fn kill(&self);
     fn expire_lease(&self);
     fn gone(&self) -> BoxFuture<'_, ExitReason>;
@@ -45,8 +45,8 @@ impl<A: Actor> AnyActorRef for ActorRef<A> {
         waits_for_open_work(self)
     }
 
-    fn stop(&self) {
-        Self::stop(self);
+    fn set_evicted(&self, is_evicted: bool) {
+        set_evicted(self, is_evicted);
     }
 
     fn kill(&self) {

@@ -24,8 +24,8 @@ impl<A: Actor> Context<A> {
     /// The message waits for room in the mailbox. An actor with a pipe does not end as idle, and a
     /// shutdown or a planned move waits for the pipe, within the actor's `shutdown` time.
     ///
-    /// A pipe is a [task](Self::spawn), and is dropped when its incarnation ends. For work that
-    /// must finish, also save a [reminder](Self::remind).
+    /// A pipe is a [task](Self::spawn), and is dropped with a warning when its incarnation ends.
+    /// For work that must finish, also save a [reminder](Self::remind).
     ///
     /// # Errors
     /// [`TooManyTasks`]. The future was dropped.
@@ -50,6 +50,7 @@ impl<A: Actor> Context<A> {
         reply: ReplyPort<M::Reply>,
         message: impl FnOnce(&ActorRef<A>, T) -> Request<'_, M> + Send + 'static,
     ) -> Result<(), TooManyTasks> {
+        self.tasks_with_room()?;
         if let Some(storage) = self.storage() {
             storage.turn.note_pipe();
         }

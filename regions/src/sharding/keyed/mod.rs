@@ -32,8 +32,6 @@ use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
 
-/// The longest time for which callers wait for the end of a woken actor.
-const STOP_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long an actor lives without a message, if its spec does not say otherwise.
 const IDLE_DEFAULT: Duration = Duration::from_mins(10);
 
@@ -197,7 +195,7 @@ impl KeyedShard {
         true
     }
 
-    /// Ends a woken actor after its present message, unless it was called since.
+    /// Ends a woken actor once it has neither messages nor open work, unless it is called before.
     async fn stop_woken(shard: Weak<Self>, key: String, id: ActorId) {
         let Some(shard) = shard.upgrade() else {
             return;
@@ -207,12 +205,8 @@ impl KeyedShard {
             return;
         }
         shard.woken().remove(&key);
-        if let Some(running) = shard.actors.find(&key).await
-            && running.started().await.is_ok()
-        {
-            running.actor.stop();
-            // A restart may swallow the signal, and callers must not wait for the idle end then.
-            let _ = tokio::time::timeout(STOP_WAIT_MAX, running.removed()).await;
+        if let Some(running) = shard.actors.find(&key).await {
+            running.actor.set_evicted(true);
         }
     }
 
@@ -242,7 +236,10 @@ impl HeldShard for KeyedShard {
             let turn = self.actors.turns.lock(&key).await;
             self.woken().remove(&key);
             let running: Result<_, StartError> = match self.actors.find(&key).await {
-                Some(running) => Ok(running),
+                Some(running) => {
+                    running.actor.set_evicted(false);
+                    Ok(running)
+                }
                 None => match self.spec(&key) {
                     Ok(spec) => self.actors.start(&key, spec),
                     Err(why) => return Opened::Failed(why),

@@ -64,7 +64,13 @@ impl Timers {
     /// Returns the work that comes before the next message.
     ///
     /// With `has_messages`, no timer needs to wake the task: the loop asks again after the message.
-    pub(super) fn poll(&mut self, has_messages: bool, task: &mut Context<'_>) -> Option<Due> {
+    /// An actor that `is_evicted` does not wait for its idle time.
+    pub(super) fn poll(
+        &mut self,
+        has_messages: bool,
+        is_evicted: bool,
+        task: &mut Context<'_>,
+    ) -> Option<Due> {
         if has_messages {
             if let Some(index) = self.ticks.poll_before_message(task) {
                 return Some(Due::Tick(index));
@@ -78,7 +84,9 @@ impl Timers {
         if self.poll_alarm(task) {
             return Some(Due::Reminder);
         }
-        if !self.alarm.as_ref().is_some_and(|it| it.keeps_alive) && self.stop.poll(task) {
+        if !self.alarm.as_ref().is_some_and(|it| it.keeps_alive)
+            && (is_evicted || self.stop.poll(task))
+        {
             return Some(Due::Stop);
         }
         if self.hibernate.poll(task) {
