@@ -27,13 +27,14 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 44] = [
+const PURE: [&str; 45] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/entries/spaces",
     "framework/src/actor/saved/entries/tail",
     "framework/src/actor/saved/repetition",
     "framework/src/actor/saved/requests",
     "framework/src/actor/saved/sends/outbox",
+    "framework/src/actor/saved/sends/room",
     "framework/src/actor/saved/sends/unsent",
     "framework/src/actor/saved/tables/key",
     "framework/src/actor/stream/queue",

@@ -23,6 +23,7 @@ pub use self::values::{
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
+pub use crate::actor::once::DurableAttempt;
 pub use crate::actor::raw_ref::RawRef;
 use crate::actor::raw_ref::To;
 pub use crate::actor::redirect::EarlyRedirector;
@@ -34,10 +35,11 @@ pub use crate::actor::request::{
 #[cfg(feature = "test-util")]
 pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
-    EntryContent, EntryFacts, EntryReader, HasSavedField, MarkQuery, ROW_KEY_BYTES_MAX,
-    ReminderFacts, RestoredRecord, RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries,
-    SavedField, SavedMark, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
-    deliver_unsent, drop_unsent, load_field, pause_after_death, read_state,
+    EntryContent, EntryFacts, EntryReader, HasSavedField, MarkHolder, MarkQuery, ROW_KEY_BYTES_MAX,
+    Released, ReminderFacts, RestoredRecord, RowKey, RowPage, RowRange, RowSpace, RowStore,
+    SavedEntries, SavedField, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
+    deliver_unsent, drop_unsent, load_field, pause_after_death, read_mark, read_state,
+    release_mark, retry_unsent,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;

@@ -20,7 +20,7 @@ use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::pipeline;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::saved::FirstAttempts;
+use crate::actor::saved::{FirstAttempts, Retries};
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::actor::subscription::Topics;
@@ -67,6 +67,7 @@ struct Inner {
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
     first_attempts: FirstAttempts,
     repetitions: Repetitions,
+    retries: Retries,
     topics: Topics,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
@@ -97,6 +98,7 @@ impl System {
             refused_methods: Mutex::default(),
             first_attempts: FirstAttempts::default(),
             repetitions: Repetitions::default(),
+            retries: Retries::default(),
             topics: Topics::default(),
             owner: OnceLock::new(),
         }))
@@ -233,6 +235,10 @@ impl System {
 
     pub(crate) fn repetitions(&self) -> &Repetitions {
         &self.0.repetitions
+    }
+
+    pub(crate) fn retries(&self) -> &Retries {
+        &self.0.retries
     }
 
     pub(crate) fn first_attempts(&self) -> &FirstAttempts {

@@ -10,7 +10,6 @@
 use std::any::Any;
 use std::collections::HashMap;
 use std::fmt;
-use std::pin::Pin;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use rkyv::rancor::{Fallible, Source};
@@ -26,7 +25,7 @@ use crate::actor::once::DurableReceiver;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
-use crate::actor::saved::MarkQuery;
+use crate::actor::saved::MarkHolder;
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
@@ -189,14 +188,11 @@ impl<A: Actor> AnyResolver for Resolver<A> {
     }
 }
 
-type MarkAnswer = Pin<Box<dyn Future<Output = Option<u64>> + Send>>;
-type MarkFinder = Arc<dyn Fn(&str, MarkQuery) -> Option<MarkAnswer> + Send + Sync>;
-
 /// The [`Resolver`] of each name that a system follows, and the way to the marks of its keys.
 #[derive(Default)]
 pub(super) struct Resolvers(
     RwLock<HashMap<String, Arc<dyn AnyResolver>>>,
-    RwLock<HashMap<String, MarkFinder>>,
+    RwLock<HashMap<String, Arc<dyn MarkHolder>>>,
 );
 
 impl Resolvers {
@@ -224,20 +220,19 @@ impl System {
         self.nodes().resolvers.get(name)?.receiver(key)
     }
 
-    /// Asks the holder of a receiver for the number up to which a batch is done.
-    pub(crate) fn ask_for_mark(&self, name: &RefName, query: MarkQuery) -> Option<MarkAnswer> {
-        let ((name, key), finders) = (name.parts(), self.nodes().resolvers.1.read());
-        finders.unwrap_or_else(PoisonError::into_inner).get(name)?(key, query)
+    pub(crate) fn mark_holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>> {
+        let holders = self.nodes().resolvers.1.read();
+        let holders = holders.unwrap_or_else(PoisonError::into_inner);
+        holders.get(name.parts().0).cloned()
     }
 
-    /// Lets couriers ask for the marks of the keys of this name. `find` must not block, nor keep
-    /// this system alive.
+    /// Lets couriers ask for the marks of the keys of this name.
     #[doc(hidden)]
-    pub fn find_marks_by(&self, name: &str, find: MarkFinder) {
-        let finders = self.nodes().resolvers.1.write();
-        finders
+    pub fn find_marks_by(&self, name: &str, holder: Arc<dyn MarkHolder>) {
+        let holders = self.nodes().resolvers.1.write();
+        holders
             .unwrap_or_else(PoisonError::into_inner)
-            .insert(name.to_owned(), find);
+            .insert(name.to_owned(), holder);
     }
 
     /// Makes refs with this [name](RefName) follow their actors when they are read here. `resolve`

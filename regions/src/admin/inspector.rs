@@ -3,6 +3,7 @@
 use quorate::__private::erased;
 use quorate::prelude::*;
 
+use crate::hosting::UnsentRequest;
 use crate::id::SingletonScope;
 use crate::sharding::KeyAction;
 
@@ -202,6 +203,21 @@ impl Inspector {
         tokio::spawn(erased(async move {
             reply.send(node.backup(run, &request).await);
         }));
+    }
+
+    /// Answers a request about many unsent messages, as JSON.
+    pub(crate) fn unsent(
+        &mut self,
+        name: String,
+        key: String,
+        request: UnsentRequest,
+        reply: ReplyPort<AdminReply>,
+        cx: &mut Context<Self>,
+    ) {
+        let system = cx.system().clone();
+        self.answer(reply, |node| async move {
+            node.unsent(&system, (&name, &key), request).await
+        });
     }
 
     /// Answers from a task, so that no question waits for another one.

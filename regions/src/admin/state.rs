@@ -3,12 +3,17 @@
 //! The holder of a key's shard reads for that key. For a singleton, the node of its holder answers
 //! from its own replica, because a load would disturb the saves of the running actor.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::{CallError, StoredState, message};
+use quorate::__private::retry_unsent;
+use quorate::{CallError, StoredState, System, message};
 use serde::{Deserialize, Serialize};
 
-use crate::hosting::{ShownEntries, TablePosition, check_droppable};
+use crate::hosting::{
+    NOT_RUNNING, NOT_WAITING, ShownEntries, SingletonHost, TablePosition, UnsentAnswer,
+    UnsentRequest, check_droppable,
+};
 use crate::id::ResourceId;
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
@@ -116,17 +121,7 @@ impl AdminNode {
 
     /// Answers about a singleton without asking another node. `name` has its scope.
     pub(super) async fn own_state(&self, name: String, request: StateRequest) -> AdminReply {
-        let unknown = || (NOT_FOUND, format!("no such singleton: {name:?}"));
-        let resource: ResourceId = name.parse().map_err(|_| unknown())?;
-        let host = self
-            .ask(|done| Event::Host(resource.clone(), done))
-            .await?
-            .ok_or_else(unknown)?;
-        let state = self
-            .replica()
-            .ok_or_else(not_ready)?
-            .read(|acceptor, _, _| acceptor.saved(&resource)?.state.clone())
-            .map(stored);
+        let (host, state) = self.own_singleton(&name).await?;
         match request {
             StateRequest::Show if state.is_none() => json(&()),
             StateRequest::Show => {
@@ -142,12 +137,72 @@ impl AdminNode {
                 check_droppable(state.as_ref(), host.rows(), number)
                     .await
                     .map_err(|why| refused(&why))?;
-                host.drop_message(number)
-                    .await
-                    .map_err(|why| refused(&why))?;
-                Ok(name)
+                match host.drop_messages(vec![number]).await {
+                    Ok(0) => Err(refused(NOT_WAITING)),
+                    Ok(_) => Ok(name),
+                    Err(why) => Err(refused(&why)),
+                }
             }
         }
+    }
+
+    /// Returns an [`UnsentAnswer`]. Only its holder answers for a singleton.
+    pub(super) async fn unsent(
+        &self,
+        system: &System,
+        (name, key): (&str, &str),
+        request: UnsentRequest,
+    ) -> AdminReply {
+        match self.records_of(name) {
+            Ok(records) => {
+                return json(
+                    &records
+                        .unsent(key, request)
+                        .await
+                        .map_err(|it| unread(&it))?,
+                );
+            }
+            Err(unknown) if !key.is_empty() => return Err(unknown),
+            Err(_) => {}
+        }
+        let name = names::find(&self.ask(Event::Names).await?, name)?;
+        let (host, state) = self.own_singleton(&name).await?;
+        let mut answer = UnsentAnswer::default();
+        match (request, host.rows()) {
+            (UnsentRequest::Senders { .. }, _) => answer.senders.push(String::new()),
+            (_, None) => return Err((NOT_FOUND, NOT_RUNNING.to_owned())),
+            (UnsentRequest::List { after }, rows) => {
+                let page = UnsentAnswer::page(state, rows, after).await;
+                answer = page.map_err(|it| (NO_ANSWER, it.to_string()))?;
+            }
+            (UnsentRequest::Retry, _) => state.iter().for_each(|it| retry_unsent(system, it)),
+            (UnsentRequest::Drop(numbers), _) => {
+                answer.dropped = host
+                    .drop_messages(numbers)
+                    .await
+                    .map_err(|why| refused(&why))?;
+            }
+        }
+        json(&answer)
+    }
+
+    /// Returns a singleton, and its state in this node's replica.
+    async fn own_singleton(
+        &self,
+        name: &str,
+    ) -> Result<(Arc<dyn SingletonHost>, Option<StoredState>), (u16, String)> {
+        let unknown = || (NOT_FOUND, format!("no such singleton: {name:?}"));
+        let resource: ResourceId = name.parse().map_err(|_| unknown())?;
+        let host = self
+            .ask(|done| Event::Host(resource.clone(), done))
+            .await?
+            .ok_or_else(unknown)?;
+        let state = self
+            .replica()
+            .ok_or_else(not_ready)?
+            .read(|acceptor, _, _| acceptor.saved(&resource)?.state.clone())
+            .map(stored);
+        Ok((host, state))
     }
 }
 

@@ -112,6 +112,8 @@ pub(super) enum Question {
         #[arg(long, requires = "table", value_name = "COUNT")]
         limit: Option<usize>,
     },
+    /// List the durable messages that have not arrived, and retry or drop them
+    Messages(super::messages::MessageChoice),
     /// Drop a durable message that does not arrive; its running sender is stopped for that
     #[command(allow_missing_positional = true)]
     DropMessage {

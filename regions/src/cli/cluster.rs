@@ -3,11 +3,13 @@
 use std::pin::pin;
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt as _;
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
+use super::messages::MessageChoice;
 use super::print::Printer;
 use super::{Exit, keys, move_records, records, regions};
 use crate::admin::json::JsonStatus;
@@ -15,6 +17,7 @@ use crate::admin::{
     AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, StateRequest, drain,
     more_helpful, no_answer,
 };
+use crate::hosting::UnsentRequest;
 use crate::sharding::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
 use crate::{Client, ClientError, Config};
@@ -103,6 +106,7 @@ async fn answer(
                 }
             }
         }
+        Question::Messages(choice) => messages(client, region, printer, &choice).await?,
         Question::DropMessage { name, key, number } => {
             let request = StateRequest::DropMessage(number);
             let dropped = request_state(client, region, (&name, key.as_deref()), request);
@@ -229,6 +233,27 @@ async fn request_state(
         }
     });
     answer.await
+}
+
+async fn messages(
+    client: &Client,
+    region: &str,
+    printer: &mut Printer<'_>,
+    choice: &MessageChoice,
+) -> Result<Exit, String> {
+    let first = any_inspector(client, region).await?;
+    let ask = |key: String, request: UnsentRequest| {
+        let answer = ask_about_name(client, first.clone(), move |node| {
+            let (name, key, request) = (choice.name.clone(), key.clone(), request.clone());
+            async move {
+                node.unsent(name, key, request)
+                    .timeout(SLOW_ANSWER_TIMEOUT)
+                    .await
+            }
+        });
+        async { read(&answer.await?) }.boxed()
+    };
+    choice.run(printer, &ask).await
 }
 
 async fn act_on_key(

@@ -8,7 +8,7 @@
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
-//! - `keys`: the commands that act on one key.
+//! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
 //! - `regions`: follows the addition and the removal of regions.
 //! - `backup`: takes, checks, exports and restores backups.
 //! - `print`: tables and colours, on a terminal.
@@ -20,6 +20,7 @@ mod check;
 mod cluster;
 mod discover;
 mod keys;
+mod messages;
 mod move_records;
 mod print;
 mod records;

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use super::Exit;
 use super::print::Printer;
 use crate::admin::{JsonRecord, JsonRecords};
-use crate::hosting::{ShownEntries, TablePosition};
+use crate::hosting::{ShownEntries, ShownMessage, TablePosition};
 use crate::records::WallTime;
 use crate::report::printable;
 
@@ -156,17 +156,21 @@ fn entries(printer: &mut Printer<'_>, shown: &ShownEntries) {
         }
     }
     for it in &shown.unsent {
-        let to = match it.key.as_str() {
-            "" => it.receiver.clone(),
-            key => format!("{} {key:?}", it.receiver),
-        };
-        let (number, method, since) = (&it.number, &it.method, time(it.saved_at));
-        let head = printable(&format!("unsent {number}: {method} of {to} since {since}"));
-        printer.line(format_args!("{head}: {}", value(it.arguments.as_deref())));
+        printer.line(message_line(it));
     }
     if let more @ 1.. = shown.unsent_count.saturating_sub(shown.unsent.len()) {
         printer.line(format_args!("and {more} more unsent messages"));
     }
+}
+
+pub(super) fn message_line(it: &ShownMessage) -> String {
+    let to = match it.key.as_str() {
+        "" => it.receiver.clone(),
+        key => format!("{} {key:?}", it.receiver),
+    };
+    let (number, method, since) = (&it.number, &it.method, time(it.saved_at));
+    let head = printable(&format!("unsent {number}: {method} of {to} since {since}"));
+    format!("{head}: {}", value(it.arguments.as_deref()))
 }
 
 fn entry_line((key, json): &(String, Option<String>)) -> String {

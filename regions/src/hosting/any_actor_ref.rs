@@ -6,7 +6,7 @@
 use std::any::Any;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{is_busy, set_evicted, waits_for_open_work};
+use quorate::__private::{DurableAttempt, Released, is_busy, set_evicted, waits_for_open_work};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
 
@@ -19,6 +19,7 @@ pub(crate) trait AnyActorRef: Any + Send + Sync {
     fn set_evicted(&self, is_evicted: bool);
     fn kill(&self);
     fn expire_lease(&self);
+    fn release(&self, release: DurableAttempt) -> BoxFuture<'_, Released>;
     fn gone(&self) -> BoxFuture<'_, ExitReason>;
     fn terminate<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool>;
     fn terminate_expired<'a>(&'a self, system: &'a System) -> BoxFuture<'a, bool>;
@@ -55,6 +56,10 @@ impl<A: Actor> AnyActorRef for ActorRef<A> {
 
     fn expire_lease(&self) {
         Self::expire_lease(self);
+    }
+
+    fn release(&self, release: DurableAttempt) -> BoxFuture<'_, Released> {
+        release.release_at(self)
     }
 
     fn gone(&self) -> BoxFuture<'_, ExitReason> {

@@ -27,7 +27,6 @@ use super::any_actor_ref::AnyActorRef;
 use super::any_singleton::{SingletonRedirector, SingletonSpec};
 use super::held_data::HeldData;
 use super::shapes::Shapes;
-use super::shown_entries::NOT_WAITING;
 use super::start_notes::StartNotes;
 use super::store::{LeaseStore, Task};
 
@@ -40,7 +39,8 @@ pub(crate) const KILL_AFTER: Duration = Duration::from_secs(10);
 /// The time within which a killed actor ends, unless its code does not yield.
 pub(crate) const KILL_WAIT: Duration = Duration::from_secs(1);
 
-const NOT_RUNNING: &str = "the singleton does not run, or is moving; see `quorate status`";
+pub(crate) const NOT_RUNNING: &str =
+    "the singleton does not run, or is moving; see `quorate status`";
 
 impl Validity for ValidityCell {
     fn is_valid(&self) -> bool {
@@ -136,10 +136,10 @@ pub(crate) trait SingletonHost: Send + Sync + 'static {
     #[cfg_attr(not(feature = "admin"), allow(dead_code))]
     fn want_data(&self) {}
 
-    /// Stops the singleton on this node, and drops one of its unsent messages before the lease
-    /// ends. The next holder starts the actor again.
+    /// Stops the singleton on this node, and drops unsent messages before the lease ends. Returns
+    /// how many were still waiting. The next holder starts the actor again.
     #[cfg_attr(not(feature = "admin"), allow(dead_code))]
-    fn drop_message(self: Arc<Self>, _number: u64) -> Task<Result<(), String>> {
+    fn drop_messages(self: Arc<Self>, _numbers: Vec<u64>) -> Task<Result<usize, String>> {
         Box::pin(async { Err(NOT_RUNNING.to_owned()) })
     }
 }
@@ -373,16 +373,13 @@ impl SingletonHost for HostedSingleton {
         self.note_wanted();
     }
 
-    fn drop_message(self: Arc<Self>, number: u64) -> Task<Result<(), String>> {
+    fn drop_messages(self: Arc<Self>, numbers: Vec<u64>) -> Task<Result<usize, String>> {
         Box::pin(async move {
             let _repair = self.repair.lock().await;
             let (store, _) = self.store().ok_or(NOT_RUNNING)?;
             self.force_stop(&store).await?;
-            let dropped = drop_unsent(store, number).await;
-            let is_dropped = dropped.map_err(|it| format!("{it}; check with `quorate state`"))?;
-            is_dropped
-                .then_some(())
-                .ok_or_else(|| NOT_WAITING.to_owned())
+            let dropped = drop_unsent(store, numbers).await;
+            dropped.map_err(|it| format!("{it}; check with `quorate state`"))
         })
     }
 }

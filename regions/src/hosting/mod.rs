@@ -5,6 +5,7 @@
 //! - `start_notes`: delays a singleton or a child whose start has taken the process down.
 //! - `problems`: the actors that hang or fail, for the status.
 //! - `shown_entries`: the tables and the unsent messages of an actor, for an operator.
+//! - `unsent`: an operator's requests about many such messages.
 //! - `held_data`: the saved data for backups and restores; `cut` keeps it as it was at one moment.
 //! - `shapes`: tells which nodes can read the saved data of an actor.
 
@@ -20,6 +21,7 @@ mod shapes;
 mod shown_entries;
 mod start_notes;
 mod store;
+mod unsent;
 
 pub(crate) use self::shapes::RecordTypes;
 pub(crate) use any_actor_ref::AnyActorRef;
@@ -28,9 +30,14 @@ pub(crate) use any_singleton::SingletonRedirector;
 pub(crate) use cut::KEPT_BYTES_MAX;
 pub(crate) use cut::{Cut, Cuts};
 pub(crate) use held_data::{BackupSource, HeldData, KeyResult, RestoreTarget, is_vacant_for};
+#[cfg(feature = "admin")]
+pub(crate) use host::NOT_RUNNING;
 pub(crate) use host::{HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
 pub use shapes::Shapes;
+#[cfg(feature = "cli")]
+pub(crate) use shown_entries::ShownMessage;
 pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_droppable};
 pub(crate) use start_notes::StartNotes;
 pub(crate) use store::{LeaseStore, StateRows, StoreRequest, Task, stored};
+pub(crate) use unsent::{UnsentAnswer, UnsentRequest};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate::__private::{RowStore, SavedEntries};
+use quorate::__private::{RowStore, SavedEntries, UnsentFacts};
 use quorate::{SaveError, StoredState, message};
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +21,7 @@ const PAGE_ENTRIES: u16 = 500;
 const MESSAGES_MAX: usize = 100;
 
 /// The longest JSON of one value, and the size from which an answer takes no further value.
-const JSON_BYTES_MAX: usize = 1 << 20;
+pub(super) const JSON_BYTES_MAX: usize = 1 << 20;
 
 /// The answer to an operator who names an unknown message.
 pub(crate) const NOT_WAITING: &str =
@@ -89,14 +89,7 @@ impl ShownEntries {
         let unsent = saved.unsent().await?;
         shown.unsent_count = unsent.len();
         for message in unsent.into_iter().take(MESSAGES_MAX) {
-            shown.unsent.push(ShownMessage {
-                number: message.number.to_string(),
-                saved_at: WallTime::from(message.saved_at).0,
-                receiver: message.receiver.0,
-                key: message.receiver.1,
-                method: message.method,
-                arguments: json(&message.arguments, &mut room),
-            });
+            shown.unsent.push(ShownMessage::of(message, &mut room));
         }
         for table in tables {
             let start = TablePosition {
@@ -108,6 +101,19 @@ impl ShownEntries {
                 .push(ShownTable::read(&saved, start, FIRST_ENTRIES, &mut room).await?);
         }
         Ok(shown)
+    }
+}
+
+impl ShownMessage {
+    pub(super) fn of(message: UnsentFacts, room: &mut usize) -> Self {
+        Self {
+            number: message.number.to_string(),
+            saved_at: WallTime::from(message.saved_at).0,
+            receiver: message.receiver.0,
+            key: message.receiver.1,
+            method: message.method,
+            arguments: json(&message.arguments, room),
+        }
     }
 }
 

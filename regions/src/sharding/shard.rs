@@ -4,23 +4,28 @@
 //! The keys of one name are divided among 64 shards. Each shard is a singleton, so it has a
 //! lease and one holder, and the actors of its keys run there under this lease.
 //!
-//! Other nodes ask the actor [`Shard`].
+//! Other nodes ask the actor [`Shard`]. `answers` has its replies, and `unsent` serves operators.
+
+mod answers;
+mod unsent;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{KeyAnswer, MarkQuery, SharedLog, erased};
+use quorate::__private::{DurableAttempt, KeyAnswer, MarkQuery, Released, SharedLog, erased};
 use quorate::prelude::*;
-use quorate::remote::ActorAddress;
-use quorate::{CallError, ExitReason, SaveError};
+use quorate::{CallError, SaveError};
 use serde::Serialize;
 use tokio::task::JoinSet;
 
 use crate::format::{self, FormatVersion};
-use crate::hosting::{Obstacle, RecordTypes, RestoreTarget, ShownEntries, TablePosition, Task};
+use crate::hosting::{
+    Obstacle, RecordTypes, RestoreTarget, ShownEntries, TablePosition, Task, UnsentRequest,
+};
 use crate::persistence::{ShapedBytes, ShardRecords, stored};
 use crate::records::Record;
 
+pub(crate) use self::answers::{KeyAddress, Opened, Refused};
 use super::children::ChildEntry;
 use super::gate::Caller;
 use super::key_action::KeyAction;
@@ -40,96 +45,6 @@ pub(crate) const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// An answer in the encoding of [`format::encode`].
 pub(super) type EncodedAnswer = Result<Vec<u8>, Refused>;
 
-/// The place where an actor runs.
-#[message]
-pub(crate) struct KeyAddress {
-    /// The address of the actor.
-    pub(crate) actor: ActorAddress,
-    /// The epoch of the shard's lease.
-    pub(crate) epoch: u64,
-}
-
-/// The answer of a shard about the actor of one key.
-#[message]
-pub(crate) enum Opened {
-    /// The actor runs here.
-    Running(KeyAddress),
-    /// The actor does not run, for this reason.
-    Failed(String),
-    /// The shard is moving to another node.
-    Moving,
-}
-
-/// Reason why a shard did not carry out a request.
-#[message]
-pub(crate) enum Refused {
-    /// There is a child with this id.
-    AlreadyStarted,
-    /// There is no child with this id.
-    NotFound,
-    /// The child did not start, for this reason, and is not in the list.
-    NotStarted(String),
-    /// The store has failed, and the record is as before.
-    NotSaved(SaveError),
-    /// The shard is moving to another node, or the child is being stopped. Nothing has changed,
-    /// and the caller asks again.
-    Moving,
-    /// The shard is moving to another node. The child may be in the list or not.
-    InDoubt,
-}
-
-impl Refused {
-    /// Converts the error of a request that has changed nothing.
-    pub(super) fn unread(error: SaveError) -> Self {
-        match error {
-            SaveError::InDoubt => Self::Moving,
-            error => Self::NotSaved(error),
-        }
-    }
-
-    pub(crate) fn into_call_error(self) -> CallError {
-        CallError::Exited(ExitReason::error(self.reason()))
-    }
-
-    pub(crate) fn reason(self) -> String {
-        match self {
-            Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
-            Self::NotSaved(error) => error.to_string(),
-            Self::AlreadyStarted => "there is a child with this id".to_owned(),
-            Self::NotFound => quorate::__private::NO_SUCH_CHILD.to_owned(),
-            Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
-        }
-    }
-}
-
-impl From<SaveError> for Refused {
-    fn from(error: SaveError) -> Self {
-        match error {
-            SaveError::InDoubt => Self::InDoubt,
-            error => Self::NotSaved(error),
-        }
-    }
-}
-
-impl From<KeyAnswer> for Opened {
-    fn from(answer: KeyAnswer) -> Self {
-        match answer {
-            KeyAnswer::Running(actor, epoch) => Self::Running(KeyAddress { actor, epoch }),
-            KeyAnswer::Failed(why) => Self::Failed(why),
-            KeyAnswer::Later | KeyAnswer::Ended => Self::Moving,
-        }
-    }
-}
-
-impl From<Refused> for Opened {
-    fn from(refused: Refused) -> Self {
-        match refused {
-            Refused::Moving | Refused::InDoubt => Self::Moving,
-            refused => Self::Failed(refused.reason()),
-        }
-    }
-}
-
 /// The actors of one shard that run on this node under one lease, without their type.
 pub(crate) trait HeldShard: RestoreTarget + 'static {
     /// Returns the address of the key's actor.
@@ -144,8 +59,21 @@ pub(crate) trait HeldShard: RestoreTarget + 'static {
     /// Carries out an operator's action on a key.
     fn act(self: Arc<Self>, key: String, action: KeyAction) -> Task<Result<(), Refused>>;
 
-    /// Stops the actor of a key, and drops its unsent message with this number.
-    fn drop_message(self: Arc<Self>, key: String, number: u64) -> Task<Result<(), Refused>>;
+    /// Stops the actor of a key, and drops unsent messages. Returns how many were still waiting.
+    fn drop_messages(
+        self: Arc<Self>,
+        key: String,
+        numbers: Vec<u64>,
+    ) -> Task<Result<usize, Refused>>;
+
+    /// Carries out a release for a key that a message would start (D6).
+    fn release(
+        self: Arc<Self>,
+        _key: String,
+        _: DurableAttempt,
+    ) -> Task<Result<Released, Refused>> {
+        Box::pin(std::future::ready(Ok(Released::AskReceiver)))
+    }
 
     /// Answers a courier for a child that has ended (D8). `None` leaves the answer to the actor.
     fn mark(self: Arc<Self>, _id: String, _query: MarkQuery) -> Task<Result<Option<u64>, Refused>> {
@@ -373,14 +301,15 @@ impl Shard {
         });
     }
 
-    /// See [`HeldShard::drop_message`].
+    /// Drops the oldest message of a key for one receiver.
     pub(crate) fn drop_message(
         &mut self,
         key: String,
         number: u64,
         reply: ReplyPort<Result<(), Refused>>,
     ) {
-        self.answer(Arc::clone(&self.held).drop_message(key, number), reply);
+        let dropping = unsent::drop_oldest(Arc::clone(&self.held), key, number);
+        self.answer(Box::pin(dropping), reply);
     }
 
     /// Returns the [`ShownEntries`] of a key.
@@ -405,6 +334,28 @@ impl Shard {
         reply: ReplyPort<Result<Option<u64>, Refused>>,
     ) {
         self.answer(Arc::clone(&self.held).mark(id, query), reply);
+    }
+
+    /// See [`HeldShard::release`].
+    pub(crate) fn release(
+        &mut self,
+        key: String,
+        release: DurableAttempt,
+        reply: ReplyPort<Result<Released, Refused>>,
+    ) {
+        self.answer(Arc::clone(&self.held).release(key, release), reply);
+    }
+
+    /// Returns an [`UnsentAnswer`](crate::hosting::UnsentAnswer).
+    pub(crate) fn unsent(
+        &mut self,
+        key: String,
+        request: UnsentRequest,
+        reply: ReplyPort<EncodedAnswer>,
+        cx: &mut Context<Self>,
+    ) {
+        let answer = unsent::answer(Arc::clone(&self.held), cx.system().clone(), key, request);
+        self.answer(Box::pin(async { encoded(&answer.await?) }), reply);
     }
 }
 
@@ -450,11 +401,7 @@ impl Shard {
         F: Future<Output = Result<T, SaveError>> + Send + 'static,
     {
         let work = work(Arc::clone(&self.held.data().records));
-        let encoded = async move {
-            let encoded = format::encode(FormatVersion::RECORDS, &work.await?);
-            encoded.map_err(|error| SaveError::Failed(error.to_string()).into())
-        };
-        self.answer(Box::pin(encoded), reply);
+        self.answer(Box::pin(async { encoded(&work.await?) }), reply);
     }
 
     /// Answers when the work is done, unless this node may not run the shard.
@@ -476,4 +423,9 @@ impl Shard {
         while self.requests.try_join_next().is_some() {}
         self.requests.spawn(erased(request));
     }
+}
+
+fn encoded(answer: &impl Serialize) -> EncodedAnswer {
+    let encoded = format::encode(FormatVersion::RECORDS, answer);
+    encoded.map_err(|error| SaveError::Failed(error.to_string()).into())
 }

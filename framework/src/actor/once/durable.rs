@@ -7,7 +7,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::saved::{
     BatchFailure, BatchFault, BatchResult, Mark, SaveError, SavedMessage, StoredState,
@@ -28,7 +28,8 @@ const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 
 /// One attempt of a durable message, or its release (rule W58).
 #[quorate::message]
-pub(crate) struct DurableAttempt {
+#[derive(Clone, Debug)]
+pub struct DurableAttempt {
     pub(crate) life: u128,
     pub(crate) number: u64,
     /// The number of the message before this one in its batch, or 0 (D4).
@@ -61,7 +62,7 @@ impl DurableAttempt {
 
 type Delivering<'a> = Pin<Box<dyn Future<Output = BatchResult> + Send + 'a>>;
 
-/// A ref of any type that follows its actor.
+/// A ref of any type.
 pub(crate) trait DurableReceiver: Send + Sync {
     /// Sends all attempts in their order, and waits until the first of them fails.
     fn deliver<'a>(
@@ -106,6 +107,9 @@ async fn follow<A: Actor>(
         let (at, version) =
             located.map_err(|it| BatchFault::Refusal.because(explain(it, A::NAME).why))?;
         match send_all(to, &at, rest, deadline).await {
+            Err(failure) if failure.may_redirect() && !matches!(to.to, To::Redirected(_)) => {
+                return Err(BatchFault::Transient.because("its receiver has ended"));
+            }
             Err(failure) if failure.may_redirect() => outdated = failure.outdated_version(version),
             sent => return sent.map_err(|it| explain(it, A::NAME)),
         }

@@ -19,7 +19,8 @@ use std::time::Duration;
 
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
-pub(crate) use self::durable::{DURABLE_ID, DurableAttempt, DurableReceiver};
+pub use self::durable::DurableAttempt;
+pub(crate) use self::durable::{DURABLE_ID, DurableReceiver};
 use crate::actor::request::CallError;
 use crate::actor::saved::SaveError;
 use crate::message::shape;

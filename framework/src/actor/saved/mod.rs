@@ -72,8 +72,10 @@ pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
-pub use self::sends::MarkQuery;
-pub(crate) use self::sends::{BatchFailure, BatchFault, BatchResult, Courier, FirstAttempts, Mark};
+pub(crate) use self::sends::{
+    BatchFailure, BatchFault, BatchResult, Courier, FirstAttempts, Mark, Retries,
+};
+pub use self::sends::{MarkHolder, MarkQuery, Released, retry_unsent};
 pub use self::storage::REMINDERS_MAX;
 pub(crate) use self::storage::{Alarm, Storage};
 pub use self::stored::StoredState;
@@ -84,7 +86,7 @@ pub use self::stores::{
 pub use self::tables::{ReadError, Table, TableCursor, TableKey};
 pub use self::types::StoredTypes;
 pub use self::unattended::{
-    EntryFacts, SavedEntries, SavedMark, UnsentFacts, deliver_unsent, drop_unsent,
+    EntryFacts, SavedEntries, UnsentFacts, deliver_unsent, drop_unsent, read_mark, release_mark,
 };
 pub use self::view::StateView;
 pub use self::watch::StartWatch;

@@ -27,15 +27,12 @@ pub async fn deliver_unsent(
     lease: Lease,
     store: Arc<dyn StateStore>,
 ) -> Result<(), SaveError> {
-    let mut storage = load(
-        store,
-        Some(Courier {
-            system,
-            lease: Some(lease),
-            is_unattended: true,
-        }),
-    )
-    .await?;
+    let courier = Courier {
+        system,
+        lease: Some(lease),
+        is_unattended: true,
+    };
+    let mut storage = load(Storage::new(store, Some(courier))).await?;
     while let Some(entries) = storage.sending() {
         entries.outbox.needs_write().await;
         save_deliveries(&mut storage).await?;
@@ -43,71 +40,88 @@ pub async fn deliver_unsent(
     Ok(())
 }
 
-/// Drops the message with this number, while no actor or courier uses the store. Returns false
-/// unless the message is the first that waits for its receiver.
+/// Drops the messages with these numbers, while no actor or courier uses the store. Returns how
+/// many of them were still waiting.
+///
+/// # Errors
+/// The store has failed. Some of the messages may be dropped.
+pub async fn drop_unsent(
+    store: Arc<dyn StateStore>,
+    numbers: Vec<u64>,
+) -> Result<usize, SaveError> {
+    let mut storage = load(Storage::new(store, None)).await?;
+    let Some(entries) = storage.sending().cloned() else {
+        return Ok(0);
+    };
+    let count = entries
+        .outbox
+        .lock()
+        .drop_all(&numbers.into_iter().collect());
+    while entries.outbox.lock().write_at().is_some() {
+        save_deliveries(&mut storage).await?;
+    }
+    Ok(count)
+}
+
+/// Returns the number up to which a receiver has handled the batch of a query; `None` if
+/// [`release_mark`] must follow. Other code may use the store meanwhile.
 ///
 /// # Errors
 /// The store has failed.
-pub async fn drop_unsent(store: Arc<dyn StateStore>, number: u64) -> Result<bool, SaveError> {
-    let mut storage = load(store, None).await?;
-    let is_dropped = storage
-        .sending()
-        .is_some_and(|it| it.outbox.lock().drop_first(number));
-    if is_dropped {
-        save_deliveries(&mut storage).await?;
-    }
-    Ok(is_dropped)
+pub async fn read_mark(
+    store: Arc<dyn StateStore>,
+    query: MarkQuery,
+) -> Result<Option<u64>, SaveError> {
+    let mut storage = Storage::new(store, None);
+    storage.is_shared = true;
+    let mark = saved_mark(&load(storage).await?, query).await?;
+    Ok((!query.releases(mark)).then(|| query.released.unwrap_or(mark.number)))
 }
 
-/// The mark of one sender that its receiver has saved, and that is not released.
-pub struct SavedMark {
-    storage: Storage,
-    mark: Mark,
-    released: Option<u64>,
+/// Releases a mark, while no other code uses the store. Returns the number of the release. The mark
+/// of a receiver that has no state, and that no attempt `starts`, need not stay for late attempts.
+///
+/// # Errors
+/// The store has failed.
+pub async fn release_mark(
+    store: Arc<dyn StateStore>,
+    query: MarkQuery,
+    starts: bool,
+) -> Result<Option<u64>, SaveError> {
+    let mut storage = load(Storage::new(store, None)).await?;
+    let mark = saved_mark(&storage, query).await?;
+    if query.releases(mark) {
+        let change = if starts || storage.saved.state.is_some() {
+            EntryChange::Release(mark)
+        } else {
+            EntryChange::RemoveMark(mark)
+        };
+        storage.write(vec![Change::Entry(change)]).await?;
+    }
+    Ok(query.released)
 }
 
-#[allow(clippy::missing_errors_doc)]
-impl SavedMark {
-    /// Reads the mark. Other code may use the store meanwhile.
-    pub async fn read(store: Arc<dyn StateStore>, query: MarkQuery) -> Result<Self, SaveError> {
-        let (storage, MarkQuery { life, released }) = (load(store, None).await?, query);
-        let mut mark = Mark { life, number: 0 };
-        if let Some((entries, space)) = storage.entries().zip(storage.saved.extras.spaces.marks())
-            && let Some(value) = entries.get((space, mark.key())).await?
-        {
-            mark.number = PackedInput(&value).number().unwrap_or(0);
-        }
-        Ok(Self {
-            storage,
-            mark,
-            released,
-        })
+/// Returns the mark that is not released. Its number is 0 if there is none.
+async fn saved_mark(
+    storage: &Storage,
+    MarkQuery { life, .. }: MarkQuery,
+) -> Result<Mark, SaveError> {
+    let mut mark = Mark { life, number: 0 };
+    if let Some((entries, space)) = storage.entries().zip(storage.saved.extras.spaces.marks())
+        && let Some(value) = entries.get((space, mark.key())).await?
+    {
+        mark.number = PackedInput(&value).number().unwrap_or(0);
     }
+    Ok(mark)
+}
 
-    /// Returns the number up to which the batch of the query is done; `None` if a release is due.
-    pub fn answer(&self) -> Option<u64> {
-        match self.released {
-            Some(released) if (1..=released).contains(&self.mark.number) => None,
-            released => released.or(Some(self.mark.number)),
-        }
-    }
-
-    /// Releases the mark if that is due, and returns the answer. No other code may have used the
-    /// store since the read.
-    pub async fn release(mut self) -> Result<Option<u64>, SaveError> {
-        if self.answer().is_none() {
-            let change = match self.storage.saved.state {
-                Some(_) => EntryChange::Release(self.mark),
-                None => EntryChange::RemoveMark(self.mark),
-            };
-            self.storage.write(vec![Change::Entry(change)]).await?;
-        }
-        Ok(self.answer().or(self.released))
+impl MarkQuery {
+    fn releases(self, mark: Mark) -> bool {
+        (1..=self.released.unwrap_or(0)).contains(&mark.number)
     }
 }
 
-async fn load(store: Arc<dyn StateStore>, courier: Option<Courier>) -> Result<Storage, SaveError> {
-    let mut storage = Storage::new(store, courier);
+async fn load(mut storage: Storage) -> Result<Storage, SaveError> {
     storage
         .load()
         .await

@@ -8,7 +8,6 @@ use std::time::Duration;
 use quorate::__private::{RowStore, drop_unsent};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
-use crate::hosting::{NOT_WAITING, check_droppable};
 use crate::lease::{STATE_BYTES_MAX, State};
 use crate::persistence::{record_of, stored};
 use crate::records::Record;
@@ -64,24 +63,17 @@ impl ShardActors {
         self.data.records.save(id, kept, None).await.map(drop)
     }
 
-    /// Stops the actor of a key, and drops one of its unsent messages.
-    pub(in crate::sharding) async fn drop_message(
+    /// Stops the actor of a key, and drops unsent messages. Returns how many were still waiting.
+    pub(in crate::sharding) async fn drop_messages(
         self: &Arc<Self>,
         key: &str,
-        number: u64,
-    ) -> Result<(), Refused> {
-        let state = self.data.record(key).await?.state.map(stored);
-        check_droppable(state.as_ref(), Some(self.data.records.rows_of(key)), number)
-            .await
-            .map_err(Refused::NotStarted)?;
+        numbers: Vec<u64>,
+    ) -> Result<usize, Refused> {
         self.force_stop(key).await?;
         self.deliver_outbox(key);
         let store = self.outbox_store(key, &self.data.record(key).await?);
         store.note_undelivered(None);
-        let is_dropped = drop_unsent(store, number).await?;
-        is_dropped
-            .then_some(())
-            .ok_or_else(|| Refused::NotStarted(NOT_WAITING.to_owned()))
+        Ok(drop_unsent(store, numbers).await?)
     }
 
     pub(in crate::sharding) fn outbox_store(

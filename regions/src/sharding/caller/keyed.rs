@@ -152,7 +152,11 @@ impl<A: Actor> KeyedActors<A> {
 /// Returns the redirector of a ref whose calls end in [`CallError::Exited`] with this reason.
 pub(crate) fn failing<A: Actor>(why: &str) -> Redirector<A> {
     let why = ExitReason::error(why);
-    ActorRef::located_by(move |redirector: Redirector<A>| redirector.fail(why.clone())).0
+    let again = why.clone();
+    let (redirector, _) = ActorRef::located_by(move |it: Redirector<A>| it.fail(again.clone()));
+    // A durable send makes no call, and reads this reason.
+    redirector.fail(why);
+    redirector
 }
 
 impl KeyedName {

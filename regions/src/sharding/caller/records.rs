@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 
 use crate::config::StoreKind;
 use crate::format;
-use crate::hosting::{ShownEntries, TablePosition};
+use crate::hosting::{ShownEntries, TablePosition, UnsentAnswer, UnsentRequest};
 use crate::id::{ResourceId, shard_of};
 use crate::persistence::{KeyPage, ShardStorage, ViewedRecord};
 use crate::records::Record;
@@ -118,6 +118,31 @@ impl NamedRecords {
         }
         let holder = &self.holders[shard_of(key)];
         command(|timeout| holder.drop_message(key.to_owned(), number).timeout(timeout)).await
+    }
+
+    /// Asks the holder of a key, or that of the shard which the request names.
+    pub(crate) async fn unsent(
+        &self,
+        key: &str,
+        request: UnsentRequest,
+    ) -> Result<UnsentAnswer, ReadError> {
+        let shard = match request {
+            UnsentRequest::Senders { shard, .. } => shard.into(),
+            _ => shard_of(key),
+        };
+        let Some(holder) = self
+            .holders
+            .get(shard)
+            .filter(|_| key.len() <= KEY_BYTES_MAX)
+        else {
+            return Ok(UnsentAnswer::default());
+        };
+        read(|timeout| {
+            holder
+                .unsent(key.to_owned(), request.clone())
+                .timeout(timeout)
+        })
+        .await
     }
 
     /// See [`ShownEntries::read`].

@@ -1,14 +1,17 @@
 //! Names the refs to singletons, keyed actors and children, so that they can be sent and saved.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
+use futures_util::future::BoxFuture;
+use quorate::__private::{DurableAttempt, MarkHolder, MarkQuery, Released};
 use quorate::remote::RefName;
-use quorate::{Actor, ActorRef, ChildSpec, Context, System};
+use quorate::{Actor, ActorRef, CallError, ChildSpec, Context, System};
 
 use super::KeyedName;
 use crate::config::Config;
 use crate::hosting::HostedSingleton;
 use crate::id::Scope;
+use crate::sharding::shard::{OPEN_TIMEOUT, Refused};
 
 /// The name in all refs to the actors of one registration. Saved states have it, so its form never
 /// changes.
@@ -53,18 +56,10 @@ impl RefNames {
         });
     }
 
-    /// Lets couriers ask the holders for the marks of children that have ended (D8).
+    /// Lets couriers ask the holders about the marks of this name's keys.
     pub(super) fn follow_marks(&self, keyed: &Arc<KeyedName>) {
-        let owner = Arc::downgrade(keyed);
-        keyed.system.find_marks_by(
-            &self.0,
-            Arc::new(move |key, query| {
-                let (shard, key) = (owner.upgrade()?.shard(key).clone(), key.to_owned());
-                Some(Box::pin(
-                    async move { shard.mark(key, query).await.ok()?.ok()? },
-                ))
-            }),
-        );
+        let holders = Arc::new(ShardHolders(Arc::downgrade(keyed)));
+        keyed.system.find_marks_by(&self.0, holders);
     }
 
     /// Lets the system read refs with this name, for as long as `owner` exists.
@@ -77,5 +72,34 @@ impl RefNames {
         // The owner keeps the system alive, so the system must not keep the owner.
         let owner = Arc::downgrade(owner);
         system.resolve_refs_by(&self.0, move |key| get(owner.upgrade()?, key));
+    }
+}
+
+struct ShardHolders(Weak<KeyedName>);
+
+impl MarkHolder for ShardHolders {
+    fn mark<'a>(&'a self, key: &'a str, query: MarkQuery) -> BoxFuture<'a, Option<u64>> {
+        let shard = self.0.upgrade().map(|it| it.shard(key).clone());
+        Box::pin(async move { shard?.mark(key.to_owned(), query).await.ok()?.ok()? })
+    }
+
+    fn release<'a>(&'a self, key: &'a str, release: DurableAttempt) -> BoxFuture<'a, Released> {
+        let shard = self.0.upgrade().map(|it| it.shard(key).clone());
+        Box::pin(async move {
+            let Some(shard) = shard else {
+                return Released::Later;
+            };
+            match shard
+                .release(key.to_owned(), release)
+                .timeout(OPEN_TIMEOUT)
+                .await
+            {
+                Ok(Ok(released)) => released,
+                // The holder has an earlier release of Quorate.
+                Err(CallError::UnknownMessage { .. }) => Released::AskReceiver,
+                Ok(Err(Refused::Moving | Refused::InDoubt)) | Err(_) => Released::Later,
+                Ok(Err(_)) => Released::Refused,
+            }
+        })
     }
 }

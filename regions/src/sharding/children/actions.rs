@@ -40,12 +40,16 @@ impl ShardChildren {
         }
     }
 
-    /// Drops an unsent message of a child, which may have ended.
-    pub(super) async fn drop_message(&self, id: &str, number: u64) -> Result<(), Refused> {
+    /// Drops unsent messages of a child, which may have ended.
+    pub(super) async fn drop_messages(
+        &self,
+        id: &str,
+        numbers: Vec<u64>,
+    ) -> Result<usize, Refused> {
         self.listed().await?;
         let _turn = self.actors.turns.lock(id).await;
         self.check_restartable(id).await?;
-        self.actors.drop_message(id, number).await
+        self.actors.drop_messages(id, numbers).await
     }
 
     async fn check_restartable(&self, id: &str) -> Result<(), Refused> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::__private::{MarkQuery, SavedMark};
+use quorate::__private::{MarkQuery, read_mark, release_mark};
 use quorate::{SaveError, StoredState};
 use tokio::sync::watch;
 
@@ -167,19 +167,19 @@ impl ShardChildren {
         id: &str,
         query: MarkQuery,
     ) -> Result<Option<u64>, Refused> {
-        let read = async || {
+        let store = async || {
             let record = self.data().record(id).await?;
             if record.arguments.is_some() {
                 return Err(Refused::AlreadyStarted);
             }
-            Ok(SavedMark::read(self.actors.outbox_store(id, &record), query).await?)
+            Ok(self.actors.outbox_store(id, &record))
         };
         // Asking for the turn interrupts the courier of this id, which may be the one that asks.
-        if let Some(done) = read().await?.answer() {
+        if let Some(done) = read_mark(store().await?, query).await? {
             return Ok(Some(done));
         }
         let _turn = self.actors.turns.lock(id).await;
-        Ok(read().await?.release().await?)
+        Ok(release_mark(store().await?, query, false).await?)
     }
 
     pub(super) async fn save_removal(&self, id: &str, removal: Removal) -> Result<(), SaveError> {

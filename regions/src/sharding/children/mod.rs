@@ -419,8 +419,12 @@ impl HeldShard for ShardChildren {
         Box::pin(async move { self.carry_out(&id, action).await })
     }
 
-    fn drop_message(self: Arc<Self>, id: String, number: u64) -> Task<Result<(), Refused>> {
-        Box::pin(async move { Self::drop_message(&self, &id, number).await })
+    fn drop_messages(
+        self: Arc<Self>,
+        id: String,
+        numbers: Vec<u64>,
+    ) -> Task<Result<usize, Refused>> {
+        Box::pin(async move { Self::drop_messages(&self, &id, numbers).await })
     }
 
     fn mark(self: Arc<Self>, id: String, query: MarkQuery) -> Task<Result<Option<u64>, Refused>> {

@@ -12,7 +12,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::{SharedLog, StoredTypes};
+use quorate::__private::{
+    DurableAttempt, Released, SharedLog, StoredTypes, read_mark, release_mark,
+};
 use quorate::{ActorId, Restart, StartError, StoredState, System};
 
 use crate::hosting::{Obstacle, RecordTypes, Task};
@@ -225,6 +227,33 @@ impl KeyedShard {
         true
     }
 
+    /// Passes a release to the actor of a key, or changes the record if none runs (D6).
+    async fn release_mark(&self, key: &str, release: DurableAttempt) -> Result<Released, Refused> {
+        if let Some(running) = self.actors.find(key).await {
+            return Ok(running.actor.release(release).await);
+        }
+        if self.actors.name.is_paused || !self.data().gate.is_open_for(Caller::Other) {
+            return Ok(Released::Later);
+        }
+        if self.checked_spec(key).is_ok_and(|it| it.has_store()) {
+            return Ok(Released::AskReceiver);
+        }
+        let store = async || {
+            let record = self.data().record(key).await;
+            record.map(|it| self.actors.outbox_store(key, &it))
+        };
+        // Asking for the turn interrupts the courier of this key, which may be the one that asks.
+        if read_mark(store().await?, release.query()).await?.is_none() {
+            let _turn = self.actors.turns.lock(key).await;
+            if self.actors.has(key) {
+                return Ok(Released::Later);
+            }
+            release_mark(store().await?, release.query(), true).await?;
+            self.actors.note_asleep(self.actors.due_times(key).await?);
+        }
+        Ok(Released::Done)
+    }
+
     fn woken(&self) -> MutexGuard<'_, HashMap<String, ActorId>> {
         self.woken.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -294,11 +323,23 @@ impl HeldShard for KeyedShard {
         })
     }
 
-    fn drop_message(self: Arc<Self>, key: String, number: u64) -> Task<Result<(), Refused>> {
+    fn drop_messages(
+        self: Arc<Self>,
+        key: String,
+        numbers: Vec<u64>,
+    ) -> Task<Result<usize, Refused>> {
         Box::pin(async move {
             let _turn = self.actors.turns.lock(&key).await;
-            self.actors.drop_message(&key, number).await
+            self.actors.drop_messages(&key, numbers).await
         })
+    }
+
+    fn release(
+        self: Arc<Self>,
+        key: String,
+        release: DurableAttempt,
+    ) -> Task<Result<Released, Refused>> {
+        Box::pin(async move { self.release_mark(&key, release).await })
     }
 
     fn data(&self) -> &ShardData {

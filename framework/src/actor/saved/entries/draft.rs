@@ -42,6 +42,8 @@ pub(crate) struct Draft<'a> {
     next: &'a mut Contents,
     now: u64,
     adds_value: bool,
+    /// Whether the save handles a durable message.
+    drains: bool,
 }
 
 impl EntryChange {
@@ -68,6 +70,7 @@ impl<'a> Draft<'a> {
             next,
             now,
             adds_value: false,
+            drains: false,
         }
     }
 
@@ -78,6 +81,7 @@ impl<'a> Draft<'a> {
         serving: Option<u64>,
         moves_requests: bool,
     ) -> Result<bool, SaveError> {
+        self.drains = matches!(changes[..], [.., Change::Entry(EntryChange::Mark { .. })]);
         // The old keys leave first, so that their replies do not crowd out the new one.
         if moves_requests {
             self.move_requests();
@@ -185,7 +189,9 @@ impl<'a> Draft<'a> {
         }
         let space = space.id;
         self.add(space, unsent.entry());
-        self.entries.outbox.add(self.next.number, unsent)
+        self.entries
+            .outbox
+            .add(self.next.number, unsent, self.drains)
     }
 
     fn remove_mark(&mut self, mark: Mark) {

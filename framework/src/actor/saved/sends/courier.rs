@@ -10,8 +10,9 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::first_attempts::AttemptStage;
+use super::holder::{MarkQuery, Released};
 use super::outbox::{BatchFault, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
-use super::unsent::{ATTEMPT_LASTS, Mark, MarkQuery, UnsentMessage, saved_at};
+use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
 use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
@@ -66,26 +67,37 @@ impl SharedOutbox {
         courier: Option<&Courier>,
     ) {
         self.lock().is_unattended = courier.is_some_and(|it| it.is_unattended);
+        let mut interrupted = Vec::new();
         for (unsent, is_confirmed) in all {
             let age = Duration::from_millis(now.saturating_sub(saved_at(unsent.mark.number)));
             let pause = |first: &UnsentMessage, longest: Duration| {
                 let mut at = self.origin + longest.mul_f64(random_share());
                 if let Some(courier) = courier.filter(|_| age >= CATCH_UP_TIME) {
-                    at = courier.system.first_attempts().plan(
+                    let was_interrupted;
+                    (at, was_interrupted) = courier.system.first_attempts().plan(
                         (first, is_confirmed),
                         courier.is_unattended,
                         at,
                     );
+                    interrupted.extend(was_interrupted.then(|| first.to.clone()));
                 }
                 at.saturating_duration_since(self.origin)
             };
             self.lock().load(unsent, is_confirmed, age, pause);
         }
+        for to in &interrupted {
+            self.lock().note_interrupted(to);
+        }
     }
 
     /// See [`Outbox::add`].
-    pub(crate) fn add(&self, save: u64, unsent: UnsentMessage) -> Result<(), SaveError> {
-        self.lock().add(save, unsent)?;
+    pub(crate) fn add(
+        &self,
+        save: u64,
+        unsent: UnsentMessage,
+        drains: bool,
+    ) -> Result<(), SaveError> {
+        self.lock().add(save, unsent, drains)?;
         if EntryFault::SendsEarly.is_planted() {
             self.confirm(save);
         }
@@ -157,10 +169,20 @@ impl Courier {
     pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
         let (mut under_way, origin) = (JoinSet::new(), shared.origin);
         let mut had_problem = false;
+        let mut report = |problem: Option<&str>| {
+            let is_reported = store.note_undelivered(problem);
+            if let Some(problem) = problem.filter(|_| !had_problem && !is_reported) {
+                Self::log(problem);
+            }
+            had_problem = problem.is_some();
+        };
+        if let problem @ Some(_) = shared.lock().problem() {
+            report(problem);
+        }
         let begun = if self.is_unattended {
             AttemptStage::Unattended
         } else {
-            AttemptStage::Made
+            AttemptStage::Attended
         };
         loop {
             while under_way.len() < BATCHES_MAX {
@@ -175,6 +197,7 @@ impl Courier {
                 .lock()
                 .next_deadline()
                 .filter(|_| under_way.len() < BATCHES_MAX);
+            let (retries, paused) = (self.system.retries(), shared.lock().paused_life());
             tokio::select! {
                 biased;
                 Some(Ok((result, batch))) = under_way.join_next() => {
@@ -182,18 +205,15 @@ impl Courier {
                     let mut outbox = shared.lock();
                     outbox.handle_result(origin.elapsed(), &batch, result, random_share());
                     shared.progress.notify_waiters();
-                    let problem = outbox.problem();
-                    if problem.is_none() && outbox.has_suspects() {
-                        continue;
+                    if outbox.problem().is_some() || !outbox.has_suspects() {
+                        report(outbox.problem());
                     }
-                    let is_reported = store.note_undelivered(problem);
-                    if let Some(problem) = problem.filter(|_| !had_problem && !is_reported) {
-                        Self::log(problem);
-                    }
-                    had_problem = problem.is_some();
                 }
                 () = shared.confirmed.notified() => {}
                 () = sleep_until(origin + next.unwrap_or_default()), if next.is_some() => {}
+                () = retries.requested(paused.unwrap_or_default()), if paused.is_some() => {
+                    shared.lock().retry();
+                }
             }
         }
     }
@@ -216,6 +236,9 @@ impl Courier {
             arguments: unsent.message.arguments.bytes.clone(),
         };
         let attempts: Vec<_> = batch.messages.iter().map(attempt).collect();
+        if let Some(result) = self.release_by_holder(batch, &attempts).await {
+            return result;
+        }
         // A receiver in this process decodes on this task, perhaps with a `From` of the user.
         let mut delivering = receiver.deliver(&attempts, self.lease.as_ref());
         let delivered = poll_fn(|task| panics::poll_caught(delivering.as_mut(), task)).await;
@@ -231,14 +254,30 @@ impl Courier {
         }
     }
 
+    /// Gives a release to the holder of its receiver, which starts no actor for it (D6). `None` if
+    /// the batch must go to the receiver itself.
+    async fn release_by_holder(
+        &self,
+        batch: &SendBatch,
+        attempts: &[DurableAttempt],
+    ) -> Option<BatchResult> {
+        let release = attempts.first().filter(|it| it.is_release)?.clone();
+        let (holder, key) = (self.system.mark_holder(&batch.to)?, batch.to.parts().1);
+        // No status shows the cause for a release.
+        match holder.release(key, release).await {
+            Released::Done => Some((1, None)),
+            Released::Refused => Some((0, Some(BatchFault::Refusal.because("")))),
+            Released::Later => Some((0, Some(BatchFault::Transient.because("")))),
+            Released::AskReceiver => None,
+        }
+    }
+
     /// Returns the number of messages in a batch that a receiver has handled before its end (D8).
     async fn ask_holder(&self, batch: &SendBatch) -> Option<usize> {
         let Mark { life, number } = batch.messages.first()?.mark;
         let released = batch.is_release.then_some(number);
-        let done = self
-            .system
-            .ask_for_mark(&batch.to, MarkQuery { life, released })?
-            .await?;
+        let (holder, key) = (self.system.mark_holder(&batch.to)?, batch.to.parts().1);
+        let done = holder.mark(key, MarkQuery { life, released }).await?;
         Some(batch.messages.partition_point(|it| it.mark.number <= done))
     }
 

@@ -30,21 +30,25 @@ pub(super) enum AttemptStage {
     Planned(Instant),
     /// A batch is under way without its sender. It may start that sender, which ends the courier.
     Unattended,
+    /// A batch is under way beside its sender.
+    Attended,
     Made,
 }
 
 impl FirstAttempts {
     /// Returns the time of the first batch of a lane that begins with this message. That is `drawn`
-    /// unless an earlier courier has left a better one.
+    /// unless an earlier courier has left a better one. Also returns whether the sender has ended
+    /// during the last batch, without any progress.
     pub(super) fn plan(
         &self,
         (first, is_confirmed): (&UnsentMessage, bool),
         is_unattended: bool,
         drawn: Instant,
-    ) -> Instant {
+    ) -> (Instant, bool) {
         let (key, position) = (lane_of(first), (first.mark.number, is_confirmed));
         let mut lanes = self.lanes();
-        let at = match lanes.remove(&key).map(|it| (it.position, it.stage)) {
+        let last = lanes.remove(&key).map(|it| (it.position, it.stage));
+        let at = match last {
             Some((earlier, _)) if earlier < position => Instant::now(),
             Some((_, AttemptStage::Unattended)) if !is_unattended => Instant::now(),
             Some((_, AttemptStage::Planned(at))) => at,
@@ -55,7 +59,10 @@ impl FirstAttempts {
         }
         let stage = AttemptStage::Planned(at);
         lanes.insert(key, LoadedLane { position, stage });
-        at
+        (
+            at,
+            matches!(last, Some((same, AttemptStage::Attended)) if same == position),
+        )
     }
 
     /// Notes the start or the end of a batch.

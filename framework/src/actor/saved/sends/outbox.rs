@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::room::OutboxRoom;
 use super::unsent::UnsentMessage;
 use crate::actor::saved::{EntryFault, SaveError};
 use crate::header::ref_name::RefName;
 
-/// The most messages of one sender, and their size. The courier has all of them in memory.
-const UNSENT_MAX: usize = 16_384;
-const UNSENT_BYTES_MAX: usize = 16 << 20;
+/// The beginning of the error of a send that finds no room.
+const FULL: &str = "the actor has too many unsent messages";
 /// The messages in the first batch of a lane, and the bounds of later ones.
 const FIRST_BATCH: usize = 8;
 const BATCH_MAX: usize = 512;
@@ -68,8 +68,7 @@ pub(crate) struct Outbox {
     /// Whether the record had a message that the incarnation before has failed to deliver.
     pub(super) was_behind: bool,
     batches_under_way: usize,
-    count: usize,
-    bytes: usize,
+    room: OutboxRoom,
 }
 
 enum OutboxEntry {
@@ -134,18 +133,23 @@ impl BatchFault {
 
 impl Outbox {
     pub(crate) fn is_empty(&self) -> bool {
-        self.count == 0
+        self.room.is_empty()
     }
 
-    /// Adds a message of the save with this number.
-    pub(super) fn add(&mut self, save: u64, unsent: UnsentMessage) -> Result<(), SaveError> {
-        if self.count >= UNSENT_MAX || self.bytes + unsent.size() > UNSENT_BYTES_MAX {
+    /// Adds a message of the save with this number. See [`OutboxRoom::takes`] for `drains`.
+    pub(super) fn add(
+        &mut self,
+        save: u64,
+        unsent: UnsentMessage,
+        drains: bool,
+    ) -> Result<(), SaveError> {
+        if !self.room.takes(&unsent, drains) {
             let cause = self
                 .problem()
                 .unwrap_or("it sends faster than its receivers save");
-            return Err(SaveError::Failed(format!(
-                "the actor has too many unsent messages: {cause}"
-            )));
+            // The cause may quote this error of the receiver, and would grow with each attempt.
+            let cause = cause.split_inclusive(FULL).next().unwrap_or(cause);
+            return Err(SaveError::Failed(format!("{FULL}: {cause}")));
         }
         let unsent = self.counted(unsent);
         self.unconfirmed
@@ -307,15 +311,48 @@ impl Outbox {
         self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
     }
 
-    /// Lets a message count as delivered, if it is the first that waits for its receiver. No
-    /// courier may run.
-    pub(crate) fn drop_first(&mut self, number: u64) -> bool {
-        let mut first = self.lanes.values().filter_map(|it| it.waiting.front());
-        let to = first
-            .find(|it| it.mark.number == number)
-            .map(|it| it.to.clone());
-        to.inspect(|to| self.note_delivered(Duration::ZERO, to))
-            .is_some()
+    /// Drops the waiting messages with these numbers, and returns their count. No courier may run.
+    pub(crate) fn drop_all(&mut self, numbers: &BTreeSet<u64>) -> usize {
+        let mut count = 0;
+        for to in self.lanes.keys().cloned().collect::<Vec<_>>() {
+            let is_dropped = |it: &Arc<UnsentMessage>| numbers.contains(&it.mark.number);
+            // The first ones count as delivered, because they may have left a mark to release.
+            while self.lanes[&to].waiting.front().is_some_and(is_dropped) {
+                self.note_delivered(Duration::ZERO, &to);
+                count += 1;
+            }
+            let waiting = &mut self.lanes.entry(to).or_default().waiting;
+            let (later, kept): (VecDeque<_>, _) = waiting.drain(..).partition(is_dropped);
+            *waiting = kept;
+            count += later.len();
+            for unsent in later {
+                self.remove(Duration::ZERO, &unsent);
+            }
+        }
+        count
+    }
+
+    /// Ends the pauses of all lanes.
+    pub(super) fn retry(&mut self) {
+        let due = std::mem::take(&mut self.due).into_iter();
+        self.due = due.map(|(_, to)| (Duration::ZERO, to)).collect();
+    }
+
+    /// Returns the life of the messages, if a lane waits for its next batch.
+    pub(super) fn paused_life(&self) -> Option<u128> {
+        let lane = self.lanes.get(&self.due.first()?.1)?;
+        Some(lane.waiting.front().or(lane.last.as_ref())?.mark.life)
+    }
+
+    /// Notes that the last courier has ended during a batch of a lane that was just loaded. A
+    /// message that ends its own sender would otherwise never have a result to report.
+    pub(super) fn note_interrupted(&mut self, to: &RefName) {
+        let lane = self.lanes.get(to).filter(|_| self.suspects.contains(to));
+        if let Some(stuck) = lane.and_then(|it| it.waiting.front()) {
+            let why = "its sender has failed or ended during the last attempt; see the log";
+            self.problems
+                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+        }
     }
 
     /// Describes one of the messages that do not arrive.
@@ -329,7 +366,7 @@ impl Outbox {
     }
 
     /// Returns the time at which the progress needs a write of its own.
-    pub(super) fn write_at(&self) -> Option<Duration> {
+    pub(crate) fn write_at(&self) -> Option<Duration> {
         let delay = if self.is_unattended {
             Duration::ZERO
         } else {
@@ -371,7 +408,7 @@ impl Outbox {
     }
 
     fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
-        (self.count, self.bytes) = (self.count - 1, self.bytes - unsent.size());
+        self.room.remove(unsent);
         self.note_unsaved(now, unsent.key(), None);
         if self.unsaved.remove(&unsent.flag_key()).is_none() {
             self.note_unsaved(now, unsent.flag_key(), None);
@@ -386,7 +423,7 @@ impl Outbox {
     }
 
     fn counted(&mut self, unsent: UnsentMessage) -> Arc<UnsentMessage> {
-        (self.count, self.bytes) = (self.count + 1, self.bytes + unsent.size());
+        self.room.add(&unsent);
         Arc::new(unsent)
     }
 

@@ -31,15 +31,6 @@ pub(crate) struct Mark {
     pub(crate) number: u64,
 }
 
-/// The question of a courier to the holder of a receiver that has refused a batch (D8).
-#[quorate::message]
-#[derive(Clone, Copy, Debug)]
-pub struct MarkQuery {
-    pub(crate) life: u128,
-    /// The number up to which the life repeats no message, if the batch is a release.
-    pub(crate) released: Option<u64>,
-}
-
 /// A message in an outbox.
 pub(crate) struct UnsentMessage {
     pub(crate) mark: Mark,

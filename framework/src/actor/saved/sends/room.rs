@@ -1,0 +1,72 @@
+//! [`OutboxRoom`]: decides whether an outbox takes a further message (D10). Pure code.
+
+use std::collections::BTreeMap;
+
+use super::unsent::UnsentMessage;
+use crate::header::ref_name::RefName;
+
+/// The messages that a sender may have for any purpose. The courier has all of them in memory.
+const ORDINARY_MAX: Amount = Amount(16_384, 16 << 20);
+/// Beyond that, a receiver may still have so many, while the sender stays within the second bound.
+const SMALL_LANE_MAX: Amount = Amount(1_024, 1 << 20);
+const WITH_SMALL_LANES_MAX: Amount = Amount(32_768, 32 << 20);
+/// The same for the sends of a method that handles a durable message. They are counted for each
+/// method of a receiver, so that requests cannot take the room of answers.
+const DRAINING_METHOD_MAX: Amount = Amount(24_576, 24 << 20);
+const WITH_DRAINING_MAX: Amount = Amount(49_152, 48 << 20);
+
+/// The messages of one sender, by their receivers and methods.
+#[derive(Default)]
+pub(super) struct OutboxRoom {
+    total: Amount,
+    lanes: BTreeMap<RefName, Vec<(String, Amount)>>,
+}
+
+/// A number of messages, and their bytes.
+#[derive(Clone, Copy, Default)]
+struct Amount(usize, usize);
+
+impl OutboxRoom {
+    pub(super) fn is_empty(&self) -> bool {
+        self.lanes.is_empty()
+    }
+
+    /// `drains` says that the save of the message also takes one out of an outbox.
+    pub(super) fn takes(&self, unsent: &UnsentMessage, drains: bool) -> bool {
+        let fits = |used: Amount, max: Amount| used.0 < max.0 && used.1 + unsent.size() <= max.1;
+        let in_lane = |method: Option<&String>| {
+            let all = self.lanes.get(&unsent.to).into_iter().flatten();
+            all.filter(|(name, _)| method.is_none_or(|it| it == name))
+                .fold(Amount::default(), |sum, (_, it)| {
+                    Amount(sum.0 + it.0, sum.1 + it.1)
+                })
+        };
+        fits(self.total, ORDINARY_MAX)
+            || (fits(self.total, WITH_SMALL_LANES_MAX) && fits(in_lane(None), SMALL_LANE_MAX))
+            || (drains
+                && fits(self.total, WITH_DRAINING_MAX)
+                && fits(in_lane(Some(&unsent.message.method)), DRAINING_METHOD_MAX))
+    }
+
+    pub(super) fn add(&mut self, unsent: &UnsentMessage) {
+        self.change(unsent, |it| Amount(it.0 + 1, it.1 + unsent.size()));
+    }
+
+    pub(super) fn remove(&mut self, unsent: &UnsentMessage) {
+        self.change(unsent, |it| Amount(it.0 - 1, it.1 - unsent.size()));
+    }
+
+    fn change(&mut self, unsent: &UnsentMessage, change: impl Fn(Amount) -> Amount) {
+        self.total = change(self.total);
+        let method = &unsent.message.method;
+        let lane = self.lanes.entry(unsent.to.clone()).or_default();
+        match lane.iter_mut().find(|(name, _)| name == method) {
+            Some((_, amount)) => *amount = change(*amount),
+            None => lane.push((method.clone(), change(Amount::default()))),
+        }
+        lane.retain(|(_, amount)| amount.0 > 0);
+        if lane.is_empty() {
+            self.lanes.remove(&unsent.to);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! The answers of a shard. Nodes of all releases exchange them, so their shapes must stay.
+
+use quorate::__private::KeyAnswer;
+use quorate::remote::ActorAddress;
+use quorate::{CallError, ExitReason, SaveError, message};
+
+/// The place where an actor runs.
+#[message]
+pub(crate) struct KeyAddress {
+    /// The address of the actor.
+    pub(crate) actor: ActorAddress,
+    /// The epoch of the shard's lease.
+    pub(crate) epoch: u64,
+}
+
+/// The answer of a shard about the actor of one key.
+#[message]
+pub(crate) enum Opened {
+    /// The actor runs here.
+    Running(KeyAddress),
+    /// The actor does not run, for this reason.
+    Failed(String),
+    /// The shard is moving to another node.
+    Moving,
+}
+
+/// Reason why a shard did not carry out a request.
+#[message]
+pub(crate) enum Refused {
+    /// There is a child with this id.
+    AlreadyStarted,
+    /// There is no child with this id.
+    NotFound,
+    /// The child did not start, for this reason, and is not in the list.
+    NotStarted(String),
+    /// The store has failed, and the record is as before.
+    NotSaved(SaveError),
+    /// The shard is moving to another node, or the child is being stopped. Nothing has changed,
+    /// and the caller asks again.
+    Moving,
+    /// The shard is moving to another node. The child may be in the list or not.
+    InDoubt,
+}
+
+impl Refused {
+    /// Converts the error of a request that has changed nothing.
+    pub(in crate::sharding) fn unread(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::Moving,
+            error => Self::NotSaved(error),
+        }
+    }
+
+    pub(crate) fn into_call_error(self) -> CallError {
+        CallError::Exited(ExitReason::error(self.reason()))
+    }
+
+    pub(crate) fn reason(self) -> String {
+        match self {
+            Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
+            Self::NotSaved(error) => error.to_string(),
+            Self::AlreadyStarted => "there is a child with this id".to_owned(),
+            Self::NotFound => quorate::__private::NO_SUCH_CHILD.to_owned(),
+            Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
+        }
+    }
+}
+
+impl From<SaveError> for Refused {
+    fn from(error: SaveError) -> Self {
+        match error {
+            SaveError::InDoubt => Self::InDoubt,
+            error => Self::NotSaved(error),
+        }
+    }
+}
+
+impl From<KeyAnswer> for Opened {
+    fn from(answer: KeyAnswer) -> Self {
+        match answer {
+            KeyAnswer::Running(actor, epoch) => Self::Running(KeyAddress { actor, epoch }),
+            KeyAnswer::Failed(why) => Self::Failed(why),
+            KeyAnswer::Later | KeyAnswer::Ended => Self::Moving,
+        }
+    }
+}
+
+impl From<Refused> for Opened {
+    fn from(refused: Refused) -> Self {
+        match refused {
+            Refused::Moving | Refused::InDoubt => Self::Moving,
+            refused => Self::Failed(refused.reason()),
+        }
+    }
+}
