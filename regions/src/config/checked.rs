@@ -74,6 +74,7 @@ impl PartialEq for Config {
             && self.later().unplaced == other.later().unplaced
             && self.later().allows_restore == other.later().allows_restore
             && self.paused() == other.paused()
+            && self.retired() == other.retired()
     }
 }
 

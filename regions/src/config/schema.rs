@@ -82,7 +82,8 @@ section! {
     /// `[node]`.
     ///
     /// The key `paused` has no field. It lists the names whose data the node holds for a restore
-    /// without running their actors, or `"*"` for all names.
+    /// without running their actors, or `"*"` for all names. Nor has `retired`, which lists the
+    /// names that may have stored data although no node registers them.
     pub struct NodeConfig from NodeKeys in "[node]" {
         /// A name that is unique in the region. The default is this machine's host name up to its
         /// first dot, a hyphen, and the port of `listen`, as in `web3-7400`. A node that keeps its
@@ -103,6 +104,7 @@ section! {
         data_dir: PathBuf = { path, required, example "/var/lib/shop" },
     } also {
         paused: Vec<String> = { name_patterns, optional, example ["*"] },
+        retired: Vec<String> = { name_patterns, optional, example ["baskets"] },
     }
 }
 

@@ -46,6 +46,8 @@ pub(super) struct LaterSettings {
     pub(super) allows_restore: bool,
     /// `paused` of `[node]`.
     pub(super) paused: Vec<String>,
+    /// `retired` of `[node]`.
+    pub(super) retired: Vec<String>,
 }
 
 pub(super) static UNSET: LaterSettings = LaterSettings {
@@ -59,6 +61,7 @@ pub(super) static UNSET: LaterSettings = LaterSettings {
     unplaced: BTreeSet::new(),
     allows_restore: true,
     paused: Vec::new(),
+    retired: Vec::new(),
 };
 
 impl Config {
@@ -104,6 +107,11 @@ impl Config {
     #[cfg(feature = "admin")]
     pub(crate) fn allows_restore(&self) -> bool {
         self.later().allows_restore
+    }
+
+    /// Returns the key `retired`.
+    pub(crate) fn retired(&self) -> &[String] {
+        &self.later().retired
     }
 
     /// Returns the key `paused`.

@@ -313,7 +313,7 @@ impl ApplyTimes {
 
     /// Returns how long this replica still treats `grant` as live, or zero if the grant has expired
     /// (L3).
-    pub(super) fn remaining(
+    pub(crate) fn remaining(
         &mut self,
         acceptor: &Acceptor,
         now: Time,

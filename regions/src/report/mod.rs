@@ -2,6 +2,7 @@
 //!
 //! - `status`: a node's view, with its `problems`, its `regions`, and each member's `note`.
 //! - `actor_problems`: the keys that need an operator; `problem_report` words and logs them.
+//! - `unregistered`: the stored data whose name no node runs.
 //! - `view`: the events between two views; `trust`: problems with certificates.
 //! - `history`: the moves of each singleton, and why it moved; `hand_off` has the result of one.
 //! - `loss`, `may_stop`: the harm of losing a region, another node, or this node.
@@ -23,6 +24,7 @@ mod regions;
 mod shard_log;
 mod status;
 mod trust;
+mod unregistered;
 mod view;
 
 pub(crate) use actor_problems::{ActorProblem, Finding, LATE_AFTER, ProblemTable};
@@ -44,5 +46,6 @@ pub(crate) use regions::{RegionTable, RegionTables};
 pub(crate) use shard_log::{ShardEvent, ShardLog};
 pub use status::{HolderStatus, MemberStatus, RegionStatus, SingletonStatus, Status};
 pub(crate) use trust::Trust;
+pub(crate) use unregistered::{UnregisteredNames, unheld_names};
 pub use view::ClusterEvent;
 pub(crate) use view::ClusterView;

@@ -233,6 +233,10 @@ impl<'a> Answers<'a> {
         Some((holder.epoch, address(member.record.as_ref()?)?))
     }
 
+    pub(super) fn is_registered(&self, resource: &ResourceId) -> bool {
+        self.around.own().singletons.contains_key(resource)
+    }
+
     pub(super) fn names(&self) -> BTreeSet<String> {
         let all = self.around.own().singletons.keys();
         all.map(|it| self.around.name_of(it)).collect()

@@ -46,6 +46,7 @@ pub(super) fn check(root: Raw, host_name: &str, problems: &Problems) -> Option<C
     let mut later = UNSET.clone();
     let node_keys = NodeKeys::of(&root.section("node"));
     later.paused = node_keys.paused.get().unwrap_or_default();
+    later.retired = node_keys.retired.get().unwrap_or_default();
     later.allows_restore = cluster_keys.allow_restore.get() != Some(false);
     let node = node::check(node_keys, &regions, has_tls, host_name);
     let singletons = singletons(&root.section("singletons"), &regions, &mut later);

@@ -19,7 +19,6 @@ impl Acceptor {
     }
 
     /// Returns the singletons and shards that have a state.
-    #[cfg(feature = "admin")]
     pub(crate) fn with_states(&self) -> impl Iterator<Item = &ResourceId> {
         self.saved
             .iter()

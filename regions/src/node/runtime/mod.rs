@@ -371,6 +371,7 @@ impl NodeRuntime {
         };
         let watches = NodeWatches {
             paused: config.paused().to_vec(),
+            retired: config.retired().to_vec(),
             names: self.names.clone(),
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),

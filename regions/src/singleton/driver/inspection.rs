@@ -13,7 +13,9 @@ use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::persistence::QuorumStore;
 use crate::replica::{Replica, Role};
-use crate::report::{ClusterView, Lateness, Status, Trust, catching_up};
+use crate::report::{
+    ClusterView, Lateness, Status, Trust, UnregisteredNames, catching_up, unheld_names,
+};
 use crate::rpc::{KnownRegions, OwnReplica};
 use crate::sharding::NamedRecords;
 use crate::singleton::answers::Answers;
@@ -24,6 +26,8 @@ use super::calls::NodeCalls;
 pub(crate) struct NodeWatches {
     /// The key `paused` of the node.
     pub(crate) paused: Vec<String>,
+    /// The key `retired` of the node.
+    pub(crate) retired: Vec<String>,
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
@@ -43,6 +47,7 @@ pub(crate) struct Inspection {
     survive: Option<SurvivalGoal>,
     trust: Trust,
     lateness: Lateness,
+    unregistered: UnregisteredNames,
     /// The warning about the disk that the log has.
     disk_warning: Option<&'static str>,
 }
@@ -62,6 +67,7 @@ impl Inspection {
             survive,
             trust: Trust::new(probation),
             lateness: Lateness::new(&timing),
+            unregistered: UnregisteredNames::default(),
             disk_warning: None,
         }
     }
@@ -163,6 +169,17 @@ impl Inspection {
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
         problems.extend(catching_up(self.node.records.backlog()));
         problems
+    }
+
+    /// Names the stored data that no node runs. Without a majority, no name can have a lease.
+    pub(super) fn unregistered(&mut self, now: Time, answers: &Answers<'_>) -> Option<String> {
+        let replica = self.node.replica.borrow().clone();
+        let unheld = replica.filter(|_| answers.hears_majority()).map(|replica| {
+            replica.read(|acceptor, times, now| {
+                unheld_names((acceptor, times, now), |it| answers.is_registered(it))
+            })
+        });
+        (self.unregistered).review(now, unheld.unwrap_or_default(), &self.node.retired)
     }
 }
 

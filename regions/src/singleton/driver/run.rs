@@ -104,6 +104,7 @@ impl ManagerDriver {
                     let answers = self.manager.answers(now);
                     let mut problems = self.inspection.problems(now, &answers, calls);
                     problems.extend(actors.problems.review());
+                    problems.extend(self.inspection.unregistered(now, &answers));
                     self.manager.handle(now, ManagerInput::Inspected(problems));
                     self.pass_region_set(now);
                 }

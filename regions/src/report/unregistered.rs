@@ -1,0 +1,77 @@
+//! [`UnregisteredNames`]: finds stored data that no node runs, as after a change of a name. Pure
+//! code.
+//!
+//! A node knows only its own names. It takes another one for unregistered when no node has held a
+//! lease of that name for some time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::id::{ResourceId, name_of};
+use crate::lease::{Acceptor, ApplyTimes, Time};
+
+/// The time without a lease after which a name is reported. It outlasts a fail-over.
+const REPORTED_AFTER: Duration = Duration::from_secs(20);
+/// The most names in the sentence.
+const NAMED_MAX: usize = 3;
+
+#[derive(Default)]
+pub(crate) struct UnregisteredNames {
+    /// The time since which each name has had no lease.
+    since: BTreeMap<String, Time>,
+    logged: Option<String>,
+}
+
+/// Returns the names with stored data that are not this node's own, and that nobody holds.
+pub(crate) fn unheld_names(
+    (acceptor, times, now): (&Acceptor, &mut ApplyTimes, Time),
+    is_own: impl Fn(&ResourceId) -> bool,
+) -> BTreeSet<String> {
+    let (mut stored, mut held) = (BTreeSet::new(), BTreeSet::new());
+    for resource in acceptor.with_states().filter(|it| !is_own(it)) {
+        let grant = acceptor.grant(resource);
+        if grant.is_some_and(|it| !times.remaining(acceptor, now, resource, it).is_zero()) {
+            held.insert(name_of(resource));
+        } else {
+            stored.insert(name_of(resource));
+        }
+    }
+    &stored - &held
+}
+
+impl UnregisteredNames {
+    /// Returns the sentence for the status, and logs a new one. `retired` is the key of `[node]`.
+    pub(crate) fn review(
+        &mut self,
+        now: Time,
+        mut unheld: BTreeSet<String>,
+        retired: &[String],
+    ) -> Option<String> {
+        unheld.retain(|name| {
+            let bare = name.split(['/', '@']).nth(1).unwrap_or(name);
+            !retired.iter().any(|it| it == "*" || it == bare)
+        });
+        self.since.retain(|name, _| unheld.contains(name));
+        unheld
+            .retain(|it| now.since(*self.since.entry(it.clone()).or_insert(now)) >= REPORTED_AFTER);
+        let others = if unheld.len() > NAMED_MAX {
+            " and others"
+        } else {
+            ""
+        };
+        let names = unheld
+            .into_iter()
+            .take(NAMED_MAX)
+            .collect::<Vec<_>>()
+            .join(", ");
+        let sentence = (!names.is_empty()).then(|| format!(
+            "no node runs {names}{others}, whose stored data is kept but hidden; register the name as before, or list it in node.retired"
+        ));
+        if std::mem::replace(&mut self.logged, sentence.clone()) != sentence
+            && let Some(sentence) = &sentence
+        {
+            tracing::warn!("{sentence}");
+        }
+        sentence
+    }
+}
