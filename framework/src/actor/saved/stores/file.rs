@@ -13,7 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use bytes::Bytes;
 
 use super::row_folder::RowFolder;
-use super::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing};
+use super::{
+    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, save_number,
+};
 use crate::actor::saved::{SaveError, StoredState};
 
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
@@ -22,7 +24,7 @@ use crate::actor::saved::{SaveError, StoredState};
 /// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed
 /// 4 KiB, they lie in a folder beside the file, with `.rows` at the end of its name. Copy, move and
 /// restore the two only together, and while the actor does not run. A start without the file
-/// deletes the folder. A store reads each file of the folder once, at its first use, to check it.
+/// deletes the folder, and one with an older file fails. A store reads each file of the folder once, at its first use, to check it.
 #[derive(Clone, Debug)]
 pub struct FileStore(Arc<StateFile>);
 
@@ -31,6 +33,8 @@ struct StateFile {
     path: PathBuf,
     /// The number of the last load or save that began. Locked while the file is used.
     last: Mutex<u64>,
+    /// The [number](save_number) of the last firm state. It guards no other memory.
+    firm: AtomicU64,
     /// The spaces that have a file, or are about to get one.
     spaces: Mutex<BTreeSet<SpaceId>>,
     /// Set at the first use of rows.
@@ -47,6 +51,7 @@ impl FileStore {
         Self(Arc::new(StateFile {
             path: path.into(),
             last: Mutex::new(0),
+            firm: AtomicU64::new(0),
             spaces: Mutex::default(),
             folder: OnceLock::new(),
         }))
@@ -60,7 +65,7 @@ impl StateStore for FileStore {
             begin(&mut last, number)?;
             // The list comes first, so that it has no space which is newer than the state.
             let found = file.find_spaces();
-            let state = read_file(&file.path)?;
+            let mut state = read_file(&file.path)?;
             let named = state
                 .as_ref()
                 .map(StoredState::row_spaces)
@@ -72,6 +77,7 @@ impl StateStore for FileStore {
                 // The files may have been restored together with the state.
                 file.folder()?.close();
             }
+            file.check_age(state.as_mut().and_then(save_number::take), &named)?;
             // A state that does not fit the files may be damaged, so its next save cleans instead.
             let fits = !named.is_empty() && named.iter().all(|it| found.contains(&it.id));
             if state.is_none() || fits {
@@ -81,14 +87,20 @@ impl StateStore for FileStore {
         })
     }
 
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
+    fn save(&self, mut state: Option<StoredState>) -> Storing<()> {
         self.0.run(move |file, number| {
             let mut last = lock(&file.last);
             if *last == 0 {
-                file.find_spaces();
+                let filed = save_number::filed(&file.rows_path(), file.find_spaces().into_iter());
+                file.firm.store(filed, Ordering::Relaxed);
             }
             begin(&mut last, number)?;
+            let next = file.firm.load(Ordering::Relaxed).saturating_add(1);
+            if let Some(state) = &mut state {
+                save_number::add(state, next);
+            }
             write_file(&file.path, state.as_ref())?;
+            file.firm.store(next, Ordering::Relaxed);
             file.clean(state.as_ref(), number);
             Ok(())
         })
@@ -117,9 +129,16 @@ impl RowStore for FileRows {
             }
             let mut folder = file.folder()?;
             begin(&mut folder.last, number)?;
-            spaces
-                .iter()
-                .try_for_each(|(space, rows)| folder.with_file(*space, |it| it.write(rows)))
+            spaces.iter().try_for_each(|(space, rows)| {
+                folder.with_file(*space, |it| {
+                    save_number::note_filed(
+                        &file.rows_path(),
+                        *space,
+                        file.firm.load(Ordering::Relaxed),
+                    );
+                    it.write(rows)
+                })
+            })
         })
     }
 
@@ -160,13 +179,31 @@ impl StateFile {
         if let Some(folder) = self.folder.get() {
             return Ok(lock(folder));
         }
-        let folder = RowFolder::shared(&with_suffix(&self.path, ".rows"))?;
+        let folder = RowFolder::shared(&self.rows_path())?;
         Ok(lock(self.folder.get_or_init(|| folder)))
+    }
+
+    fn rows_path(&self) -> PathBuf {
+        with_suffix(&self.path, ".rows")
+    }
+
+    /// Refuses a state whose spaces have rows of later saves. One of an earlier release has no number.
+    fn check_age(&self, number: Option<u64>, named: &[RowSpace]) -> io::Result<()> {
+        let filed = save_number::filed(&self.rows_path(), named.iter().map(|it| it.id));
+        if number.is_some_and(|it| it < filed) {
+            return Err(io::Error::other(format!(
+                "the state file is older than the entries in {}; restore both from the same copy, \
+                 or delete the `.save` files in that folder to use them as they are",
+                self.rows_path().display()
+            )));
+        }
+        self.firm.store(number.unwrap_or(filed), Ordering::Relaxed);
+        Ok(())
     }
 
     /// Notes and returns the spaces that have a file.
     fn find_spaces(&self) -> Vec<SpaceId> {
-        let found = RowFolder::list(&with_suffix(&self.path, ".rows"));
+        let found = RowFolder::list(&self.rows_path());
         lock(&self.spaces).extend(&found);
         found
     }

@@ -6,12 +6,14 @@
 //! file        the store on the disk of this machine
 //! row_folder  its folder with one file for each space
 //! space_file  the rows in such a file
+//! save_number tells whether a state file is older than its rows
 //! ```
 
 mod file;
 mod memory;
 mod row_folder;
 mod rows;
+mod save_number;
 mod space_file;
 
 use std::pin::Pin;

@@ -10,9 +10,9 @@ use std::{fs, io};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::SpaceId;
 use super::file::{directory_of, lock, remove_file, sync_directory_of};
 use super::space_file::SpaceFile;
+use super::{SpaceId, save_number};
 use crate::runtime::panics;
 
 /// The most files that stay open in this process. Any further one is opened for each use, so that
@@ -60,7 +60,8 @@ impl RowFolder {
             .map_while(Result::ok);
         let id =
             |file: fs::DirEntry| u128::from_str_radix(file.path().file_stem()?.to_str()?, 16).ok();
-        files.filter_map(id).map(SpaceId).collect()
+        let has_rows = |file: &fs::DirEntry| file.path().extension().is_none_or(|it| it != "save");
+        files.filter(has_rows).filter_map(id).map(SpaceId).collect()
     }
 
     /// Creates the file of a space, unless it exists.
@@ -111,6 +112,7 @@ impl RowFolder {
         drop(panics::caught(|| drop(self.open.remove(&space))));
         let path = self.path_of(space);
         remove_file(&path.with_extension("new"))?;
+        remove_file(&save_number::path_of(&self.path, space))?;
         remove_file(&path)?;
         drop(fs::remove_dir(&self.path));
         Ok(())
