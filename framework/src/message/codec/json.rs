@@ -33,11 +33,12 @@ super::encodable!([] serde_json::Map<String, Value> => JsonText<true>);
 impl<const IS_VALUE: bool> JsonText<IS_VALUE> {
     const WORD: &'static str = if IS_VALUE { "json" } else { "serde" };
 
-    fn parse<T: Serialize + DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    /// `is_own` says that this program has just written the text, which must then not change.
+    fn parse<T: Serialize + DeserializeOwned>(text: &str, is_own: bool) -> serde_json::Result<T> {
         check_nesting(text)?;
         let value = serde_json::from_str(text)?;
         if !IS_VALUE {
-            check_all_kept(text, &print(&value)?)?;
+            check_all_kept(text, &print(&value)?, is_own)?;
         }
         Ok(value)
     }
@@ -52,7 +53,7 @@ impl<T: Serialize + DeserializeOwned, const IS_VALUE: bool> Codec<T> for JsonTex
     fn write(value: &T, to: &mut Archiver<'_, '_>) -> Result<Self::Resolver, BoxedError> {
         let text = print(value).map_err(BoxedError::new)?;
         let resolver = ArchivedString::serialize_from_str(&text, to)?;
-        Self::parse::<T>(&text).map_err(BoxedError::new)?;
+        Self::parse::<T>(&text, true).map_err(BoxedError::new)?;
         Ok((text, resolver))
     }
 
@@ -61,7 +62,7 @@ impl<T: Serialize + DeserializeOwned, const IS_VALUE: bool> Codec<T> for JsonTex
     }
 
     fn read(archived: &ArchivedString, _: &mut Unarchiver) -> Result<T, Error> {
-        Self::parse(archived).map_err(Error::new)
+        Self::parse(archived, false).map_err(Error::new)
     }
 }
 
@@ -87,15 +88,15 @@ fn check_nesting(text: &str) -> serde_json::Result<()> {
 }
 
 /// Refuses a text that has more values at some path than the reader's type has kept. A path has no
-/// indices of arrays, because the order of a set can change.
-fn check_all_kept(written: &str, kept: &str) -> serde_json::Result<()> {
+/// indices of arrays, because the order of a set can change. For an own text, it ends with the value.
+fn check_all_kept(written: &str, kept: &str, is_own: bool) -> serde_json::Result<()> {
     if written == kept {
         return Ok(());
     }
     let (written, kept): (Value, Value) = (written.parse()?, kept.parse()?);
     let mut counts = BTreeMap::new();
-    count(&written, (0, ""), 1, &mut counts);
-    count(&kept, (0, ""), -1, &mut counts);
+    count(&written, (0, ""), (1, is_own), &mut counts);
+    count(&kept, (0, ""), (-1, is_own), &mut counts);
     match counts.values().find(|(_, lost)| *lost > 0) {
         Some((key, _)) => Err(serde_json::Error::custom(format_args!(
             "the serde type would lose the value of `{key:.100}`"
@@ -108,21 +109,33 @@ fn check_all_kept(written: &str, kept: &str) -> serde_json::Result<()> {
 fn count<'v>(
     value: &'v Value,
     (path, key): (u64, &'v str),
-    step: i64,
+    (step, by_value): (i64, bool),
     counts: &mut BTreeMap<u64, (&'v str, i64)>,
 ) {
     match value {
         Value::Null => {}
         Value::Array(elements) => {
             for element in elements {
-                count(element, (path, key), step, counts);
+                count(element, (path, key), (step, by_value), counts);
             }
         }
         Value::Object(fields) => {
             for (key, field) in fields {
-                count(field, (shape::text(path, key), key), step, counts);
+                count(
+                    field,
+                    (shape::text(path, key), key),
+                    (step, by_value),
+                    counts,
+                );
             }
         }
-        _ => counts.entry(path).or_insert((key, 0)).1 += step,
+        _ => {
+            let path = if by_value {
+                shape::text(path, &value.to_string())
+            } else {
+                path
+            };
+            counts.entry(path).or_insert((key, 0)).1 += step;
+        }
     }
 }
