@@ -21,13 +21,15 @@ type AddTypes = Box<dyn Fn(SchemaCheck, &OlderArguments) -> SchemaCheck + Send>;
 pub(super) struct ProgramTypes(#[cfg(feature = "test-util")] Vec<AddTypes>);
 
 impl ProgramTypes {
-    pub(super) fn add_actor<A: Actor>(&mut self) {
+    pub(super) fn add_name<A: Actor>(&mut self, name: &'static str) {
         #[cfg(feature = "test-util")]
-        self.0.push(Box::new(|check, _| check.actor::<A>()));
+        self.0
+            .push(Box::new(move |check, _| check.name::<A>(name).actor::<A>()));
     }
 
     pub(super) fn add_spec<S: Spec>(&mut self, _: &S) {
-        self.add_actor::<S::Actor>();
+        #[cfg(feature = "test-util")]
+        self.0.push(Box::new(|check, _| check.actor::<S::Actor>()));
     }
 
     pub(super) fn add_children<T: Storable>(&mut self, supervisor: &'static str) {

@@ -7,8 +7,10 @@ use quorate::testing::SchemaCheck;
 use crate::config::Config;
 use crate::node::{Cluster, ClusterBuilder};
 
-/// Returns the [`SchemaCheck`] of all actors that `program` registers, and of the arguments of its
-/// supervised children. Add other actors, such as the children of a local supervisor, with
+/// Returns the [`SchemaCheck`] of all actors and names that `program` registers, and of the
+/// arguments of its supervised children.
+///
+/// Add other actors, such as the children of a local supervisor, with
 /// [`actor`](SchemaCheck::actor).
 ///
 /// ```no_run

@@ -47,7 +47,7 @@ impl StoredTypes {
         Self::new(Subject::table(actor, table), readers)
     }
 
-    fn new(subject: Subject, readers: &[&'static Schema]) -> Self {
+    pub(crate) fn new(subject: Subject, readers: &[&'static Schema]) -> Self {
         let readers = readers.iter().map(|it| it.own()).collect();
         Self {
             subject,
@@ -104,14 +104,15 @@ impl StoredTypes {
             self.writer(data).ok_or_else(|| Mismatch::new(unknown))?,
             data.body(),
         );
-        let mut first_refusal = None;
+        let mut own_refusal = None;
         for (index, conversion) in self.conversions(&writer)? {
             match conversion.and_then(|it| it.apply(&body)) {
                 Ok(converted) => return Ok((index, converted)),
-                Err(refusal) => first_refusal = first_refusal.or(Some(refusal)),
+                Err(refusal) if index == 0 => own_refusal = Some(refusal),
+                Err(_) => {}
             }
         }
-        Err(first_refusal.unwrap_or_else(|| Mismatch::new("is not read by this program")))
+        Err(own_refusal.unwrap_or_else(|| Mismatch::new("is not read by this program")))
     }
 
     /// Returns the index of the first type that reads all values of `writer`.
@@ -123,7 +124,8 @@ impl StoredTypes {
             .map(|it| it.0))
     }
 
-    /// Compares a type with each reader, those of the same shape first.
+    /// Compares a type with each reader. The one of the same shape comes first, and then those that
+    /// lack the fewest of its parts. Otherwise a value could skip its `From` by not using a part.
     fn conversions(&self, writer: &Layout) -> Result<Vec<ReaderConversion>, Mismatch> {
         let readers = self
             .readers
@@ -132,7 +134,9 @@ impl StoredTypes {
         let mut all: Vec<_> = readers.enumerate().collect();
         let differs =
             |(index, _): &ReaderConversion| self.readers[*index].layout.shape != writer.shape;
-        all.sort_by_key(differs);
+        let lacking =
+            |it: &ReaderConversion| it.1.as_ref().map_or(usize::MAX, Conversion::lacking_parts);
+        all.sort_by_key(|it| (differs(it), lacking(it)));
         // A `From` may change the meaning of a field, so it must be neither skipped nor run twice.
         let fitting = all.iter().filter(|it| takes_all(it));
         if all.iter().all(differs) && fitting.count() > 1 {

@@ -3,6 +3,8 @@
 //! The result has exactly the bytes that rkyv would write for the reader's value, because calls
 //! with an idempotency key compare hashes of archives. It is validated like any other archive.
 
+use std::collections::BTreeSet;
+
 use rkyv::util::AlignedVec;
 
 use super::input::{Budget, INLINE_BYTES, Input, damaged, is_little_endian};
@@ -132,6 +134,11 @@ impl Writer<'_> {
                 let (from, count) = input.list(from)?;
                 to.list(at, self.values(elements, input, from, count)?, count);
             }
+            Step::ThinnedSet(set, elements) => {
+                let (from, count) = input.list(from)?;
+                to.list(at, self.values(elements, input, from, count)?, count);
+                self.check_distinct(*set, elements, input, from, count)?;
+            }
             Step::EmptyList(align) => to.list(at, self.append(&[], *align)?, 0),
             Step::Boxed(content) => {
                 to.point(
@@ -171,6 +178,32 @@ impl Writer<'_> {
                 ));
             }
         }
+        Ok(())
+    }
+
+    /// Converts each element on its own, so that equal values have equal bytes.
+    fn check_distinct(
+        &mut self,
+        set: usize,
+        elements: &Values,
+        input: Input<'_>,
+        from: usize,
+        count: usize,
+    ) -> Result<(), Mismatch> {
+        let (output, mut seen) = (std::mem::take(&mut self.output), BTreeSet::new());
+        for index in 0..count {
+            self.output.clear();
+            self.values(elements, input, from + index * elements.old_size, 1)?;
+            if !seen.insert(self.output.to_vec()) {
+                let problem = "cannot be dropped, because two elements of a set differ only in it";
+                return Err(Mismatch::at(
+                    &self.conversion.thinned_sets[set],
+                    problem,
+                    "",
+                ));
+            }
+        }
+        self.output = output;
         Ok(())
     }
 

@@ -4,6 +4,9 @@
 //! state ACTOR TYPE
 //! children SUPERVISOR TYPE
 //! table ACTOR.TABLE TYPE
+//! keys ACTOR.TABLE TYPE
+//! name NAME TYPE
+//! instance ACTOR#COUNT TYPE
 //! method ACTOR.METHOD ARGUMENTS REPLY
 //! ```
 //! Empty lines, and lines that begin with `#`, have no meaning.
@@ -62,11 +65,15 @@ impl SchemaLine {
     fn parse(number: usize, text: &str) -> Result<Self, String> {
         let words: Vec<_> = text.split_ascii_whitespace().collect();
         let (kind, name, stored, reply) = match words[..] {
-            [kind @ ("state" | "children" | "table"), name, stored] => (kind, name, stored, None),
+            [
+                kind @ ("state" | "children" | "table" | "keys" | "name" | "instance"),
+                name,
+                stored,
+            ] => (kind, name, stored, None),
             [kind @ "method", name, arguments, reply] => (kind, name, arguments, Some(reply)),
             _ => {
                 return Err(
-                    "is not `state`, `children`, `table` or `method` with a name and its types"
+                    "is not a word such as `state`, `table` or `method` with a name and its types"
                         .into(),
                 );
             }
@@ -98,7 +105,13 @@ impl Subject {
         Self::new("method", &format!("{actor}.{method}"))
     }
 
-    fn new(kind: &str, name: &str) -> Self {
+    /// Returns the kind and the name.
+    #[cfg(feature = "test-util")]
+    pub(crate) fn words(&self) -> (&str, &str) {
+        self.0.split_once(' ').unwrap_or_default()
+    }
+
+    pub(crate) fn new(kind: &str, name: &str) -> Self {
         Self(format!(
             "{kind} {}",
             name.replace(char::is_whitespace, "%20")

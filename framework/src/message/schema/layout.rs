@@ -296,6 +296,15 @@ impl Layout {
         }
     }
 
+    /// Returns the names and types of the fields of a struct, a tuple or some arguments.
+    #[cfg(feature = "test-util")]
+    pub(crate) fn fields(&self) -> Vec<(&str, &Self)> {
+        match &self.structure {
+            Structure::Record(all) => all.iter().map(|it| (&*it.name, &it.layout)).collect(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Marks the fields as ignorable that have this mark in a later version of the type.
     pub(crate) fn take_marks(&mut self, later: &Self) {
         let by_name = |own: &mut [LaidField], later: &[LaidField]| {

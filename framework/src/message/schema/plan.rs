@@ -17,6 +17,8 @@ pub struct Conversion {
     pub(crate) unknown_fields: Vec<String>,
     /// The paths of the ignorable fields that the reader lacks.
     pub(crate) dropped_fields: Vec<String>,
+    /// The paths of those in the elements of a set, one for each set.
+    pub(crate) thinned_sets: Vec<String>,
     /// The differences for which all values are refused. Empty in a plan that is given out.
     mismatches: Vec<Mismatch>,
 }
@@ -37,6 +39,9 @@ pub(super) enum Step {
     Text,
     Ref,
     List(Box<Values>),
+    /// A set whose elements lose a field, and must still differ. The number is an index of
+    /// [`Conversion::thinned_sets`].
+    ThinnedSet(usize, Box<Values>),
     Boxed(Box<Values>),
     Nested(Box<Values>),
     Array(usize, Box<Values>),
@@ -120,6 +125,7 @@ impl Conversion {
             unknown_variants: Vec::new(),
             unknown_fields: Vec::new(),
             dropped_fields: Vec::new(),
+            thinned_sets: Vec::new(),
             mismatches: Vec::new(),
         }
     }
@@ -131,7 +137,12 @@ impl Conversion {
 
     /// Returns whether the reader has room for each value of the writer.
     pub fn takes_all_values(&self) -> bool {
-        self.unknown_variants.is_empty() && self.unknown_fields.is_empty()
+        self.lacking_parts() == 0
+    }
+
+    /// Returns the number of variants and optional fields that the reader lacks.
+    pub(crate) fn lacking_parts(&self) -> usize {
+        self.unknown_variants.len() + self.unknown_fields.len()
     }
 
     fn values(&mut self, old: &Layout, new: &Layout, path: &str) -> Result<Values, Mismatch> {
@@ -196,7 +207,13 @@ impl Conversion {
                         "make it an `Option` without `#[ignorable]`",
                     ));
                 }
-                Step::List(entries.into())
+                match self.dropped_fields.get(dropped_before) {
+                    Some(field) if word == "set" => {
+                        self.thinned_sets.push(field.clone());
+                        Step::ThinnedSet(self.thinned_sets.len() - 1, entries.into())
+                    }
+                    _ => Step::List(entries.into()),
+                }
             }
             (Structure::Boxed(old), Structure::Boxed(new)) => {
                 Step::Boxed(self.values(old, new, path)?.into())

@@ -1,7 +1,9 @@
 //! [`SchemaCheck`]: compares the types of a program with all that its schema file lists (rule E11).
 //!
-//! This file reads and updates the schema file, and `verdict` judges one of its lines.
+//! This file reads and updates the schema file, and `verdict` judges one of its lines. `keys`
+//! compares the keys of tables.
 
+mod keys;
 mod verdict;
 
 use std::fmt;
@@ -12,7 +14,7 @@ use self::verdict::PresentType;
 use crate::actor::Actor;
 use crate::actor::saved::{StoredTypes, Table, TableKey};
 use crate::message::Storable;
-use crate::message::schema::{SchemaFile, SchemaLine};
+use crate::message::schema::{Schema, SchemaFile, SchemaLine, Subject};
 
 const HEADER: &str = "\
 # The types that this program has stored or sent, in all its versions. Commit this file.
@@ -58,7 +60,21 @@ impl SchemaCheck {
 
     /// Adds the saved state and the methods of an actor.
     pub fn actor<A: Actor>(mut self) -> Self {
-        self = self.stored(StoredTypes::of_state::<A>());
+        let state = StoredTypes::of_state::<A>();
+        let is_twin = |it: &&PresentType| {
+            it.stored.subject == state.subject
+                && state
+                    .readers
+                    .first()
+                    .is_some_and(|own| own.layout == *it.written())
+        };
+        // Equal instances share a line, which would still fit one of them when the other changes.
+        let count = 1 + self.0.iter().filter(is_twin).count();
+        self = self.stored(state);
+        if count > 1 && is_generic::<A>() {
+            let subject = Subject::new("instance", &format!("{}#{count}", A::NAME));
+            self = self.stored(StoredTypes::new(subject, A::SAVED_SCHEMAS));
+        }
         for method in A::WIRE.iter().flat_map(|wire| wire.methods) {
             let (stored, reply) = (StoredTypes::of_method(method), Some(method.reply.own()));
             self.0.push(PresentType { stored, reply });
@@ -66,9 +82,22 @@ impl SchemaCheck {
         self
     }
 
-    /// Adds the values in a table of an actor: `.table::<Room>(LINES)`. Its keys are not checked.
+    /// Adds the keys and the values of an actor's table: `.table::<Room>(LINES)`.
     pub fn table<A: Actor>(self, table: Table<impl TableKey, impl Storable>) -> Self {
-        self.stored(table.types(A::NAME))
+        let values = table.types(A::NAME);
+        let subject = Subject::new("keys", values.subject.words().1);
+        let keys = StoredTypes::new(subject, &[keys::schema_of(table)]);
+        self.stored(values).stored(keys)
+    }
+
+    /// Adds a name under which the data of an actor is stored.
+    #[doc(hidden)]
+    pub fn name<A: Actor>(self, name: &str) -> Self {
+        let readers = match A::SAVED_SCHEMAS {
+            own @ [_, ..] if is_generic::<A>() => own,
+            _ => &[&Schema::Word("()")],
+        };
+        self.stored(StoredTypes::new(Subject::new("name", name), readers))
     }
 
     /// Adds data that is stored beside the actors.
@@ -96,21 +125,23 @@ impl SchemaCheck {
             !self.0.is_empty(),
             "the schema check has no types; add `.actor::<YourActor>()`"
         );
-        let report = match std::fs::read_to_string(path) {
+        let text = match std::fs::read_to_string(path) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 panic!("cannot read {name}: {error}")
             }
-            text => self.compare(&text.unwrap_or_default()),
+            text => text.unwrap_or_default(),
         };
+        let report = self.compare(&text);
         assert!(
             report.errors.is_empty(),
             "the program does not fit {name}:\n{report}To accept a change of a type, delete its line."
         );
-        if report.missing.is_empty() {
+        let updates = std::env::var_os("QUORATE_SCHEMA").is_some_and(|it| it == "update");
+        if report.missing.is_empty() && !(updates && report.updated != text) {
             return print!("{report}");
         }
         assert!(
-            std::env::var_os("QUORATE_SCHEMA").is_some_and(|it| it == "update"),
+            updates,
             "{name} is out of date:\n{report}Run `QUORATE_SCHEMA=update cargo test`, and commit the file."
         );
         if let Err(error) = std::fs::write(path, &report.updated) {
@@ -128,11 +159,10 @@ impl SchemaCheck {
                 for line in &lines {
                     verdict::judge(line, &self.0, &mut report);
                 }
-                for present in self.0.iter().filter(|it| it.has_hidden_from()) {
-                    report.errors.push(format!("{}: a `from` never runs, because two of the types have the same structure; \
-                         rename the field that has changed", present.stored.subject));
+                for present in &self.0 {
+                    present.check_from(&lines, &mut report);
                 }
-                report.updated = self.update(text, lines, &mut report.missing);
+                report.updated = self.update(text, lines, &mut report);
             }
             Err(error) => report.errors.push(error.to_string()),
         }
@@ -140,12 +170,17 @@ impl SchemaCheck {
     }
 
     /// Returns the text with the present types and marks. Comments and line endings stay.
-    fn update(&self, text: &str, mut lines: Vec<SchemaLine>, missing: &mut Vec<String>) -> String {
+    fn update(&self, text: &str, mut lines: Vec<SchemaLine>, report: &mut SchemaReport) -> String {
+        let missing = &mut report.missing;
+        // A file of Quorate 0.1.2 has none of these kinds, and must still pass.
+        let is_later =
+            |it: &SchemaLine| matches!(it.subject.words().0, "keys" | "name" | "instance");
+        let is_old = !lines.is_empty() && !lines.iter().any(is_later);
         let text = if text.trim().is_empty() { HEADER } else { text };
         let mut texts: Vec<_> = text.lines().map(|it| vec![it.to_owned()]).collect();
         for line in &mut lines {
             let before = line.to_string();
-            self.0.iter().for_each(|present| present.mark(line));
+            verdict::mark(line, &self.0);
             if line.to_string() != before {
                 texts[line.number - 1] = vec![line.to_string()];
                 missing.push(line.subject.to_string());
@@ -162,7 +197,12 @@ impl SchemaCheck {
                 new.number = earlier.next_back().map_or(texts.len() + 1, |it| it.number);
                 texts.resize(texts.len().max(new.number), Vec::new());
                 texts[new.number - 1].push(new.to_string());
-                missing.push(new.subject.to_string());
+                if is_old && is_later(&new) {
+                    let note = "is not checked until `QUORATE_SCHEMA=update cargo test` adds it";
+                    report.notes.push(format!("{}: {note}", new.subject));
+                } else {
+                    missing.push(new.subject.to_string());
+                }
                 lines.push(new);
             }
         }
@@ -171,6 +211,10 @@ impl SchemaCheck {
         let end = if text.contains("\r\n") { "\r\n" } else { "\n" };
         texts.concat().join(end) + end
     }
+}
+
+fn is_generic<A>() -> bool {
+    std::any::type_name::<A>().ends_with('>')
 }
 
 impl fmt::Display for SchemaReport {

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::SchemaReport;
+use super::{SchemaReport, keys};
 use crate::actor::saved::StoredTypes;
-use crate::message::schema::{Conversion, Layout, Mismatch, OwnSchema, SchemaLine};
+use crate::message::schema::{Conversion, Layout, Mismatch, OwnSchema, SchemaLine, Subject};
 
 /// A state, the arguments of children, or a method of the program that is checked.
 #[derive(Debug)]
@@ -23,24 +23,8 @@ struct Verdict {
 
 /// Adds the findings about a line to the report.
 pub(super) fn judge(line: &SchemaLine, program: &[PresentType], report: &mut SchemaReport) {
-    // The instances of a generic actor share a subject. The line is that of the nearest one.
-    let present = program
-        .iter()
-        .filter(|it| it.stored.subject == line.subject);
-    let nearest = present
-        .map(|it| it.judge(line))
-        .min_by_key(|it| (it.errors.len(), it.notes.len()));
-    let Verdict { errors, notes } = nearest.unwrap_or_else(|| {
-        let effect = match line.reply {
-            Some(_) => "calls from older nodes fail, and its reminders are stuck",
-            None => "its saved data is not read",
-        };
-        let error = format!(
-            "the program no longer has it, so {effect}; keep it, or give a renamed actor its old name \
-             by `#[actor(name = \"..\")]`"
-        );
-        Verdict { errors: vec![error], notes: Vec::new() }
-    });
+    let Verdict { errors, notes } =
+        nearest(line, program).map_or_else(|| Verdict::of_lost(line), |it| it.1);
     let SchemaLine {
         subject, number, ..
     } = line;
@@ -56,6 +40,44 @@ pub(super) fn judge(line: &SchemaLine, program: &[PresentType], report: &mut Sch
     }
 }
 
+/// Gives the marks of ignorable fields to an earlier version of their type.
+pub(super) fn mark(line: &mut SchemaLine, program: &[PresentType]) {
+    let Some((present, _)) = nearest(line, program) else {
+        return;
+    };
+    let pairs = [(&mut line.stored, present.written())].into_iter();
+    for (old, new) in pairs.chain(line.reply.as_mut().zip(present.reply.map(|it| &it.layout))) {
+        if Conversion::between(old, new).is_ok() {
+            old.take_marks(new);
+        }
+    }
+}
+
+/// Returns the type that a line belongs to. The instances of a generic actor share a subject, so
+/// that is the one which fits best, or the second best for `instance ACTOR#2`.
+fn nearest<'p>(
+    line: &SchemaLine,
+    program: &'p [PresentType],
+) -> Option<(&'p PresentType, Verdict)> {
+    let (subject, rank) = match line.subject.words() {
+        ("instance", name) => {
+            let (actor, count) = name.rsplit_once('#')?;
+            (
+                Subject::state(actor),
+                count.parse::<usize>().ok()?.checked_sub(1)?,
+            )
+        }
+        _ => (line.subject.clone(), 0),
+    };
+    let present = program.iter().filter(|it| it.stored.subject == subject);
+    let mut all: Vec<_> = present.map(|it| (it, it.judge(line))).collect();
+    all.sort_by_key(|(it, verdict)| {
+        let differs = *it.written() != line.stored || it.line().reply != line.reply;
+        (verdict.errors.len(), verdict.notes.len(), differs)
+    });
+    all.into_iter().nth(rank)
+}
+
 impl PresentType {
     /// Returns the line for this type, without a number.
     pub(super) fn line(&self) -> SchemaLine {
@@ -67,28 +89,39 @@ impl PresentType {
         }
     }
 
-    /// Gives the marks of this type's ignorable fields to one of its earlier versions.
-    pub(super) fn mark(&self, line: &mut SchemaLine) {
-        let pairs = [(&mut line.stored, self.written())].into_iter();
-        for (old, new) in pairs.chain(line.reply.as_mut().zip(self.reply.map(|it| &it.layout))) {
-            if line.subject == self.stored.subject && Conversion::between(old, new).is_ok() {
-                old.take_marks(new);
-            }
+    /// Reports a `from` that never runs, or that could run twice.
+    pub(super) fn check_from(&self, lines: &[SchemaLine], report: &mut SchemaReport) {
+        let StoredTypes {
+            subject, readers, ..
+        } = &self.stored;
+        if !matches!(subject.words().0, "state" | "table" | "children") {
+            return;
+        }
+        let shapes: BTreeSet<_> = readers.iter().map(|it| it.layout.shape).collect();
+        let reads_new = |old: &&OwnSchema| Conversion::between(self.written(), &old.layout).is_ok();
+        if shapes.len() < readers.len() {
+            report.errors.push(format!(
+                "{subject}: a `from` never runs, because two of the types have the same structure; \
+                 rename the field that has changed"
+            ));
+        } else if subject.words().0 != "children" && readers[1..].iter().any(reads_new) {
+            let mut listed = lines.iter().filter(|it| it.subject == *subject).peekable();
+            // A type that the file has may be deployed, and can no longer be changed.
+            let is_new =
+                listed.peek().is_some() && listed.all(|it| it.stored.shape != self.written().shape);
+            let findings = if is_new {
+                &mut report.errors
+            } else {
+                &mut report.notes
+            };
+            findings.push(format!(
+                "{subject}: the type of a `from` also reads new values, so after a rollback the \
+                 conversion would run twice; give the new type a required field that the old one lacks"
+            ));
         }
     }
 
-    /// Returns whether the data of a `from` is always taken for that of another type.
-    pub(super) fn has_hidden_from(&self) -> bool {
-        let shapes: BTreeSet<_> = self
-            .stored
-            .readers
-            .iter()
-            .map(|it| it.layout.shape)
-            .collect();
-        self.reply.is_none() && shapes.len() < self.stored.readers.len()
-    }
-
-    fn written(&self) -> &'static Layout {
+    pub(super) fn written(&self) -> &'static Layout {
         &self.stored.readers[0].layout
     }
 
@@ -97,6 +130,18 @@ impl PresentType {
         if let (Some(old_reply), Some(reply)) = (&line.reply, self.reply) {
             verdict.compare(old, self.written(), &ARGUMENTS);
             verdict.compare(old_reply, &reply.layout, &REPLY);
+            verdict.compare_argument_names(old, self.written());
+            return verdict;
+        }
+        let kind = line.subject.words().0;
+        if kind == "keys" && !keys::fit(old, self.written()) {
+            verdict.errors.push(format!(
+                "the keys were `{old}`, and are `{}`, so the stored entries would not be found; \
+                 use a table with another name",
+                self.written()
+            ));
+        }
+        if kind == "keys" || (kind == "name" && (old.size == 0 || self.written().size == 0)) {
             return verdict;
         }
         let reader = self
@@ -108,10 +153,10 @@ impl PresentType {
             let note = "older data is read by a conversion of yours; there is no way back after the next save";
             verdict.notes.push(note.to_owned());
         }
-        let wording = match line.subject.to_string().split(' ').next() {
-            Some("state") => &STATE,
-            Some("table") => &TABLE,
-            _ => &CHILDREN,
+        let wording = match kind {
+            "children" => &CHILDREN,
+            "table" => &TABLE,
+            _ => &STATE,
         };
         verdict.compare(old, &self.stored.readers[reader].layout, wording);
         verdict
@@ -155,6 +200,42 @@ const REPLY: Wording = Wording {
 };
 
 impl Verdict {
+    /// Judges a line that belongs to no type of the program.
+    fn of_lost(line: &SchemaLine) -> Self {
+        const RENAMED: &str = "or give a renamed actor its old name by `#[actor(name = \"..\")]`";
+        let (effect, remedy) = match line.subject.words().0 {
+            // The line of the table or of the state has the finding.
+            "keys" | "instance" => return Self::default(),
+            "name" => (
+                "all data that is stored under it is hidden",
+                "in its `Name::new(..)`",
+            ),
+            "method" => (
+                "calls from older nodes fail, and its reminders are stuck",
+                RENAMED,
+            ),
+            _ => ("its saved data is not read", RENAMED),
+        };
+        Self {
+            errors: vec![format!(
+                "the program no longer has it, so {effect}; keep it, {remedy}"
+            )],
+            notes: Vec::new(),
+        }
+    }
+
+    /// Arguments match by position, so only their author can tell a new name from a new meaning.
+    fn compare_argument_names(&mut self, old: &Layout, new: &Layout) {
+        for ((old, _), (new, _)) in old.fields().into_iter().zip(new.fields()) {
+            if old != new {
+                self.notes.push(format!(
+                    "`{new}` gets the values that older calls, reminders and durable messages have \
+                     for `{old}`; if it means something else, keep `{old}` and add `{new}` at the end"
+                ));
+            }
+        }
+    }
+
     /// Compares two versions of a type in both directions.
     fn compare(&mut self, old: &Layout, new: &Layout, wording: &Wording) {
         let Wording {
@@ -188,13 +269,17 @@ impl Verdict {
                  without schemas would be misread; keep the numbers, unless no such node or data is left"
             ));
         }
-        let dropped = Conversion::between(old, new)
-            .map(|it| it.dropped_fields)
+        let (dropped, thinned) = Conversion::between(old, new)
+            .map(|it| (it.dropped_fields, it.thinned_sets))
             .unwrap_or_default();
         let notes = [
             (
                 dropped,
                 "is gone, which needs its mark on all nodes first; it is dropped from older",
+            ),
+            (
+                thinned,
+                "is in a set; if two elements differ only in it, this version refuses the older",
             ),
             (way_back.dropped_fields, "is dropped by older versions from"),
             (

@@ -19,7 +19,8 @@ mod spaces;
 mod tail;
 mod task;
 
-use std::collections::BTreeMap;
+use std::any::TypeId;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
@@ -52,6 +53,8 @@ struct KnownEntries {
     read_ahead: BTreeMap<RowKey, Option<Bytes>>,
     /// The schemas that the tables are known to have, by the keys of their entries.
     schemas: BTreeMap<Bytes, Bytes>,
+    /// The tables, each with a type that its first and its last key were found to have.
+    key_types: BTreeSet<(&'static str, TypeId)>,
 }
 
 /// The record of one save. Its tail is encoded only when its write begins.

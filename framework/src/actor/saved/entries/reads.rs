@@ -2,11 +2,14 @@
 //!
 //! Only the actor's own turn reads and saves, so no save begins during a read.
 
+use std::any::TypeId;
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use bytes::Bytes;
 
 use super::ActorEntries;
+use crate::actor::saved::tables::StoredTable;
 use crate::actor::saved::{EntryFault, RowKey, RowPage, RowRange, RowStore, SaveError, SpaceId};
 
 /// The most rows that one request asks for.
@@ -111,6 +114,46 @@ impl ActorEntries {
             entries.reverse();
         }
         Ok((entries, page.last.and_then(|last| range.after(&last))))
+    }
+
+    /// Returns the first or the last key of a table, if that does not fit a type. The keys of each
+    /// kind lie together, so these two stand for all. A type that fits is checked once.
+    pub(crate) async fn misfit(
+        &self,
+        space: SpaceId,
+        (table, key_type): (&'static str, TypeId),
+        fits: fn(&[u8]) -> bool,
+    ) -> Result<Option<Bytes>, SaveError> {
+        if self.known().key_types.contains(&(table, key_type)) {
+            return Ok(None);
+        }
+        let stored = StoredTable(table);
+        let end = async |is_reversed| {
+            let (mut rest, mut limit) = (stored.range(Bound::Unbounded, Bound::Unbounded), 1);
+            while let Some(range) = rest {
+                let (entries, after) = self
+                    .page(
+                        space,
+                        RowRange {
+                            is_reversed,
+                            limit,
+                            ..range
+                        },
+                    )
+                    .await?;
+                if let Some((key, _)) = entries.into_iter().next() {
+                    return Ok(Some(key).filter(|it| !fits(stored.own_part(it))));
+                }
+                (rest, limit) = (after, PAGE_ROWS_MAX);
+            }
+            Ok::<_, SaveError>(None)
+        };
+        let (first, last) = tokio::try_join!(end(false), end(true))?;
+        let misfit = first.or(last);
+        if misfit.is_none() {
+            self.known().key_types.insert((table, key_type));
+        }
+        Ok(misfit)
     }
 
     /// Returns all entries of a space whose keys are below `to`. Their number must have a bound.

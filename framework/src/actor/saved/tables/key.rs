@@ -11,6 +11,7 @@
 
 use self::sealed::{Decode, Encode};
 use crate::actor::saved::StoredState;
+use crate::message::schema::Schema;
 
 const BYTES: u8 = 0x01;
 const STRING: u8 = 0x02;
@@ -36,6 +37,9 @@ pub(super) mod sealed {
     }
 
     pub trait Decode: Encode + Sized + Send + 'static {
+        /// The type, as a schema file lists it.
+        const KEY_SCHEMA: &'static super::Schema;
+
         fn decode(input: &mut &[u8]) -> Option<Self>;
     }
 }
@@ -50,6 +54,8 @@ macro_rules! integers {
         }
 
         impl Decode for $integer {
+            const KEY_SCHEMA: &'static Schema = &Schema::Word(integer_word(Self::MIN != 0, Self::BITS));
+
             fn decode(input: &mut &[u8]) -> Option<Self> {
                 match take_integer(input)? {
                     (false, magnitude) => magnitude.try_into().ok(),
@@ -71,6 +77,8 @@ macro_rules! tuples {
         }
 
         impl<$($part: Decode),*> Decode for ($($part,)*) {
+            const KEY_SCHEMA: &'static Schema = &Schema::Of("tuple", &[$($part::KEY_SCHEMA),*]);
+
             fn decode(input: &mut &[u8]) -> Option<Self> {
                 Some(($($part::decode(input)?,)*))
             }
@@ -93,6 +101,8 @@ impl Encode for String {
 }
 
 impl Decode for String {
+    const KEY_SCHEMA: &'static Schema = &Schema::Word("string");
+
     fn decode(input: &mut &[u8]) -> Option<Self> {
         Self::from_utf8(take_escaped(input, STRING)?).ok()
     }
@@ -111,6 +121,8 @@ impl Encode for Vec<u8> {
 }
 
 impl Decode for Vec<u8> {
+    const KEY_SCHEMA: &'static Schema = &Schema::Of("vec", &[u8::KEY_SCHEMA]);
+
     fn decode(input: &mut &[u8]) -> Option<Self> {
         take_escaped(input, BYTES)
     }
@@ -123,6 +135,8 @@ impl<const N: usize> Encode for [u8; N] {
 }
 
 impl<const N: usize> Decode for [u8; N] {
+    const KEY_SCHEMA: &'static Schema = &Schema::Array(N, u8::KEY_SCHEMA);
+
     fn decode(input: &mut &[u8]) -> Option<Self> {
         take_escaped(input, BYTES)?.try_into().ok()
     }
@@ -137,6 +151,8 @@ impl Encode for uuid::Uuid {
 
 #[cfg(feature = "uuid")]
 impl Decode for uuid::Uuid {
+    const KEY_SCHEMA: &'static Schema = <[u8; 16]>::KEY_SCHEMA;
+
     fn decode(input: &mut &[u8]) -> Option<Self> {
         Decode::decode(input).map(Self::from_bytes)
     }
@@ -157,6 +173,14 @@ pub(super) fn to_json(mut key: &[u8]) -> Option<String> {
         1 => parts.pop(),
         _ => Some(format!("[{}]", parts.join(","))),
     }
+}
+
+const fn integer_word(is_signed: bool, bits: u32) -> &'static str {
+    let words = [
+        ["u8", "u16", "u32", "u64", "u128"],
+        ["i8", "i16", "i32", "i64", "i128"],
+    ];
+    words[is_signed as usize][(bits / 8).ilog2() as usize]
 }
 
 fn put_integer(out: &mut Vec<u8>, is_negative: bool, magnitude: u128) {

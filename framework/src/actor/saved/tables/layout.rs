@@ -115,7 +115,7 @@ impl StoredTable<'_> {
     }
 
     /// Returns the user's key in the key of an entry.
-    pub(super) fn own_part(self, key: &[u8]) -> &[u8] {
+    pub(crate) fn own_part(self, key: &[u8]) -> &[u8] {
         key.get(self.0.len() + 2..).unwrap_or_default()
     }
 

@@ -1,9 +1,10 @@
 //! Reads the entries of a table, by key or by range, and converts values of other versions.
 
+use std::any::TypeId;
 use std::borrow::Borrow;
 use std::collections::VecDeque;
 use std::fmt;
-use std::ops::RangeBounds;
+use std::ops::{Bound, RangeBounds};
 
 use bytes::Bytes;
 
@@ -45,6 +46,8 @@ pub struct TableCursor<'c, K, V> {
     rest: Option<RowRange>,
     left: usize,
     has_begun: bool,
+    /// Whether the bounds may hide keys of another type, and no key has shown its type yet.
+    may_hide_keys: bool,
     /// The stored size of the values so far.
     pub(super) read_bytes: usize,
 }
@@ -65,7 +68,8 @@ impl<A: Actor> Context<A> {
     /// Returns the value of a key in a [`Table`]. A read sees all earlier saves of this actor.
     ///
     /// # Errors
-    /// See [`ReadError`]. A value that cannot be read is an error, and never `None`.
+    /// See [`ReadError`]. A value that cannot be read is an error, and never `None`. So is a key
+    /// that is missing from a table whose keys have another type.
     ///
     /// # Cancel safety
     /// May be dropped at any time.
@@ -91,7 +95,7 @@ impl<A: Actor> Context<A> {
                 .map_err(|it| reader.failed(it))?
             {
                 Some(value) => reader.value(&key, &value).await.map(Some),
-                None => Ok(None),
+                None => reader.check_key_type().await.map(|()| None),
             }
         }
     }
@@ -104,10 +108,12 @@ impl<A: Actor> Context<A> {
     ) -> TableCursor<'_, K, V> {
         let [start, end] =
             [keys.start_bound(), keys.end_bound()].map(|it| it.map(|key| table.stored().key(key)));
+        let has_bound = start != Bound::Unbounded || end != Bound::Unbounded;
         let range = table.stored().range(start, end);
         TableCursor {
             reader: self.reader(table),
             page: VecDeque::new(),
+            may_hide_keys: has_bound && range.is_some(),
             rest: range.map(|it| RowRange {
                 limit: FIRST_PAGE_ROWS,
                 ..it
@@ -190,8 +196,14 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
             });
         }
         let Some((key, value)) = self.page.front().filter(|_| self.left > 0) else {
+            if self.may_hide_keys && self.left > 0 {
+                let checked = reader.check_key_type().await;
+                self.may_hide_keys = matches!(checked, Err(ReadError::Unavailable(_)));
+                checked?;
+            }
             return Ok(None);
         };
+        self.may_hide_keys = false;
         let entry = reader
             .value(key, value)
             .await
@@ -219,14 +231,22 @@ impl<K: TableKey, V: Storable> TableCursor<'_, K, V> {
 
 impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
     fn key(&self, key: &[u8]) -> Result<K, ReadError> {
-        let mut input = self.table.stored().own_part(key);
-        let decoded = K::decode(&mut input).filter(|_| input.is_empty());
-        decoded.ok_or_else(|| {
+        decode_key(self.table.stored().own_part(key)).ok_or_else(|| {
             self.unreadable(
                 key,
                 "its key has another type; other keys need a table of another name",
             )
         })
+    }
+
+    /// Makes sure that an entry is not missing only because the type of the keys has changed.
+    async fn check_key_type(&self) -> Result<(), ReadError> {
+        let (table, fits) = ((self.table.name, TypeId::of::<K>()), |it: &[u8]| {
+            decode_key::<K>(it).is_some()
+        });
+        let misfit = Box::pin(self.entries.misfit(self.space, table, fits)).await;
+        let misfit = misfit.map_err(|it| self.failed(it))?;
+        misfit.map_or(Ok(()), |key| self.key(&key).map(drop))
     }
 
     async fn value(&self, key: &[u8], value: &Bytes) -> Result<V, ReadError> {
@@ -267,6 +287,10 @@ impl<K: TableKey, V: Storable> TableReader<'_, K, V> {
             "the entry {key} of the table {name:?} cannot be read: {why}"
         ))
     }
+}
+
+fn decode_key<K: TableKey>(mut input: &[u8]) -> Option<K> {
+    K::decode(&mut input).filter(|_| input.is_empty())
 }
 
 fn unavailable(error: SaveError) -> ReadError {
