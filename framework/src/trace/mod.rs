@@ -7,6 +7,8 @@
 //! [inline](crate::InlineCalls). Messages outside of a trace are sent as before, and so is a cast
 //! with [`after`](crate::Request::after).
 //!
+//! A durable message and a reminder save their trace, except for a periodic reminder.
+//!
 //! The message also carries the header `tracestate`, if the tracer [returns it](Tracer::state).
 //! Entries beyond its first 512 bytes are dropped. Baggage is not carried.
 //!

@@ -8,7 +8,7 @@ const BYTES_MAX: usize = 512;
 const MAGIC: &[u8] = b"tstate";
 
 /// Returns the first entries that fit into [`BYTES_MAX`]. `None` if there are none.
-pub(super) fn shortened(state: &str) -> Option<&str> {
+pub(crate) fn shortened(state: &str) -> Option<&str> {
     let end = match state.as_bytes().get(..=BYTES_MAX) {
         Some(too_long) => too_long.iter().rposition(|byte| *byte == b',')?,
         None => state.len(),

@@ -146,7 +146,9 @@ impl<A: Actor> ActorCell<A> {
             Ok(mut envelope) => {
                 // The port has no deadline, because a message that has waited is still wanted.
                 A::port(&mut envelope).attach(call.port(), None);
-                let ext = Some(self.ext_of_attempt(head, body, 0, &call));
+                let mut ext = self.ext_of_attempt(head, body, 0, &call);
+                Stamp::take_saved_trace(&mut ext.stamp, &message);
+                let ext = Some(ext);
                 self.send_beyond(Item::Message { envelope, ext });
             }
             Err(why) => call.refuse(format!("its receiver cannot read it: {why}")),

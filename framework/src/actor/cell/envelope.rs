@@ -12,6 +12,7 @@ use std::time::Instant;
 use crate::actor::Actor;
 use crate::actor::once::OnceDelivery;
 use crate::actor::request::Refusal;
+use crate::actor::saved::SavedMessage;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
 use crate::header::open_work::OpenWork;
@@ -40,6 +41,19 @@ pub(crate) struct Stamp {
     pub(crate) sent: Option<Instant>,
     pub(crate) trace: Option<TraceParent>,
     pub(crate) trace_state: Option<Box<str>>,
+}
+
+impl Stamp {
+    /// Puts a durable message into the trace in which it was saved.
+    pub(crate) fn take_saved_trace(stamp: &mut Option<PoolBox<Self>>, message: &SavedMessage) {
+        if let Some((parent, trace_state)) = message.trace() {
+            *stamp = Some(PoolBox::new(Self {
+                sent: stamp.as_ref().and_then(|it| it.sent),
+                trace: Some(parent),
+                trace_state,
+            }));
+        }
+    }
 }
 
 /// The data that comes with few messages.

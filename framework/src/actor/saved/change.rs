@@ -46,6 +46,15 @@ pub(crate) enum DueTime {
 }
 
 impl Change {
+    pub(super) fn remind(name: &str, message: SavedMessage, due: DueTime) -> Self {
+        let message = match due {
+            // Its trace would never end, and each start would have to save it again.
+            DueTime::Every(_) => message,
+            DueTime::At(_) | DueTime::After(_) => message.traced(),
+        };
+        Self::Remind(name.to_owned(), message, due)
+    }
+
     pub(super) fn needs_time(&self, saved: &Contents) -> bool {
         match self {
             Self::Remind(.., DueTime::After(_) | DueTime::Every(_))

@@ -20,6 +20,7 @@
 //! backup           a record and its entries, as a backup keeps them
 //! faults           deliberate faults in all this, for simulations
 //! stored, types    a value with its schema; its conversion for the types of this program
+//! saved_trace      the trace of a reminder or a durable message
 //! facts            the reminders of a stored state, for operators
 //! state_end        the end of a state that its requests outlive
 //! view             a state as JSON text
@@ -42,6 +43,7 @@ mod receipts;
 pub(crate) mod reminders;
 mod repetition;
 mod requests;
+mod saved_trace;
 mod saving;
 mod sends;
 mod state_end;

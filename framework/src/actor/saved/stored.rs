@@ -96,6 +96,12 @@ impl StoredState {
         }
     }
 
+    /// Returns the length of the schema's prefix with its zeros, for a value that is not packed.
+    pub(super) fn prefix_bytes(&self) -> Option<usize> {
+        let end = MAGIC.len() + size_of::<u32>() + self.data()?.schema()?.len();
+        Some(end.next_multiple_of(16))
+    }
+
     /// Returns the actor's own state. `None` if there are only reminders and requests.
     pub(super) fn data(&self) -> Option<StoredData<'_>> {
         let (shape, bytes) = self
