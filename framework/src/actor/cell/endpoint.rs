@@ -141,13 +141,16 @@ impl<A: Actor> ActorCell<A> {
             .and(attempt.ok_or(Refusal::Malformed));
         let mut attempt = attempt.inspect_err(|_| port.defuse())?;
         let (message, system) = (attempt.take_message(), self.system());
+        let is_release = attempt.is_release;
         let call = OnceDelivery::durable(attempt, port);
         match system.read_saved(|| message.read::<A>(system)) {
             Ok(mut envelope) => {
                 // The port has no deadline, because a message that has waited is still wanted.
                 A::port(&mut envelope).attach(call.port(), None);
                 let mut ext = self.ext_of_attempt(head, body, 0, &call);
-                Stamp::take_saved_trace(&mut ext.stamp, &message);
+                if !is_release {
+                    Stamp::take_saved_trace(&mut ext.stamp, &message);
+                }
                 let ext = Some(ext);
                 self.send_beyond(Item::Message { envelope, ext });
             }
