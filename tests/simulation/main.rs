@@ -6,6 +6,7 @@
 //! - `planted`: deliberate faults, which the sweeps must find.
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
+//! - `handlers`: the same for methods that fail in each possible way.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
@@ -17,6 +18,7 @@
 mod backups;
 mod bank;
 mod couriers;
+mod handlers;
 mod history;
 mod journal;
 mod live;

@@ -104,28 +104,30 @@ pub(crate) async fn changing_regions() -> Outcome {
     let mut cluster = start(&[one_of(&[1, 1, 3])], program).await?;
     cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
     set_distances(&cluster, &REGIONS);
-    let (workload, west) = (Workload::new(&cluster, program), cluster.node("west", 0));
+    let workload = Workload::new(&cluster, program);
     workload.save_cold_keys(16).await;
-    workload
-        .during(async {
-            let faults = cluster.disturb(some_faults());
-            tokio::try_join!(
-                join(cluster.node("south", 0)),
-                join(west),
-                operate(west, "add-region south west")
-            )?;
-            operate(west, "remove-region east --two").await?;
-            match faults.stop().await {
-                // A node that was away while its region was removed may never learn of it.
-                Err(TestClusterError::TimedOut(why)) if why.starts_with("the node east/") => {}
-                stopped => stopped?,
-            }
-            assert!(west.is_running() && cluster.node("south", 0).is_running());
-            cluster.kill("east").await;
-            Ok(cluster.settle().await?)
-        })
-        .await?;
+    workload.during(replace_first_region(&cluster)).await?;
     workload.check().await
+}
+
+/// Adds the two prepared regions and removes the first one, under random faults.
+pub(crate) async fn replace_first_region(cluster: &TestCluster) -> Outcome {
+    let west = cluster.node("west", 0);
+    let faults = cluster.disturb(some_faults());
+    tokio::try_join!(
+        join(cluster.node("south", 0)),
+        join(west),
+        operate(west, "add-region south west")
+    )?;
+    operate(west, "remove-region east --two").await?;
+    match faults.stop().await {
+        // A node that was away while its region was removed may never learn of it.
+        Err(TestClusterError::TimedOut(why)) if why.starts_with("the node east/") => {}
+        stopped => stopped?,
+    }
+    assert!(west.is_running() && cluster.node("south", 0).is_running());
+    cluster.kill("east").await;
+    Ok(cluster.settle().await?)
 }
 
 /// Starts regions with so many nodes.
@@ -199,18 +201,23 @@ pub(crate) async fn join(node: &TestNode) -> Outcome {
     }
 }
 
-/// Runs the command `quorate` with the file of a node, again and again until it succeeds.
+/// Runs the command `quorate` with the file of a node.
+pub(crate) async fn run_command(node: &TestNode, command: &str) -> (Exit, String) {
+    let file = [
+        "quorate".into(),
+        "--config".into(),
+        node.config_file().into(),
+    ];
+    let (words, mut output) = (command.split(' ').map(Into::into), Vec::new());
+    let exit = cli::run(file.into_iter().chain(words), &mut output, false).await;
+    (exit, String::from_utf8_lossy(&output).into_owned())
+}
+
+/// Runs a command again and again until it succeeds.
 pub(crate) async fn operate(node: &TestNode, command: &str) -> Outcome {
     let attempts = async {
         loop {
-            let file = [
-                "quorate".into(),
-                "--config".into(),
-                node.config_file().into(),
-            ];
-            let (words, mut output) = (command.split(' ').map(Into::into), Vec::new());
-            let exit = cli::run(file.into_iter().chain(words), &mut output, false).await;
-            let output = String::from_utf8_lossy(&output);
+            let (exit, output) = run_command(node, command).await;
             note(format_args!(
                 "{command}: {}",
                 output.lines().last().unwrap_or_default()

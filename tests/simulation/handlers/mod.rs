@@ -1,0 +1,37 @@
+//! Methods that misbehave change the saved state as `docs/concepts/failing-methods.md` says.
+//!
+//! - `player`: the actor, which follows a script; `store` fails its reads and writes on request.
+//! - `model`: the scripts, and what the manual promises for each.
+//! - `combinations`: each script once, without other faults.
+//! - `sweep`: random scripts in a cluster under all faults, and planted faults that it must find.
+//! - `stuck`, `ends`: directed scenarios for messages that keep failing, and for ends of actors.
+
+mod combinations;
+mod ends;
+mod model;
+mod player;
+mod store;
+mod stuck;
+mod sweep;
+
+use quorate::testing::SimulationError;
+use quorate_regions::prelude::*;
+use quorate_regions::testing::TestCluster;
+
+async fn one_node(
+    program: fn(ClusterBuilder) -> ClusterBuilder,
+) -> Result<TestCluster, SimulationError> {
+    let cluster = TestCluster::start(&[("east", 1)], program).await?;
+    cluster.settle().await?;
+    Ok(cluster)
+}
+
+/// Returns the problems in the status, one in each line.
+async fn problems(cluster: &TestCluster) -> String {
+    let status = cluster.any_node().await.cluster().status().await;
+    status.expect("the node runs").problems().join("\n")
+}
+
+async fn seconds(count: u64) {
+    tokio::time::sleep(Duration::from_secs(count)).await;
+}

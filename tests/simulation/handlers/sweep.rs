@@ -1,0 +1,282 @@
+//! Random scripts reach a singleton, keys and children while machines fail and regions change.
+//!
+//! A fault may repeat a message, or lose a change that was never saved. So the model gives the
+//! least and the most that a script may have counted in the end.
+
+use std::cell::RefCell;
+
+use futures_util::future::join_all;
+use quorate::__private::EntryFault;
+use quorate::testing::{Simulation, SimulationError, note, random_below};
+use quorate_regions::prelude::*;
+use quorate_regions::testing::TestCluster;
+
+use super::model::{End, Next, Reply, Save, Script, Way};
+use super::player::{POISON, Player, Plays as _, RUNS, watch_panics};
+use super::store::Connection;
+use super::{problems, seconds};
+use crate::planted::is_found_by;
+use crate::sweeps::{REGIONS, pause, replace_first_region, set_distances, some_faults};
+use crate::{Outcome, observer, one_of};
+
+/// The player 0 is a singleton. The others are all keys, or all children.
+static FIRST: Name<Player> = Name::new("first");
+static KEYS: Name<Player> = Name::new("players");
+static CHILDREN: Name<ClusterSupervisor<Player, ()>> = Name::new("players");
+const PLAYERS: u64 = 8;
+/// A further player, which only sends a message that never arrives. Its state is in the regions.
+const POISONER: u64 = PLAYERS;
+/// The most scripts of a run. Each durable one may hold up its successors for a minute.
+const SCRIPTS_MAX: usize = 400;
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn scripts_count_as_the_table_says() {
+    Simulation::new().seeds(4).run(scripts);
+}
+
+macro_rules! planted {
+    ($($name:ident: $fault:ident, $reason:literal;)*) => {$(
+        #[test]
+        #[ignore = "slow: .ci/run planted"]
+        fn $name() {
+            is_found_by(EntryFault::$fault, || EntryFault::$fault.plant(), scripts, $reason);
+        }
+    )*};
+}
+
+planted! {
+    finds_a_stop_after_a_failed_write: StopsAfterFailedWrite, "no child with this id";
+    finds_a_failure_that_counts_as_a_delivery: DeliversFailed, "end: Fail } is lost";
+    finds_a_dropped_save_that_costs_the_lease: AbandonsDropped, "costs the lease";
+    finds_a_failed_read_that_is_final: KeepsFailedRead, "fails_read: true, save: None";
+}
+
+struct Game {
+    cluster: TestCluster,
+    has_children: bool,
+    has_database: bool,
+    sent: RefCell<Vec<Sent>>,
+}
+
+#[derive(Clone, Copy)]
+struct Sent {
+    script: Script,
+    from: u64,
+    to: u64,
+    /// The answers that came from the method, or from its idempotency key.
+    answers: u32,
+    /// Whether a reply has said that the script is saved.
+    is_confirmed: bool,
+}
+
+async fn scripts() -> Outcome {
+    let sizes = one_of(&[&[1][..], &[3], &[1, 1, 1], &[1, 1, 1]]);
+    let mut game = Game::start(sizes).await?;
+    let changes_regions = sizes.len() == 1 && random_below(2) == 0;
+    if changes_regions {
+        game.cluster.prepare_regions(&[("south", 1), ("west", 1)])?;
+    }
+    set_distances(
+        &game.cluster,
+        &REGIONS[..if changes_regions { 3 } else { sizes.len() }],
+    );
+    let has_poison = random_below(3) == 0 && game.poison().await;
+    let caller = async |_| loop {
+        join_all((0..one_of(&[1, 1, 4])).map(|_| game.step())).await;
+        pause(1).await;
+    };
+    let faults = async {
+        if changes_regions {
+            return replace_first_region(&game.cluster).await;
+        }
+        let faults = game.cluster.disturb(some_faults());
+        seconds(40).await;
+        Ok(faults.end().await?)
+    };
+    tokio::select! {
+        _ = join_all((0..10).map(caller)) => {}
+        ended = faults => ended?,
+    }
+    note(format_args!("checks {} scripts", game.sent.borrow().len()));
+    let mut open = Ok(());
+    for _ in 0..60 {
+        seconds(10).await;
+        open = game.check(has_poison).await;
+        observer::check()?;
+        if open.is_ok() {
+            break;
+        }
+    }
+    Ok(open?)
+}
+
+impl Game {
+    async fn start(sizes: &[usize]) -> Result<Self, SimulationError> {
+        watch_panics();
+        let (has_children, has_database) = (random_below(2) == 0, random_below(3) == 0);
+        note(format_args!(
+            "starts regions of {sizes:?} nodes; children: {has_children}; database: {has_database}"
+        ));
+        let stores: Vec<_> = (0..PLAYERS).map(|_| Connection::default()).collect();
+        let spec = move |key: &str| match stores
+            .get(key.parse::<usize>().unwrap())
+            .map(Connection::another)
+        {
+            Some(store) if has_database => Player::spec(store.clone()).store(store),
+            _ => Player::spec(Connection::default()),
+        };
+        let program = move |node: ClusterBuilder| {
+            let (node, spec) = (node.singleton(FIRST, spec("0")), spec.clone());
+            if has_children {
+                return node
+                    .supervisor(CHILDREN, move |id, ()| spec(id).restart(Restart::Transient));
+            }
+            node.keyed(KEYS, move |key| {
+                spec(key).stop_after_idle(Duration::from_secs(1))
+            })
+        };
+        let regions: Vec<_> = REGIONS.into_iter().zip(sizes.iter().copied()).collect();
+        let cluster =
+            TestCluster::start_with(&regions, |it| it.set("timings.lease_max", "3s"), program)
+                .await?;
+        cluster.settle().await?;
+        let game = Self {
+            cluster,
+            has_children,
+            has_database,
+            sent: RefCell::default(),
+        };
+        for number in 0..=POISONER {
+            if has_children && number > 0 {
+                let children = game.cluster.node("east", 0).supervisor(CHILDREN);
+                children.start(&number.to_string(), ()).await?;
+            }
+            assert!(Player::prepare(&game.players([number]).await[0]).await);
+        }
+        Ok(game)
+    }
+
+    async fn poison(&self) -> bool {
+        let script = Script {
+            id: POISON,
+            way: Way::Durable,
+            save: one_of(&[Save::None, Save::Dropped, Save::Refused]),
+            reply: one_of(&[Reply::Error, Reply::PortError]),
+            end: one_of(&[End::None, End::Fail, End::Panic]),
+            ..self.draw(0)
+        };
+        let to = one_of(&[0, 1, POISONER]);
+        note(format_args!("poisons {to} with {script:?}"));
+        let [from, to] = self.players([POISONER, to]).await;
+        Player::send(&from, &to, script).await == Ok(Ok(false))
+    }
+
+    fn draw(&self, id: u32) -> Script {
+        let mut script = Script {
+            id,
+            ..Script::numbered(random_below(Script::COUNT.into()) as u32)
+        };
+        script.save = one_of(&[script.save, script.save, Save::None]);
+        if !self.has_database && matches!(script.save, Save::Fails | Save::FailsWithReply) {
+            script.save = Save::Plain;
+        }
+        // A child that stops in order is deleted.
+        if random_below(2) == 0 || (self.has_children && script.next(true) == Next::Stops) {
+            script.end = End::None;
+        }
+        script
+    }
+
+    async fn step(&self) {
+        let index = self.sent.borrow().len();
+        if index < SCRIPTS_MAX {
+            self.sent.borrow_mut().push(Sent {
+                script: self.draw(index as u32),
+                from: random_below(PLAYERS),
+                to: random_below(PLAYERS),
+                answers: 0,
+                is_confirmed: false,
+            });
+            self.send(index).await;
+        }
+    }
+
+    async fn send(&self, index: usize) {
+        let sent = self.sent.borrow()[index];
+        let [from, to] = self.players([sent.from, sent.to]).await;
+        let answer = Player::send(&from, &to, sent.script).await;
+        let sent = &mut self.sent.borrow_mut()[index];
+        sent.answers += u32::from(matches!(answer, Ok(_) | Err(CallError::AlreadyHandled)));
+        sent.is_confirmed |= answer == Ok(Ok(true));
+    }
+
+    /// Repeats the calls with a key, and compares the books with the model. An error may pass.
+    async fn check(&self, has_poison: bool) -> Result<(), String> {
+        let is_open =
+            |it: &&Sent| !matches!(it.script.way, Way::Call | Way::Cast) && it.answers < 2;
+        let sent = self.sent.borrow().clone();
+        join_all(
+            sent.iter()
+                .filter(is_open)
+                .map(|it| self.send(it.script.id as usize)),
+        )
+        .await;
+        let books =
+            join_all((0..PLAYERS).map(async |it| Player::look(&self.players([it]).await[0]).await));
+        let books: Result<Vec<_>, _> = books.await.into_iter().collect();
+        let books = books.map_err(|error| format!("a player does not answer: {error}"))?;
+        for sent in &sent {
+            let count = books[sent.to as usize].0.get(&sent.script.id);
+            sent.check(count.copied().unwrap_or(0))?;
+        }
+        if let Some(open) = sent.iter().find(is_open) {
+            return Err(format!("{:?} gets no answer", open.script));
+        }
+        let problems = problems(&self.cluster).await;
+        let names_poison = problems.contains(&format!(
+            "the key \"{POISONER}\" of global/players keeps a message"
+        ));
+        if names_poison != has_poison
+            || problems
+                .lines()
+                .filter(|it| it.contains("keeps a message"))
+                .count()
+                > has_poison.into()
+        {
+            return Err(format!("the status is wrong: {problems}"));
+        }
+        Ok(())
+    }
+
+    async fn players<const N: usize>(&self, numbers: [u64; N]) -> [ActorRef<Player>; N] {
+        let node = self.cluster.any_node().await;
+        numbers.map(|number| match number {
+            0 => node.singleton(FIRST),
+            _ if self.has_children => node.supervisor(CHILDREN).get(&number.to_string()),
+            _ => node.keyed(KEYS).get(&number.to_string()),
+        })
+    }
+}
+
+impl Sent {
+    fn check(&self, count: u32) -> Result<(), String> {
+        let must_run = !matches!(self.script.way, Way::Call | Way::Cast);
+        let runs = RUNS.with_borrow(|it| it.get(&self.script.id).copied());
+        let (runs, script) = runs.unwrap_or((0, self.script));
+        let most = if must_run && runs > 1 {
+            1
+        } else {
+            script.count(true)
+        };
+        assert!(count <= most, "{script:?} counts {count} times");
+        let must_count = must_run && (runs != 1 || script.is_saved() || script.runs_again());
+        if count == 0 && (self.is_confirmed || must_count) {
+            return Err(format!(
+                "{script:?} is lost at {}, after {runs} runs",
+                self.to
+            ));
+        }
+        Ok(())
+    }
+}
