@@ -24,7 +24,8 @@ use crate::actor::saved::{SaveError, StoredState};
 /// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed
 /// 4 KiB, they lie in a folder beside the file, with `.rows` at the end of its name. Copy, move and
 /// restore the two only together, and while the actor does not run. A start without the file
-/// deletes the folder, and one with an older file fails. A store reads each file of the folder once, at its first use, to check it.
+/// deletes the folder, and one with an older file fails. A store reads each file of the folder
+/// once, at its first use, to check it.
 #[derive(Clone, Debug)]
 pub struct FileStore(Arc<StateFile>);
 
@@ -187,7 +188,7 @@ impl StateFile {
         with_suffix(&self.path, ".rows")
     }
 
-    /// Refuses a state whose spaces have rows of later saves. One of an earlier release has no number.
+    /// Refuses a state whose spaces have rows of later saves. Earlier releases wrote no number.
     fn check_age(&self, number: Option<u64>, named: &[RowSpace]) -> io::Result<()> {
         let filed = save_number::filed(&self.rows_path(), named.iter().map(|it| it.id));
         if number.is_some_and(|it| it < filed) {
