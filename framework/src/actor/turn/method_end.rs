@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::record::PortAnswer;
 use super::verdict::{Continuation, MethodResult, TurnWarning};
-use super::{ActorEnd, Delivery, TurnAnswer, TurnFacts};
+use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::request::handler_error::text_of;
@@ -159,8 +159,8 @@ impl AnyContext<'_> {
             }
             return false;
         };
-        if turn.facts.delivery == Delivery::Call && !is_call {
-            turn.facts.delivery = Delivery::Cast;
+        if turn.facts.delivery == DeliveryKind::Call && !is_call {
+            turn.facts.delivery = DeliveryKind::Cast;
         }
         self.note_result(MethodResult::Error, is_mut, text_of(error))
     }
@@ -177,7 +177,7 @@ impl AnyContext<'_> {
             self.cancel_start_anew();
         }
         // Any other delivery has a driver, which ends the turn after its last write.
-        if matches!(facts.delivery, Delivery::Call | Delivery::Cast) {
+        if matches!(facts.delivery, DeliveryKind::Call | DeliveryKind::Cast) {
             self.end_turn(verdict);
         }
         verdict.resets_field

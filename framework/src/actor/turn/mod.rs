@@ -20,5 +20,5 @@ pub use self::method_end::{PlainReply, end_port_method};
 pub(crate) use self::record::TurnRecord;
 pub(crate) use self::repetitions::Repetitions;
 pub(crate) use self::verdict::{
-    ActorEnd, Delivery, FieldForm, LastSave, LastWrite, TurnAnswer, TurnFacts,
+    ActorEnd, DeliveryKind, FieldForm, LastSave, LastWrite, TurnAnswer, TurnFacts,
 };

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
-use super::{ActorEnd, Delivery, FieldForm, LastSave, TurnFacts};
+use super::{ActorEnd, DeliveryKind, FieldForm, LastSave, TurnFacts};
 use crate::actor::context::AnyContext;
 use crate::actor::saved::{SaveError, log_not_saved};
 
@@ -33,7 +33,7 @@ pub(crate) struct TurnRecord {
 
 impl TurnRecord {
     /// Forgets the last turn.
-    pub(crate) fn begin(&mut self, delivery: Delivery, earlier_attempts: u32) {
+    pub(crate) fn begin(&mut self, delivery: DeliveryKind, earlier_attempts: u32) {
         let facts = TurnFacts {
             delivery,
             form: self.facts.form,
@@ -149,7 +149,7 @@ impl AnyContext<'_> {
             storage.request = None;
         }
         if verdict.next == Continuation::NextMessage {
-            storage.turn.begin(Delivery::Call, 0);
+            storage.turn.begin(DeliveryKind::Call, 0);
         }
     }
 }

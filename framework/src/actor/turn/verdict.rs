@@ -6,7 +6,7 @@ use crate::header::exit::ExitReason;
 /// All that is known about one turn.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct TurnFacts {
-    pub(crate) delivery: Delivery,
+    pub(crate) delivery: DeliveryKind,
     pub(crate) form: FieldForm,
     /// Whether the method takes `&mut self`. Only set together with an error.
     pub(crate) is_mut: bool,
@@ -20,7 +20,7 @@ pub(crate) struct TurnFacts {
 
 /// The way in which a message has come.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Delivery {
+pub(crate) enum DeliveryKind {
     /// Also stands for hooks, and for a reminder that its own method has removed or replaced.
     #[default]
     Call,
@@ -139,7 +139,7 @@ pub(crate) enum TurnWarning {
 impl TurnFacts {
     pub(crate) fn of_subscription(end: ActorEnd) -> Self {
         Self {
-            delivery: Delivery::Subscription,
+            delivery: DeliveryKind::Subscription,
             end: Some(end),
             ..Self::default()
         }
@@ -162,20 +162,22 @@ impl TurnFacts {
     fn repeats(self) -> bool {
         let is_unfinished = self.is_aborted() || self.fails_unsaved() || self.fault.is_some();
         match self.delivery {
-            Delivery::Call | Delivery::Cast => false,
-            Delivery::Once | Delivery::Durable if self.has_save() => false,
-            Delivery::Once if EntryFault::KeepsFailedRead.is_planted() => is_unfinished,
-            Delivery::Once => is_unfinished || (self.has_error() && self.has_failed_read),
-            Delivery::Durable => is_unfinished || self.has_error(),
-            Delivery::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
-            Delivery::Subscription => !matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Fail)),
+            DeliveryKind::Call | DeliveryKind::Cast => false,
+            DeliveryKind::Once | DeliveryKind::Durable if self.has_save() => false,
+            DeliveryKind::Once if EntryFault::KeepsFailedRead.is_planted() => is_unfinished,
+            DeliveryKind::Once => is_unfinished || (self.has_error() && self.has_failed_read),
+            DeliveryKind::Durable => is_unfinished || self.has_error(),
+            DeliveryKind::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
+            DeliveryKind::Subscription => {
+                !matches!(self.end, Some(ActorEnd::Panic | ActorEnd::Fail))
+            }
         }
     }
 
     fn write(self, repeats: bool) -> Option<LastWrite> {
         match self.delivery {
-            Delivery::Call | Delivery::Cast | Delivery::Subscription => None,
-            Delivery::Reminder { .. } if repeats => Some(LastWrite::Postponement),
+            DeliveryKind::Call | DeliveryKind::Cast | DeliveryKind::Subscription => None,
+            DeliveryKind::Reminder { .. } if repeats => Some(LastWrite::Postponement),
             _ if repeats || self.is_aborted() || self.is_spoilt() => None,
             _ => Some(LastWrite::Receipt),
         }
@@ -185,11 +187,13 @@ impl TurnFacts {
         let has_failed_save = self.fault.is_some_and(|it| it != SaveFault::Dropped);
         match self.delivery {
             _ if self.is_aborted() => TurnAnswer::Exited,
-            Delivery::Call | Delivery::Cast | Delivery::Reminder { .. } => TurnAnswer::Reply,
-            Delivery::Once | Delivery::Durable if has_failed_save => TurnAnswer::NotSaved,
+            DeliveryKind::Call | DeliveryKind::Cast | DeliveryKind::Reminder { .. } => {
+                TurnAnswer::Reply
+            }
+            DeliveryKind::Once | DeliveryKind::Durable if has_failed_save => TurnAnswer::NotSaved,
             _ if self.fails_unsaved() => TurnAnswer::Exited,
-            Delivery::Once if self.has_error() => TurnAnswer::Reply,
-            Delivery::Once | Delivery::Durable if repeats => TurnAnswer::NotSaved,
+            DeliveryKind::Once if self.has_error() => TurnAnswer::Reply,
+            DeliveryKind::Once | DeliveryKind::Durable if repeats => TurnAnswer::NotSaved,
             _ => TurnAnswer::Reply,
         }
     }
@@ -197,7 +201,7 @@ impl TurnFacts {
     fn continuation(self, repeats: bool) -> Continuation {
         let has_pauses = matches!(
             self.delivery,
-            Delivery::Durable | Delivery::Reminder { backs_off: true }
+            DeliveryKind::Durable | DeliveryKind::Reminder { backs_off: true }
         );
         let has_lost_write = self.fault.is_some_and(|it| it != SaveFault::Overcome)
             && !EntryFault::StopsAfterFailedWrite.is_planted();
@@ -223,9 +227,11 @@ impl TurnFacts {
         }
         let is_open = self.result == MethodResult::Open && self.save.is_none();
         match self.delivery {
-            Delivery::Call | Delivery::Subscription => None,
-            Delivery::Once => is_open.then_some(TurnWarning::OpenWork),
-            Delivery::Durable | Delivery::Reminder { .. } if is_open => Some(TurnWarning::OpenWork),
+            DeliveryKind::Call | DeliveryKind::Subscription => None,
+            DeliveryKind::Once => is_open.then_some(TurnWarning::OpenWork),
+            DeliveryKind::Durable | DeliveryKind::Reminder { .. } if is_open => {
+                Some(TurnWarning::OpenWork)
+            }
             _ => self.has_error().then_some(TurnWarning::LostError),
         }
     }
