@@ -35,21 +35,32 @@ fn scripts_count_as_the_table_says() {
     Simulation::new().seeds(4).run(scripts);
 }
 
-macro_rules! planted {
-    ($($name:ident: $fault:ident, $reason:literal;)*) => {$(
-        #[test]
-        #[ignore = "slow: .ci/run planted"]
-        fn $name() {
-            is_found_by(EntryFault::$fault, || EntryFault::$fault.plant(), scripts, $reason);
-        }
-    )*};
+fn finds(fault: EntryFault, reason: &str) {
+    is_found_by(fault, move || fault.plant(), scripts, reason);
 }
 
-planted! {
-    finds_a_stop_after_a_failed_write: StopsAfterFailedWrite, "no child with this id";
-    finds_a_failure_that_counts_as_a_delivery: DeliversFailed, "end: Fail } is lost";
-    finds_a_dropped_save_that_costs_the_lease: AbandonsDropped, "costs the lease";
-    finds_a_failed_read_that_is_final: KeepsFailedRead, "fails_read: true, save: None";
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_stop_after_a_failed_write() {
+    finds(EntryFault::StopsAfterFailedWrite, "no child with this id");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_failure_that_counts_as_a_delivery() {
+    finds(EntryFault::DeliversFailed, "end: Fail } is lost");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_dropped_save_that_costs_the_lease() {
+    finds(EntryFault::AbandonsDropped, "costs the lease");
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_failed_read_that_is_final() {
+    finds(EntryFault::KeepsFailedRead, "fails_read: true, save: None");
 }
 
 struct Game {
