@@ -157,10 +157,25 @@ impl Room {
         cx: &mut Context<Self>,
     ) -> Events<u64> {
         self.outside.pages.fetch_add(1, SeqCst);
-        if user == "eve" {
-            return Events::refused("no member");
+        match &*user {
+            "eve" => return Events::refused("no member"),
+            "panics" => panic!("a bad argument"),
+            "fails" => cx.fail("a bad argument"),
+            _ => {}
         }
         cx.events(LINES, after, self.count).await
+    }
+
+    /// Saves a line whose value the same write corrects.
+    pub(super) async fn correct(&mut self, cx: &mut Context<Self>) {
+        self.count += 1;
+        let saving = cx.save(&self.count).put(LINES, &self.count, &0);
+        saving.put(LINES, &self.count, &self.count).await.unwrap();
+    }
+
+    /// Forgets everything but the count in memory.
+    pub(super) async fn clear(&mut self, cx: &mut Context<Self>) {
+        cx.forget().await.unwrap();
     }
 
     /// Removes one line, or forgets everything.

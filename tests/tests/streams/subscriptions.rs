@@ -205,3 +205,45 @@ fn a_subscription_ends_when_its_actor_is_gone_for_good() {
         );
     });
 }
+
+#[test]
+fn a_subscription_ends_at_a_failure_of_its_own_method_only() {
+    near_and_far(async |world| {
+        for user in ["panics", "fails"] {
+            let error = world
+                .subscribe_as(user.to_owned(), Position::NOW)
+                .await
+                .unwrap_err();
+            assert!(error.to_string().contains("a bad argument"), "{error}");
+            assert_eq!(world.outside.pages.swap(0, SeqCst), 1);
+        }
+        // This call waits behind the panic of another message.
+        world.room.stall(1).cast().unwrap();
+        world.room.stall(13).cast().unwrap();
+        drop(world.subscribe(Position::NOW).await.unwrap());
+    });
+}
+
+#[test]
+fn a_subscriber_gets_the_stored_value_of_an_event_that_is_put_twice() {
+    near_and_far(async |world| {
+        let mut live = world.subscribe(Position::NOW).await.unwrap();
+        world.room.correct().await.unwrap();
+        expect(&mut live, [1]).await;
+    });
+}
+
+#[test]
+fn a_position_from_a_forgotten_count_skips_no_event() {
+    near_and_far(async |world| {
+        world.say(1..=2).await;
+        world.room.clear().await.unwrap();
+        let after = world.subscribe(Position::NOW).await.unwrap().position();
+        world.room.stall(13).await.unwrap_err();
+        world.say(1..=3).await;
+        assert_eq!(
+            world.subscribe(after).await.unwrap_err(),
+            SubscriptionError::Replaced
+        );
+    });
+}

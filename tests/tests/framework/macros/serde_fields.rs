@@ -84,3 +84,18 @@ fn a_field_that_the_reader_would_ignore_is_refused_unless_it_is_null() {
     assert!(!is_read(r#"{"parts":[],"coupon":"A"}"#));
     assert!(!is_read(r#"{"parts":[{"All":{"parts":[],"coupon":0}}]}"#));
 }
+
+#[test]
+fn an_untagged_variant_that_would_come_back_with_another_value_is_refused() {
+    #[derive(Serialize, Deserialize)]
+    #[serde(untagged)]
+    enum Number {
+        Float(f64),
+        Whole(u64),
+    }
+    assert!(!is_written(Number::Whole(9_007_199_254_740_993)));
+    assert!(is_written(Number::Float(0.5)));
+    assert!(is_written(
+        (0..50).collect::<std::collections::HashSet<u8>>()
+    ));
+}

@@ -4,8 +4,9 @@ use opentelemetry::trace::{
     SpanContext, SpanId, TraceContextExt as _, TraceFlags, TracerProvider as _,
 };
 use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SpanData};
+use quorate::MemoryStore;
 use quorate::prelude::*;
-use quorate::remote::{ConnectOptions, ListenOptions, Listener};
+use quorate::remote::{ConnectOptions, ListenOptions, Listener, RefName};
 use tests::test_process::run_alone;
 use tracing::Instrument as _;
 use tracing_opentelemetry::OpenTelemetrySpanExt as _;
@@ -49,6 +50,17 @@ impl Shop {
     pub async fn order(&mut self, count: u64) -> Option<u64> {
         self.stock.take(count).await.ok()
     }
+
+    /// Reorders in an hour.
+    pub async fn plan(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind("reorder", |me| me.reorder(), Duration::from_hours(1))
+            .await
+    }
+
+    /// Sends a durable message.
+    pub async fn reorder(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.send(self.stock.take(1)).await
+    }
 }
 
 /// Returns the names from this span up to the first one of its trace.
@@ -72,11 +84,7 @@ fn incoming(number: u64) -> opentelemetry::Context {
     opentelemetry::Context::new().with_remote_span_context(parent)
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_request_through_two_nodes_is_one_trace() {
-    if run_alone(a_request_through_two_nodes_is_one_trace) {
-        return;
-    }
+fn record_spans() -> InMemorySpanExporter {
     let exporter = InMemorySpanExporter::default();
     let provider = SdkTracerProvider::builder()
         .with_simple_exporter(exporter.clone())
@@ -87,7 +95,15 @@ async fn a_request_through_two_nodes_is_one_trace() {
     tracing::subscriber::set_global_default(subscriber).expect("the first subscriber");
     let set = quorate::trace::set_tracer(opentelemetry_tracer::OpenTelemetry);
     assert!(set.is_ok(), "the first tracer");
+    exporter
+}
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_request_through_two_nodes_is_one_trace() {
+    if run_alone(a_request_through_two_nodes_is_one_trace) {
+        return;
+    }
+    let exporter = record_spans();
     let (near, far) = (System::new("near"), System::new("far"));
     let listener = Listener::bind_with(
         "127.0.0.1:0".parse().expect("an address"),
@@ -138,4 +154,44 @@ async fn a_request_through_two_nodes_is_one_trace() {
         methods.sort();
         assert_eq!(methods, ["order", "take"]);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_trace_goes_on_through_a_restart_a_reminder_and_a_durable_message() {
+    if run_alone(a_trace_goes_on_through_a_restart_a_reminder_and_a_durable_message) {
+        return;
+    }
+    let (exporter, system) = (record_spans(), System::new("shop"));
+    let stock = Stock::spec().reminder_store(MemoryStore::default());
+    let stock = system
+        .spawn(stock.ref_name(RefName::new("stock", "")))
+        .await
+        .unwrap();
+    let shop = Shop::spec(stock.clone()).reminder_store(MemoryStore::default());
+    let shop = system.spawn(shop).await.unwrap();
+    system.resolve_refs_by("stock", move |_| Some(stock.clone()));
+
+    let request = tracing::info_span!("request");
+    request.set_parent(incoming(1)).expect("a new span");
+    assert_eq!(
+        shop.plan().into_future().instrument(request).await,
+        Ok(Ok(()))
+    );
+    ActorRef::kill(&shop);
+    tokio::time::sleep(Duration::from_hours(2)).await;
+
+    let spans = exporter.get_finished_spans().expect("spans");
+    let database = spans.iter().find(|it| it.name == "database").unwrap();
+    assert_eq!(
+        ancestry(&spans, database),
+        ["database", "message", "message", "message", "request"]
+    );
+    assert_eq!(spans.len(), 5, "the release of the message has no span");
+    assert!(
+        database
+            .span_context
+            .trace_state()
+            .header()
+            .starts_with("ot=th:8")
+    );
 }

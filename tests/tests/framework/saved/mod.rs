@@ -1,10 +1,12 @@
 //! Saved state, and the features that build on it.
 //!
-//! - `state`, `refs`, `pipelined`: saves and loads.
+//! - `state`, `field`, `refs`, `pipelined`: saves and loads.
+//! - `warnings`: the log about methods that may lose or double their work.
 //! - `once`: calls with an idempotency key.
 //! - `tables`: tables, and the idempotency keys that lie beside them.
 //! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
 
+mod field;
 pub mod once;
 pub mod pipelined;
 pub mod refs;
@@ -14,3 +16,4 @@ mod reminder_retries;
 pub mod reminders;
 pub mod state;
 mod tables;
+mod warnings;

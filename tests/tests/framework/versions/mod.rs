@@ -1,10 +1,11 @@
 //! Versions of one program that share stored data, or call each other.
 //!
 //! - `stored`: states and reminders. `calls`, `once`: messages between nodes.
-//! - `check`: the schema check.
+//! - `check`: the schema check. `meanings`: changes that fit in form, and could misread data.
 
 mod calls;
 mod check;
+mod meanings;
 mod once;
 mod stored;
 

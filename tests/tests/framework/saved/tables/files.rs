@@ -34,6 +34,7 @@ impl Home {
             .into_iter()
             .flatten()
             .map(|it| it.unwrap().path())
+            .filter(|it| it.extension().is_none_or(|it| it != "save"))
             .collect()
     }
 
@@ -223,4 +224,14 @@ async fn a_killed_process_loses_no_entry_and_runs_no_call_twice() {
         );
         close(shelf).await;
     }
+}
+
+#[tokio::test]
+async fn a_state_file_that_is_older_than_its_rows_is_refused() {
+    let (home, _) = Home::filled().await;
+    let older = fs::read(home.state_file()).unwrap();
+    fill(&home.store()).await;
+    fs::write(home.state_file(), older).unwrap();
+    let error = home.store().load().await.unwrap_err().to_string();
+    assert!(error.contains("is older than the entries"), "{error}");
 }

@@ -62,7 +62,15 @@ async fn an_entry_of_another_version_is_converted_or_named_in_an_error() {
                 "{error}"
             );
             assert_eq!(cursor.next().await, Ok(Some((2, "two".to_owned()))));
-            let mut other_keys = cx.range(Table::<String, Old>::new("my books"), ..);
+            let by_title = Table::<String, Old>::new("my books");
+            assert_eq!(cx.get(OLD, &3).await, Ok(None));
+            assert!(matches!(
+                cx.get(by_title, "1").await,
+                Err(ReadError::Unreadable(_))
+            ));
+            let bounded = cx.range(by_title, .."z".to_owned()).collect().await;
+            assert!(matches!(bounded, Err(ReadError::Unreadable(_))));
+            let mut other_keys = cx.range(by_title, ..);
             assert!(matches!(
                 other_keys.next().await,
                 Err(ReadError::Unreadable(_))

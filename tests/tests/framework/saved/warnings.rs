@@ -1,0 +1,74 @@
+//! The log names each method that may lose or double its work, and each pipe that is cut.
+
+use metrics_exporter_prometheus::PrometheusBuilder;
+use quorate::MemoryStore;
+use quorate::prelude::*;
+use tests::log_capture::LogCapture;
+use tests::test_process::run_alone;
+use tokio::time::sleep;
+use tracing::Level;
+
+#[actor]
+struct Clerk(u32);
+
+#[actor(name = "Clerk")]
+impl Clerk {
+    #[init]
+    fn open(#[saved] tries: Option<u32>) -> Self {
+        Self(tries.unwrap_or(0))
+    }
+
+    pub async fn plan(&self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind("retry", |me| me.retry(), Duration::ZERO)
+            .remind("quick", |me| me.fetch(1), Duration::ZERO)
+            .remind("slow", |me| me.fetch(1_000), Duration::ZERO)
+            .await
+    }
+
+    pub fn retry(&mut self) -> Result<(), String> {
+        self.0 += 1;
+        (self.0 == 4).then_some(()).ok_or_else(String::new)
+    }
+
+    pub fn fetch(&self, seconds: u64, cx: &mut Context<Self>) {
+        cx.pipe(sleep(Duration::from_secs(seconds)), |me, ()| me.tries())
+            .unwrap();
+    }
+
+    pub fn tries(&self) -> u32 {
+        self.0
+    }
+}
+
+#[test]
+fn kept_fields_open_work_and_a_cut_pipe_are_each_reported_once() {
+    if run_alone(kept_fields_open_work_and_a_cut_pipe_are_each_reported_once) {
+        return;
+    }
+    let metrics = PrometheusBuilder::new().install_recorder().unwrap();
+    let (log, _guard) = LogCapture::install(Level::WARN);
+    quorate::testing::run(async {
+        let system = System::new("office");
+        let clerk = system
+            .spawn(Clerk::spec().store(MemoryStore::default()))
+            .await
+            .unwrap();
+        clerk.plan().await.unwrap().unwrap();
+        sleep(Duration::from_mins(1)).await;
+        assert_eq!(clerk.tries().await, Ok(4));
+        system.shutdown().await.unwrap();
+    });
+    let lines = log.take();
+    for words in [
+        ["`#[saved]` field", "retry"],
+        ["counts as handled", "fetch"],
+        ["was cut", "pipe"],
+    ] {
+        let found = lines
+            .iter()
+            .filter(|line| words.iter().all(|it| line.contains(it)));
+        assert_eq!(found.count(), 1, "{words:?} in {lines:#?}");
+    }
+    let count = r#"quorate_lost_messages_total{actor="Clerk",reason="pipe"} 1"#;
+    assert!(metrics.render().lines().any(|it| it == count));
+}
