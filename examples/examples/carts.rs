@@ -15,15 +15,10 @@ struct Contents {
 
 /// The cart of one customer. Its items outlive it, and the node on which it runs.
 #[actor]
-struct Cart(Contents);
+struct Cart(#[saved] Contents);
 
 #[actor]
 impl Cart {
-    #[init]
-    fn open(#[saved] saved: Option<Contents>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
     /// Adds an item and returns the number of items.
     pub async fn add(&mut self, item: &str, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0.items.push(item.to_owned());

@@ -27,15 +27,10 @@ struct Series {
 
 /// Numbers tickets, and never gives a number out twice.
 #[actor]
-struct Tickets(Series);
+struct Tickets(#[saved] Series);
 
 #[actor]
 impl Tickets {
-    #[init]
-    fn open(#[saved] saved: Option<Series>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
     /// Returns the next number.
     pub async fn next(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0.last += 1;

@@ -17,24 +17,24 @@ struct Progress {
 #[actor]
 struct Importer {
     url: String,
-    position: u64,
+    #[saved]
+    progress: Progress,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(url: String, #[saved] saved: Option<Progress>) -> Self {
-        let position = saved.unwrap_or_default().position;
-        println!("{url} is imported from item {position} on");
-        Self { url, position }
+    fn open(url: String, #[saved] progress: Progress) -> Self {
+        println!("{url} is imported from item {} on", progress.position);
+        Self { url, progress }
     }
 
     #[tick(every = "100ms")]
     async fn import(&mut self, cx: &mut Context<Self>) {
-        self.position += 1;
-        let position = self.position;
+        self.progress.position += 1;
+        let position = self.progress.position;
         // After an error, the importer starts again from its last saved position.
-        if cx.save(&Progress { position }).await.is_ok() {
+        if cx.save(&self.progress).await.is_ok() {
             println!("{}: item {position}", self.url);
         }
     }

@@ -11,15 +11,10 @@ struct Series {
 }
 
 #[actor]
-struct Invoices(Series);
+struct Invoices(#[saved] Series);
 
 #[actor]
 impl Invoices {
-    #[init]
-    fn open(#[saved] saved: Option<Series>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
     /// Returns the next number.
     pub async fn number(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
         self.0.last += 1;

@@ -17,6 +17,7 @@ struct Contents {
 
 #[actor]
 struct Cart {
+    #[saved]
     contents: Contents,
     mail: mpsc::Sender<String>,
 }
@@ -24,8 +25,7 @@ struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(mail: mpsc::Sender<String>, #[saved] saved: Option<Contents>) -> Self {
-        let contents = saved.unwrap_or_default();
+    fn open(mail: mpsc::Sender<String>, #[saved] contents: Contents) -> Self {
         Self { contents, mail }
     }
 

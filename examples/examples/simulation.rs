@@ -48,18 +48,12 @@ impl Shop {
 /// Keeps the list of all charges.
 #[actor]
 struct Bank {
+    #[saved]
     charges: Vec<u64>,
 }
 
 #[actor]
 impl Bank {
-    #[init]
-    fn open(#[saved] charges: Option<Vec<u64>>) -> Self {
-        Self {
-            charges: charges.unwrap_or_default(),
-        }
-    }
-
     pub async fn charge(&mut self, order: u64, cx: &mut Context<Self>) -> Result<(), SaveError> {
         self.charges.push(order);
         cx.save_with_reply(&self.charges).await?;

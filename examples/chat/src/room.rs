@@ -33,6 +33,7 @@ pub type Words = ReplyStream<Result<String, String>>;
 
 #[actor]
 pub struct Room {
+    #[saved]
     history: History,
     /// The last heartbeat of each user. After a move, the next heartbeats fill this again.
     seen: BTreeMap<String, Instant>,
@@ -41,15 +42,6 @@ pub struct Room {
 
 #[actor]
 impl Room {
-    #[init]
-    fn open(#[saved] saved: Option<History>) -> Self {
-        Self {
-            history: saved.unwrap_or_default(),
-            seen: BTreeMap::new(),
-            sends: BTreeMap::new(),
-        }
-    }
-
     /// Saves a line, which also publishes it, and returns its number.
     #[pipelined]
     pub async fn say(&mut self, line: Line, cx: &mut Context<Self>) -> Result<u64, HandlerError> {

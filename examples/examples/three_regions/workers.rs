@@ -18,6 +18,7 @@ const CART_DEADLINE: Duration = Duration::from_secs(2);
 /// Imports items without being called.
 #[actor]
 pub struct Importer {
+    #[saved]
     items: u64,
     recorder: WorkRecorder,
 }
@@ -25,9 +26,9 @@ pub struct Importer {
 #[actor]
 impl Importer {
     #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: Option<u64>) -> Self {
+    fn open(log: WorkLog, key: String, #[saved] items: u64) -> Self {
         Self {
-            items: items.unwrap_or(0),
+            items,
             recorder: WorkRecorder::begin(log, key),
         }
     }
@@ -45,6 +46,7 @@ impl Importer {
 /// The cart of one customer.
 #[actor]
 pub struct Cart {
+    #[saved]
     items: u64,
     recorder: WorkRecorder,
 }
@@ -52,9 +54,9 @@ pub struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(log: WorkLog, key: String, #[saved] items: Option<u64>) -> Self {
+    fn open(log: WorkLog, key: String, #[saved] items: u64) -> Self {
         Self {
-            items: items.unwrap_or(0),
+            items,
             recorder: WorkRecorder::begin(log, key),
         }
     }

@@ -38,6 +38,7 @@ pub struct Order {
 #[actor]
 pub struct Cart {
     customer: String,
+    #[saved]
     contents: Contents,
     invoices: ActorRef<Invoices>,
 }
@@ -45,10 +46,10 @@ pub struct Cart {
 #[actor]
 impl Cart {
     #[init]
-    fn open(customer: String, #[saved] saved: Option<Contents>, cx: &mut Context<Self>) -> Self {
+    fn open(customer: String, #[saved] contents: Contents, cx: &mut Context<Self>) -> Self {
         Self {
             customer,
-            contents: saved.unwrap_or_default(),
+            contents,
             invoices: cx.singleton(INVOICES),
         }
     }

@@ -21,20 +21,16 @@ pub struct Progress {
 #[actor(restart = transient)]
 pub struct Importer {
     prices: Prices,
-    imported: u64,
+    #[saved(from = u64)]
+    progress: Progress,
 }
 
 #[actor]
 impl Importer {
     #[init]
-    fn open(
-        prices: Prices,
-        #[saved(from = u64)] saved: Option<Progress>,
-        cx: &mut Context<Self>,
-    ) -> Self {
+    fn open(prices: Prices, #[saved] progress: Progress, cx: &mut Context<Self>) -> Self {
         cx.go_on();
-        let imported = saved.unwrap_or_default().imported;
-        Self { prices, imported }
+        Self { prices, progress }
     }
 
     #[continued]
@@ -45,16 +41,15 @@ impl Importer {
     }
 
     async fn import_next(&mut self, cx: &mut Context<Self>) -> Result<(), HandlerError> {
-        let Some((name, cents)) = self.prices.get(self.imported as usize) else {
+        let Some((name, cents)) = self.prices.get(self.progress.imported as usize) else {
             cx.stop();
             return Ok(());
         };
         // Setting a price twice does no harm, so this call needs no key.
         let product = cx.keyed(PRODUCTS).get(name);
         product.set_price(*cents).timeout(TIMEOUT).await??;
-        self.imported += 1;
-        let imported = self.imported;
-        cx.save(&Progress { imported }).await?;
+        self.progress.imported += 1;
+        cx.save(&self.progress).await?;
         cx.go_on();
         Ok(())
     }

@@ -15,15 +15,10 @@ pub struct Series {
 
 /// Numbers the invoices of all customers.
 #[actor]
-pub struct Invoices(Series);
+pub struct Invoices(#[saved(from = u64)] Series);
 
 #[actor]
 impl Invoices {
-    #[init]
-    fn open(#[saved(from = u64)] saved: Option<Series>) -> Self {
-        Self(saved.unwrap_or_default())
-    }
-
     /// Sends a cart the number for one of its orders. Orders that come together share a write.
     #[pipelined]
     pub async fn bill(
