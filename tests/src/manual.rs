@@ -15,6 +15,9 @@ mod supervisor {}
 #[doc = include_str!("../../docs/concepts/actors.md")]
 mod actors {}
 
+#[doc = include_str!("../../docs/concepts/failing-methods.md")]
+mod failing_methods {}
+
 #[doc = include_str!("../../docs/concepts/supervision.md")]
 mod supervision {}
 

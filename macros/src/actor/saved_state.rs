@@ -1,4 +1,4 @@
-//! Generates the code for a saved state, which is a field of the struct or a parameter of `#[init]`.
+//! Generates the code for a saved state: a field of the struct or a parameter of `#[init]`.
 
 use proc_macro2::TokenStream;
 use quote::{quote, quote_spanned};

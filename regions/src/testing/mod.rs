@@ -13,15 +13,10 @@
 //! }
 //!
 //! #[actor]
-//! pub struct Tickets(Series);
+//! pub struct Tickets(#[saved] Series);
 //!
 //! #[actor]
 //! impl Tickets {
-//!     #[init]
-//!     fn open(#[saved] saved: Option<Series>) -> Self {
-//!         Self(saved.unwrap_or_default())
-//!     }
-//!
 //!     pub async fn draw(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
 //!         self.0.last += 1;
 //!         cx.save(&self.0).await?;

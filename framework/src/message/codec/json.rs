@@ -88,7 +88,8 @@ fn check_nesting(text: &str) -> serde_json::Result<()> {
 }
 
 /// Refuses a text that has more values at some path than the reader's type has kept. A path has no
-/// indices of arrays, because the order of a set can change. For an own text, it ends with the value.
+/// indices of arrays, because the order of a set can change. For an own text, it ends with the
+/// value.
 fn check_all_kept(written: &str, kept: &str, is_own: bool) -> serde_json::Result<()> {
     if written == kept {
         return Ok(());
