@@ -186,7 +186,7 @@ impl<T, R> fmt::Debug for Recipient<T, R> {
     }
 }
 
-type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 type CastResult = Result<(), CastError<()>>;
 
 /// An [`ActorRef`] of any type.

@@ -1,11 +1,10 @@
 //! [`MarkHolder`]: answers couriers for the keys of one name, whether their actors run or not.
 
-use futures_core::future::BoxFuture;
-
 use super::BatchFault;
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::once::{DurableAttempt, DurableReceiver};
+use crate::actor::recipient::BoxFuture;
 
 /// The way to the nodes that hold the receivers of one name. It must not keep its system alive.
 pub trait MarkHolder: Send + Sync {
