@@ -37,6 +37,15 @@ impl StateTypes {
         })
     }
 
+    /// Generates a constant whose name is the message of the compiler's error when both the struct
+    /// and its `#[init]` declare a state. The macro sees only one of them at a time.
+    pub(super) fn only_one(&self) -> TokenStream {
+        quote_spanned! {self.own.span()=>
+            #[allow(dead_code, non_upper_case_globals)]
+            const has_a_saved_field__let_init_take_its_type_without_Option: () = ();
+        }
+    }
+
     /// Generates the body of the impl of `Stateful`.
     pub(super) fn read_older(&self) -> Option<TokenStream> {
         let Self { own, older } = self;
@@ -78,6 +87,13 @@ impl SavedField {
         let (member, field) = item.fields.members().zip(&item.fields).nth(index)?;
         if let Some(cfg) = with_names(&field.attrs, &["cfg"]).first() {
             problems.at(cfg, "each build must have the saved state: remove this");
+        }
+        if let Member::Unnamed(_) = member {
+            for earlier in item.fields.iter().take(index) {
+                if let Some(cfg) = with_names(&earlier.attrs, &["cfg"]).first() {
+                    problems.at(cfg, "this moves the saved field: put that field first");
+                }
+            }
         }
         let (ident, arguments) = (&item.ident, item.generics.split_for_impl().1);
         let actor = SelfType::new(&syn::parse_quote!(#ident #arguments))?;
@@ -126,10 +142,12 @@ impl SavedField {
         let (own, read_older) = (&self.types.own, self.types.read_older());
         let default = quote_spanned!(own.span()=> <#own as ::core::default::Default>::default());
         let start = generics.params.is_empty().then(|| self.start(ident));
-        let allow_lints = allow_lints();
+        let (allow_lints, only_one) = (allow_lints(), self.types.only_one());
         quote! {
             #allow_lints
             const _: () = {
+                impl #params #ident #arguments #clause { #only_one }
+
                 impl #params ::quorate::Stateful<#own> for #ident #arguments #clause { #read_older }
 
                 impl #params ::quorate::__private::HasSavedField<#own> for #ident #arguments #clause {

@@ -44,6 +44,12 @@ impl BothForms {
     }
 }
 
+#[actor]
+pub struct Shifted(#[cfg(any())] u8, #[saved] u64, u64);
+
+#[actor]
+impl Shifted {}
+
 fn main() {
     let _ = OtherField::spec();
 }

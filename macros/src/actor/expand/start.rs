@@ -31,6 +31,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         }
     });
     let only_one = only_one(actor);
+    let one_state = state_types(actor).map(|types| types.only_one());
     let doc = format!(
         "Returns the child spec of a [`{name}`] made by `start`, which runs at the first start and at each restart."
     );
@@ -48,6 +49,7 @@ pub(super) fn expand(actor: &Actor) -> TokenStream {
         #allow_lints
         impl #generics #ty #where_send {
             #only_one
+            #one_state
 
             #spec
 
@@ -150,13 +152,8 @@ pub(super) fn state_constants(actor: &Actor) -> TokenStream {
         let schemas = types.schemas();
         quote!(const SAVED_SCHEMAS: &'static [&'static ::quorate::__private::Schema] = #schemas;)
     });
-    let check = schemas.is_some().then(|| {
-        let text =
-            "the struct has a `#[saved]` field: let `#[init]` take its type, without `Option`";
-        quote!(::core::assert!(#field.is_none(), #text);)
-    });
     quote! {
-        const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = { #check #field };
+        const SAVED_FIELD: ::core::option::Option<::quorate::__private::SavedField<Self>> = #field;
         #schemas
     }
 }
