@@ -107,7 +107,7 @@ impl ClusterBuilder {
     }
 
     fn register<A: Actor>(mut self, name: Name<A>, spec: Option<ChildSpec<A>>) -> Self {
-        self.types.add_name::<A>(name.as_str());
+        self.types.add_name::<A>(name.as_str().to_owned());
         let make =
             move |node: &mut Registrar<'_>| Ok(Box::new(node.singleton(name, spec)?) as Registered);
         self.singletons.push((name.as_str(), Box::new(make)));
@@ -224,7 +224,7 @@ impl ClusterBuilder {
         actors: impl Fn(&Registrar<'_>, &PlacedName) -> Option<Arc<dyn ShardFactory>> + Send + 'static,
         typed: impl FnOnce(KeyedActors<A>) -> T + Send + 'static,
     ) -> Self {
-        self.types.add_name::<A>(name);
+        self.types.add_name::<A>(format!("{name}/*"));
         let make = move |node: &mut Registrar<'_>| {
             Ok(Box::new(typed(KeyedActors::new(node.shards(name, &actors)?))) as Registered)
         };

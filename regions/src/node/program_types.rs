@@ -4,6 +4,7 @@
     not(feature = "test-util"),
     allow(
         unused_variables,
+        clippy::needless_pass_by_value,
         clippy::unused_self,
         clippy::extra_unused_type_parameters
     )
@@ -21,10 +22,11 @@ type AddTypes = Box<dyn Fn(SchemaCheck, &OlderArguments) -> SchemaCheck + Send>;
 pub(super) struct ProgramTypes(#[cfg(feature = "test-util")] Vec<AddTypes>);
 
 impl ProgramTypes {
-    pub(super) fn add_name<A: Actor>(&mut self, name: &'static str) {
+    pub(super) fn add_name<A: Actor>(&mut self, name: String) {
         #[cfg(feature = "test-util")]
-        self.0
-            .push(Box::new(move |check, _| check.name::<A>(name).actor::<A>()));
+        self.0.push(Box::new(move |check, _| {
+            check.name::<A>(&name).actor::<A>()
+        }));
     }
 
     pub(super) fn add_spec<S: Spec>(&mut self, _: &S) {

@@ -176,11 +176,12 @@ fn the_status_names_stored_data_until_a_node_runs_it_or_it_is_retired() {
 }
 
 #[test]
-fn the_schema_check_names_a_changed_name() {
+fn the_schema_check_names_a_changed_name_and_keys_that_become_a_singleton() {
     let check = |name| schema_check(|it| it.keyed(Name::new(name), |_| Meter::spec()).schemas(""));
-    let report = check("gauges").compare(&check("meters").compare("").updated);
-    assert!(
-        report.errors.concat().starts_with("name meters, line"),
-        "{report}"
-    );
+    let singleton = schema_check(|it| it.singleton(METERS, Meter::spec()).schemas(""));
+    for changed in [check("gauges"), singleton] {
+        let report = changed.compare(&check("meters").compare("").updated);
+        let errors = report.errors.concat();
+        assert!(errors.starts_with("name meters/*, line"), "{report}");
+    }
 }

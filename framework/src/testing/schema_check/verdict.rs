@@ -208,7 +208,7 @@ impl Verdict {
             "keys" | "instance" => return Self::default(),
             "name" => (
                 "all data that is stored under it is hidden",
-                "in its `Name::new(..)`",
+                "in its `Name::new(..)`, and as the same kind of actor",
             ),
             "method" => (
                 "calls from older nodes fail, and its reminders are stuck",
