@@ -13,7 +13,7 @@
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
 //! tag 6      see `entries/tail.rs`                                       the unfiled entries
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
-//! tag 17     number:u64                                                 its save in a `FileStore`
+//! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
