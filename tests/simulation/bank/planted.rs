@@ -31,7 +31,7 @@ planted! {
     a_dropped_message: EntryFault::DropsFailed, transfers, "overtakes";
     an_early_release: EntryFault::ReleasesEarly, long_outage, "arrives twice";
     a_late_attempt: EntryFault::TakesLateAttempts, late_attempt, "arrives twice";
-    forgotten_marks: EntryFault::ForgetsMarks, transfers, "arrives twice";
+    forgotten_marks: EntryFault::ForgetsMarks, long_outage, "arrives twice";
     a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "differs from its map";
     an_early_end_of_a_cleaning: Mutation::DropsSpaceRowEarly, transfers, "rows of forgotten";
     rows_without_their_space: EntryFault::CreatesNoSpace, transfers, "rows of forgotten";
@@ -52,7 +52,8 @@ fn a_mark_stays_until_its_sender_has_saved_the_delivery() {
     Simulation::new().replays(0).run(long_outage);
 }
 
-/// The sender dies between a delivery and the save of that progress, and is away for long.
+/// The sender dies between a delivery and the save of that progress, and is away for long. The
+/// receiver has called `forget` just before.
 async fn long_outage() -> Outcome {
     let bank = Bank::start(&[1], false).await?;
     let node = bank.cluster.node("east", 0);
@@ -63,6 +64,7 @@ async fn long_outage() -> Outcome {
     };
     pay().await??;
     sleep(Duration::from_millis(250)).await;
+    bank.account(node, 1).clear().await??;
     node.kill().await;
     bank.cluster.pass(LEAP).await;
     node.restart().await?;
