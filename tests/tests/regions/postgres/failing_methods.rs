@@ -94,6 +94,9 @@ async fn messages_whose_reads_have_failed_run_again_and_count_once() {
     let server = Server::new().await;
     let (cluster, till) = till(&server).await;
     let credit = async || till.credit().timeout(PATIENCE).once("credit").await;
+    let notes = "SELECT count(*) FROM quorate_records
+        WHERE name = 'test/carts+rows' AND length(archive) >= 5000";
+    server.until(notes, "1").await;
     server.kill();
     let failed = credit().await;
     assert!(matches!(failed, Ok(Err(_))), "{failed:?}");
