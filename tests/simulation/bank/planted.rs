@@ -24,7 +24,7 @@ macro_rules! planted {
 
 planted! {
     a_repeated_number: EntryFault::RepeatsNumbers, transfers, "the transfer";
-    a_send_before_its_save: EntryFault::SendsEarly, transfers, "the transfer";
+    a_send_before_its_save: EntryFault::SendsEarly, lost_save, "without its save";
     a_sender_that_is_not_woken: EntryFault::WakesNoSender, restart, "does not arrive";
     an_ignored_mark: EntryFault::IgnoresMark, transfers, "arrives twice";
     an_ignored_order: EntryFault::IgnoresOrder, transfers, "overtakes";
@@ -50,6 +50,32 @@ fn an_attempt_that_outlives_its_mark_does_not_run() {
 #[test]
 fn a_mark_stays_until_its_sender_has_saved_the_delivery() {
     Simulation::new().replays(0).run(long_outage);
+}
+
+#[test]
+fn a_message_whose_save_was_lost_does_not_arrive() {
+    Simulation::new().replays(0).run(lost_save);
+}
+
+/// The sender is cut off, so its save is lost, while the receiver needs only that region. Random
+/// faults seldom part the two writes, because a save sets out before its message.
+async fn lost_save() -> Outcome {
+    let bank = Bank::start_with(&[1, 1, 1], false, |it| {
+        it.set("singletons.accounts.scope", "region")
+    })
+    .await?;
+    let [east, west] = ["east", "west"].map(|it| bank.cluster.node(it, 0));
+    let (payer, payee) = (bank.account(east, 0), bank.account(east, 1));
+    payer.pay(payee.clone(), bank.transfer(0, 1)).await??;
+    sleep(Duration::from_secs(10)).await;
+    east.cut();
+    drop(payer.pay(payee.clone(), bank.transfer(0, 1)).await);
+    bank.cluster.settle().await?;
+    let sent = bank.account(west, 0).audit().await??.sent[&1];
+    assert_eq!(sent, 1, "the last save has reached another region");
+    let received = payee.audit().await??.received[&0];
+    assert_eq!(received, sent, "a message arrives without its save");
+    Ok(())
 }
 
 /// The sender dies between a delivery and the save of that progress, and is away for long. The
