@@ -2,7 +2,7 @@
 //! changes of the leader.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError};
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -84,9 +84,15 @@ impl Replica {
             return Err(RaftGroupError::NotLeader(None));
         }
         let decide = || {
-            let group = Arc::clone(&raft.server_metrics().borrow_watched().membership_config);
-            let [voters] = &group.membership().get_joint_config()[..] else {
-                return Err(RaftGroupError::Busy);
+            let metrics = raft.server_metrics().borrow_watched().clone();
+            let (group, committed) = (
+                metrics.membership_config,
+                metrics.committed_membership_config,
+            );
+            // A change is under way while it is joint, or while its last entry is not committed.
+            let voters = match &group.membership().get_joint_config()[..] {
+                sets @ [voters] if sets == committed.membership().get_joint_config() => voters,
+                _ => return Err(RaftGroupError::Busy),
             };
             let named = |id: &RaftId| Some((*id, group.membership().get_node(id)?.name.clone()));
             let voters = voters.iter().filter_map(named).collect();
@@ -254,7 +260,7 @@ impl Replica {
 }
 
 /// Ends each change of the voters that has stayed half done for `patience`, while this replica
-/// leads. A change takes two entries, and a timeout or a new leader can come between them. The
+/// leads. A replacement takes two entries, and a timeout or a new leader can come between them. The
 /// group would then need a majority of the former voters for ever.
 pub(super) async fn finish_changes(raft: Raft, patience: Duration) {
     let mut metrics = raft.server_metrics();

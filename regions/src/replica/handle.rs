@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver as _;
-use openraft::errors::{Fatal, InitializeError, LinearizableReadError, RaftError};
+use openraft::errors::{Fatal, LinearizableReadError, RaftError};
 use quorate::__private::erased;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -17,6 +17,7 @@ use crate::format::FormatVersion;
 use crate::id::{ProcessId, RaftGroupId, RaftId, RaftNode, StartId};
 use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
+use super::admission;
 use super::disk::{DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts};
 use super::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
@@ -29,10 +30,9 @@ use super::raft::rpc_server::RpcServer;
 use super::raft::state::StateMachine;
 use super::raft::{Freed, Raft, Types, Vote, quietly};
 use super::requests::{ProposalQueue, RecordQueue};
-use super::settings::RaftTiming;
+use super::settings::{RaftTiming, RaftTimingError};
 use super::status::{self, ReplicaStatus, Role};
 use super::transport::{RaftTransport, RpcKind};
-use super::{admission, heartbeats};
 
 /// How many Raft terms a disk that went back in time may have missed.
 const LOST_TERMS_MAX: u64 = 1 << 20;
@@ -68,7 +68,7 @@ pub(super) struct ReplicaInner {
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
-    /// Sends heartbeats, submits record requests, shortens the log, erases deleted keys and ends
+    /// Submits record requests, shortens the log, erases deleted keys and ends
     /// changes of the voters. Ends when this is dropped.
     _tasks: JoinSet<()>,
 }
@@ -151,7 +151,12 @@ impl Replica {
             state.clone(),
         ))
         .await
-        .map_err(|fatal| StartError::Stopped(stop_cause(&fatal)))?;
+        .map_err(|error| match error {
+            RaftError::Fatal(fatal) => StartError::Stopped(stop_cause(&fatal)),
+            RaftError::APIError(error) => {
+                StartError::Timing(RaftTimingError::Engine(error.to_string()))
+            }
+        })?;
         let records = Arc::clone(writer.records());
         let rpc_server = RpcServer::new(&network, raft.clone(), log.clone(), Arc::clone(&records));
         let rpc_server = Arc::new(rpc_server);
@@ -177,11 +182,6 @@ impl Replica {
         };
         tasks.spawn(erased(quietly(erasure.run())));
         tasks.spawn(erased(quietly(compaction.run())));
-        tasks.spawn(erased(quietly(heartbeats::run(
-            raft.clone(),
-            Arc::clone(&rpc_server),
-            timing,
-        ))));
         let changes = admission::finish_changes(raft.clone(), timing.election_max);
         tasks.spawn(erased(quietly(changes)));
         let status = status::follow(raft.server_metrics(), raft.metrics());
@@ -232,10 +232,8 @@ impl Replica {
             "the replica that starts a group must be one of its voters"
         );
         match quietly(self.inner.raft.initialize(voters)).await {
-            Ok(())
-            | Err(RaftError::APIError(
-                InitializeError::NotAllowed(_) | InitializeError::NotInMembers(_),
-            )) => Ok(()),
+            // The voters are valid, so the engine can only refuse because the group has started.
+            Ok(()) | Err(RaftError::APIError(_)) => Ok(()),
             Err(RaftError::Fatal(fatal)) => Err(RaftGroupError::Stopped(stop_cause(&fatal))),
         }
     }
@@ -394,7 +392,7 @@ impl Replica {
 
     /// Stops the replica and closes its data directory.
     pub async fn shutdown(&self) {
-        if quietly(self.inner.raft.shutdown()).await.is_err() {
+        if quietly(self.inner.raft.try_shutdown()).await.is_err() {
             tracing::error!(id = %self.inner.id, "the replica of this region had panicked before its shutdown; please report it");
         }
         self.inner.writer.close().await;

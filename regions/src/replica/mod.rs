@@ -9,7 +9,7 @@
 //! - `raft`: the log, the applied state, and calls between replicas.
 //! - `disk`: the files `quorate.redb` and `records.redb`.
 //! - `region_state`: the state to which entries apply; `formats` chooses the version to write.
-//! - `heartbeats`: the engine's clock; `doubts` tracks the replicas that may have lost entries.
+//! - `doubts`: the replicas that may have lost entries.
 //! - `transport`, `memory_network`: the interface for calls, and its implementation for tests.
 //! - `settings`, `error`: the timing of the Raft group, and the errors.
 //!
@@ -34,7 +34,6 @@ mod doubts;
 mod error;
 mod formats;
 mod handle;
-mod heartbeats;
 mod memory_network;
 mod raft;
 mod region_state;

@@ -94,8 +94,8 @@ impl RaftTiming {
 
     pub(super) fn config(&self, group: String) -> Result<Config, RaftTimingError> {
         self.check()?;
-        // A follower that has just confirmed an entry needs no heartbeat. Two heartbeats and a
-        // fifth may then pass without a message.
+        // A follower that has just confirmed an entry needs no heartbeat. Two heartbeats may then
+        // pass without a message.
         let pause = self.heartbeat * 5 / 2 < self.election_min;
         let config = Config {
             cluster_name: group,

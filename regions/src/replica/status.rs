@@ -63,8 +63,14 @@ pub(super) fn follow(
     let (sender, receiver) = watch::channel(status(&server_metrics.borrow_watched()));
     let id = server_metrics.borrow_watched().id;
     tokio::spawn(erased(async move {
+        let mut known = None;
         loop {
             let is_alive = server_metrics.changed().await.is_ok();
+            // Each message of the leader changes these metrics, and seldom the status.
+            let news = Some(status_key(&server_metrics.borrow_watched()));
+            if is_alive && std::mem::replace(&mut known, news) == news {
+                continue;
+            }
             let mut now = status(&server_metrics.borrow_watched());
             let over = !is_alive || matches!(now.role, Role::Stopped(_));
             if over {
@@ -107,6 +113,12 @@ fn log_change(old: &ReplicaStatus, new: &ReplicaStatus, id: RaftId) {
     }
 }
 
+/// Returns all values on which the status depends.
+fn status_key(metrics: &RaftServerMetrics<Types>) -> impl Copy + PartialEq + use<> {
+    let members = *metrics.membership_config.log_id();
+    (metrics.state, metrics.vote, metrics.current_leader, members)
+}
+
 fn status(metrics: &RaftServerMetrics<Types>) -> ReplicaStatus {
     let membership = metrics.membership_config.membership();
     let node = |id: RaftId| membership.get_node(&id).cloned();
@@ -125,6 +137,6 @@ fn status(metrics: &RaftServerMetrics<Types>) -> ReplicaStatus {
         role,
         term: metrics.vote.leader_id.term,
         voters: named(&mut membership.voter_ids()),
-        learners: named(&mut membership.learner_ids()),
+        learners: named(&mut membership.non_write_voter_ids()),
     }
 }

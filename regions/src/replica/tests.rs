@@ -250,9 +250,7 @@ async fn a_log_with_a_hole_is_refused() {
         let leader = openraft::impls::leader_id_adv::LeaderId::new_committed(1, RaftId(1));
         let entry: super::raft::LogEntry =
             openraft::entry::RaftEntry::new_blank(openraft::LogId::new(leader, index));
-        writer
-            .entry(index, &entry)
-            .expect("an entry has an encoding")
+        writer.entry(&entry).expect("an entry has an encoding")
     };
     writer
         .write(vec![blank(1), blank(2), blank(4)])

@@ -13,7 +13,7 @@ use crate::format::{self, DecodeError, FormatVersion};
 use crate::formation::{DiskId, FormationState};
 
 use super::super::error::OpenError;
-use super::super::raft::{LogEntry, LogId, SnapshotMeta, Vote};
+use super::super::raft::{LogEntry, LogId, Vote, encoded};
 use super::DataDirOwner;
 use super::rows::Checkpoint;
 
@@ -136,14 +136,14 @@ pub(super) fn load(
 
     let mut stored = StoredRaftState {
         version: FormatVersion::OLDEST,
-        vote: values.get(DiskKey::Vote)?,
-        committed: values.get(DiskKey::Committed)?,
-        purged: values.get(DiskKey::Purged)?,
+        vote: values.get::<encoded::Vote>(DiskKey::Vote)?.map(Into::into),
+        committed: values.log_id(DiskKey::Committed)?,
+        purged: values.log_id(DiskKey::Purged)?,
         entries: Vec::new(),
         snapshot: values
-            .get::<(SnapshotMeta, Vec<u8>)>(DiskKey::Snapshot)?
+            .get::<(encoded::SnapshotMeta, Vec<u8>)>(DiskKey::Snapshot)?
             .map(|(meta, bytes)| Checkpoint {
-                meta,
+                meta: meta.into(),
                 acceptor: bytes.into(),
                 rows: None,
             }),
@@ -155,7 +155,8 @@ pub(super) fn load(
     for row in log.iter().map_err(|error| damaged(error.to_string()))? {
         let (index, bytes) = row.map_err(|error| damaged(error.to_string()))?;
         let (index, bytes) = (index.value(), bytes.value());
-        let entry: LogEntry = values.decode(bytes, || format!("entry {index} of the log"))?;
+        let entry: encoded::Entry = values.decode(bytes, || format!("entry {index} of the log"))?;
+        let entry = LogEntry::from(entry);
         let expected = stored.entries.last().map_or(index, |(id, _)| id.index + 1);
         if index != expected || index != entry.log_id.index {
             return Err(damaged("the log has a hole".into()));
@@ -185,6 +186,10 @@ impl Values<'_> {
         bytes
             .map(|bytes| self.decode(&bytes, || key.name().into()))
             .transpose()
+    }
+
+    fn log_id(&mut self, key: DiskKey) -> Result<Option<LogId>, OpenError> {
+        Ok(self.get::<encoded::LogId>(key)?.map(Into::into))
     }
 
     fn need<T: DeserializeOwned>(&mut self, key: DiskKey) -> Result<T, OpenError> {

@@ -20,7 +20,7 @@ use crate::lease::Mutation;
 use crate::os::disk::sync_dir;
 
 use super::super::formats::Formats;
-use super::super::raft::LogEntry;
+use super::super::raft::{LogEntry, encoded};
 use super::commit_mark::CommitMark;
 use super::rewrite::replace_by_copy;
 use super::rows::RecordsFile;
@@ -159,8 +159,9 @@ impl Writer {
     }
 
     /// Returns a write that adds an entry to the log.
-    pub(in super::super) fn entry<T: Serialize>(&self, index: u64, entry: &T) -> io::Result<Write> {
-        Ok(Write::Entry(index, self.encode(entry)?))
+    pub(in super::super) fn entry(&self, entry: &LogEntry) -> io::Result<Write> {
+        let bytes = self.encode(&encoded::Entry::from(entry))?;
+        Ok(Write::Entry(entry.log_id.index, bytes))
     }
 
     fn encode<T: Serialize>(&self, value: &T) -> io::Result<Vec<u8>> {
@@ -348,8 +349,8 @@ impl DataFile {
     fn read(&self, indexes: RangeInclusive<u64>) -> io::Result<Vec<LogEntry>> {
         let log = open_log(&self.database).map_err(io_error)?;
         let entries = log.range(indexes).map_err(io_error)?.map(|row| {
-            let entry = format::decode(row.map_err(io_error)?.1.value());
-            Ok(entry.map_err(io::Error::other)?.1)
+            let entry = format::decode::<encoded::Entry>(row.map_err(io_error)?.1.value());
+            Ok(entry.map_err(io::Error::other)?.1.into())
         });
         entries.collect()
     }

@@ -26,7 +26,7 @@ pub(crate) enum Batch {
 }
 
 /// The results of applying one log entry, in the order of its contents.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Outcomes {
     pub(in super::super) leases: Vec<Outcome>,
     pub(in super::super) records: Vec<RecordAnswer>,

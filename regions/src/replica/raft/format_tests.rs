@@ -1,17 +1,12 @@
 //! A golden file with the types of all encoded values, so that no change of a format goes
 //! unnoticed.
 
-use openraft::EntryPayload;
-use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    VoteRequest, VoteResponse,
-};
 use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Named, Samples, Tracer, TracerConfig};
 
 use crate::config::{RegionSection, StoredMethod};
 use crate::formation::{DiskId, FormationRequest, FormationState, NodeStatus, RegionView};
-use crate::id::{ConfigVersion, RaftGroupId, RaftId, RaftNode, Scope, SingletonScope};
+use crate::id::{ConfigVersion, RaftGroupId, Scope, SingletonScope};
 use crate::lease::{
     Acceptor, Answer, Binding, ChangeOp, ChangeReply, ChangeRequest, ChangeState, CopyCursor,
     CopyPage, OpKind, Outcome, Refusal, Reply, Request, RequestKind,
@@ -22,10 +17,15 @@ use crate::records::{
 use crate::replica::disk::{CheckpointHeader, Fullness};
 
 use super::super::disk::DataDirOwner;
+use super::Batch;
+use super::encoded::{Entry, EntryPayload, LogId, SnapshotMeta, Vote};
 use super::followers::DiskLoad;
 use super::incoming::{SnapshotChunk, SnapshotPart};
+use super::messages::{
+    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderError,
+    TransferLeaderRequest, VoteRequest, VoteResponse,
+};
 use super::rpc_server::{Relayed, RpcRefusal, RpcRequest};
-use super::{Batch, LogEntry, LogId, SnapshotMeta, Types, Vote};
 
 fn trace<'a, T: Deserialize<'a>>(tracer: &mut Tracer, samples: &'a Samples) {
     tracer
@@ -42,21 +42,22 @@ fn encoded_types_are_those_of_the_golden_file() {
     trace::<Scope>(&mut tracer, &samples);
     trace::<SingletonScope>(&mut tracer, &samples);
     trace::<OpKind>(&mut tracer, &samples);
-    trace::<EntryPayload<Batch, RaftId, RaftNode>>(&mut tracer, &samples);
+    trace::<EntryPayload>(&mut tracer, &samples);
     trace::<RequestKind>(&mut tracer, &samples);
     trace::<Refusal>(&mut tracer, &samples);
     trace::<Outcome>(&mut tracer, &samples);
     trace::<Reply>(&mut tracer, &samples);
     trace::<FormationRequest>(&mut tracer, &samples);
     trace::<RpcRefusal>(&mut tracer, &samples);
-    trace::<AppendEntriesResponse<Types>>(&mut tracer, &samples);
+    trace::<AppendEntriesResponse>(&mut tracer, &samples);
 
     trace::<(DataDirOwner, DiskId, FormationState)>(&mut tracer, &samples);
-    trace::<(Vote, LogId, SnapshotMeta, LogEntry, Acceptor)>(&mut tracer, &samples);
-    trace::<RpcRequest<AppendEntriesRequest<Types>>>(&mut tracer, &samples);
-    trace::<(VoteRequest<Types>, VoteResponse<Types>)>(&mut tracer, &samples);
-    trace::<(SnapshotChunk, SnapshotResponse<Types>)>(&mut tracer, &samples);
-    trace::<TransferLeaderRequest<Types>>(&mut tracer, &samples);
+    trace::<(Vote, LogId, SnapshotMeta, Entry, Acceptor)>(&mut tracer, &samples);
+    trace::<RpcRequest<AppendEntriesRequest>>(&mut tracer, &samples);
+    trace::<(VoteRequest, VoteResponse)>(&mut tracer, &samples);
+    trace::<(SnapshotChunk, SnapshotResponse)>(&mut tracer, &samples);
+    trace::<TransferLeaderRequest>(&mut tracer, &samples);
+    trace::<TransferLeaderError>(&mut tracer, &samples);
     trace::<(Request, Answer)>(&mut tracer, &samples);
     trace::<(NodeStatus, RegionView)>(&mut tracer, &samples);
 

@@ -16,7 +16,7 @@ use crate::replica::disk::{NewRecordsFile, RecordsFile, Row};
 use super::super::region_state::RegionState;
 use super::rpc_server::RpcRefusal;
 use super::state::{SnapshotRows, SnapshotState};
-use super::{SnapshotMeta, Types, Vote};
+use super::{SnapshotMeta, Types, Vote, encoded};
 
 /// The largest acceptor that a replica receives.
 const ACCEPTOR_BYTES_MAX: usize = 256 << 20;
@@ -25,8 +25,8 @@ const ACCEPTOR_BYTES_MAX: usize = 256 << 20;
 /// snapshot; the other parts have an empty answer.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SnapshotChunk {
-    pub(super) vote: Vote,
-    pub(super) meta: SnapshotMeta,
+    pub(super) vote: encoded::Vote,
+    pub(super) meta: encoded::SnapshotMeta,
     pub(super) offset: u64,
     pub(super) bytes: Vec<u8>,
     pub(super) last: bool,
@@ -87,7 +87,8 @@ impl IncomingSnapshot {
             rows_before,
             rows,
         } = part;
-        let (of, start) = ((chunk.vote, chunk.meta), (rows_before, chunk.offset));
+        let of: (Vote, SnapshotMeta) = (chunk.vote.into(), chunk.meta.into());
+        let start = (rows_before, chunk.offset);
         let rows_after = rows_before.saturating_add(rows.len() as u64);
         if start == (0, 0) {
             self.partial = Some(PartialSnapshot {

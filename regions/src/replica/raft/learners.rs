@@ -5,7 +5,7 @@
 //! round, unless the learner lacks an urgent entry or the news of that entry's commit. Every entry
 //! with more than renewals is urgent.
 //!
-//! The engine sees a slow link, and cancels a heartbeat that waits for too long.
+//! The engine sees a slow link, and sends no further heartbeat while one waits.
 
 use std::sync::OnceLock;
 use std::time::Duration;

@@ -21,7 +21,7 @@ use tokio::sync::watch;
 
 use super::super::disk::{DiskKey, Write, Writer};
 use super::super::transport::RPC_BYTES_MAX;
-use super::{LogEntry, LogId, Types, Vote};
+use super::{LogEntry, LogId, Types, Vote, encoded};
 
 /// The most bytes of entries in one message between replicas, unless a single entry is larger.
 const APPEND_BYTES_MAX: u64 = RPC_BYTES_MAX as u64 / 2;
@@ -254,9 +254,10 @@ impl RaftLogStorage<Types> for Log {
     }
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), io::Error> {
-        self.writer
-            .write(vec![self.writer.put(DiskKey::Vote, vote)?])
-            .await?;
+        let write = self
+            .writer
+            .put(DiskKey::Vote, &encoded::Vote::from(*vote))?;
+        self.writer.write(vec![write]).await?;
         self.cache().vote = Some(*vote);
         Ok(())
     }
@@ -278,12 +279,12 @@ impl RaftLogStorage<Types> for Log {
         let (mut writes, now) = (Vec::new(), Instant::now());
         {
             let mut cache = self.cache();
-            if let Some(committed) = &cache.committed {
-                writes.push(self.writer.put(DiskKey::Committed, committed)?);
+            if let Some(committed) = cache.committed.map(encoded::LogId::from) {
+                writes.push(self.writer.put(DiskKey::Committed, &committed)?);
             }
             for entry in entries {
                 let index = entry.log_id.index;
-                let write = self.writer.entry(index, &entry)?;
+                let write = self.writer.entry(&entry)?;
                 if !matches!(&entry.payload, EntryPayload::Normal(batch) if batch.only_renews()) {
                     self.urgent.send_replace(index);
                 }
@@ -313,7 +314,8 @@ impl RaftLogStorage<Types> for Log {
         }
         self.writer
             .write(vec![
-                self.writer.put(DiskKey::Purged, &last)?,
+                self.writer
+                    .put(DiskKey::Purged, &encoded::LogId::from(last))?,
                 Write::PurgeUpTo(last.index),
             ])
             .await

@@ -1,6 +1,7 @@
 //! The region's Raft group on openraft. Only this folder and the replica's types know that crate.
 //!
 //! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
+//! - `encoded`, `messages`: the forms in which the engine's values are stored and sent.
 //! - `erasure`: removes the bytes of deleted keys from the files.
 //! - `state`: applies the entries, and writes checkpoints.
 //! - `remote_replica`, `rpc_server`: the two ends of a call between replicas.
@@ -10,6 +11,7 @@
 
 mod batch;
 pub(super) mod compaction;
+pub(super) mod encoded;
 pub(super) mod erasure;
 mod followers;
 #[cfg(test)]
@@ -17,6 +19,7 @@ mod format_tests;
 mod incoming;
 pub(super) mod learners;
 pub(super) mod log;
+mod messages;
 mod quiet;
 pub(super) mod remote_replica;
 pub(super) mod rpc_server;

@@ -15,7 +15,7 @@ use openraft::errors::{
 };
 use openraft::network::{RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::alias::SnapshotOf;
@@ -34,7 +34,7 @@ use super::incoming::{SnapshotChunk, SnapshotPart};
 use super::learners::{Delivery, LearnerPace};
 use super::rpc_server::{Relayed, RpcAnswer, RpcRefusal, RpcRequest};
 use super::state::{SnapshotRows, SnapshotState, StateMachine};
-use super::{Types, Vote};
+use super::{Types, Vote, messages};
 
 /// The size at which a page of a snapshot's rows is full.
 const SNAPSHOT_PAGE_BYTES: usize = 1 << 20;
@@ -180,9 +180,9 @@ impl RemoteReplica {
         &mut self,
         request: &AppendEntriesRequest<Types>,
         option: &RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         if request.entries.is_empty() {
-            // The next heartbeat does not wait for this one.
+            // The next heartbeat waits for this one.
             let timeout = option.soft_ttl();
             return self.append(request, timeout).await;
         }
@@ -208,18 +208,35 @@ impl RemoteReplica {
         &self,
         request: &AppendEntriesRequest<Types>,
         timeout: Duration,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         let (version, kind) = (self.network.formats.written(), RpcKind::Append);
-        if version < FormatVersion::RECORDS {
-            return self.call_in(version, kind, request, timeout).await;
-        }
-        let (answer, load) = self.call_in(version, kind, request, timeout).await?;
+        let message = messages::AppendEntriesRequest::from(request);
         let followers = &self.network.followers;
-        followers.note_load(self.target, load);
-        if let (AppendEntriesResponse::Success, Some(last)) = (&answer, request.entries.last()) {
-            followers.note_progress(self.target, last.log_id.index);
-        }
-        Ok(answer)
+        let answer: messages::AppendEntriesResponse = if version < FormatVersion::RECORDS {
+            self.call_in(version, kind, &message, timeout).await?
+        } else {
+            let (answer, load) = self.call_in(version, kind, &message, timeout).await?;
+            followers.note_load(self.target, load);
+            if let (messages::AppendEntriesResponse::Success, Some(last)) =
+                (&answer, request.entries.last())
+            {
+                followers.note_progress(self.target, last.log_id.index);
+            }
+            answer
+        };
+        let result = answer.answer_to(request);
+        result.ok_or_else(|| Unreachable::new(&RpcRefusal::Malformed).into())
+    }
+
+    async fn ask_for_vote(
+        &self,
+        kind: RpcKind,
+        request: VoteRequest<Types>,
+        option: &RPCOption,
+    ) -> Result<VoteResponse<Types>, RPCError<Types>> {
+        let request = messages::VoteRequest::from(request);
+        let answer: messages::VoteResponse = self.call(kind, &request, option.soft_ttl()).await?;
+        Ok(answer.into())
     }
 
     fn timed_out(&self, kind: RpcKind, timeout: Duration) -> Timeout<Types> {
@@ -242,11 +259,11 @@ impl RemoteReplica {
         vote: Vote,
         snapshot: SnapshotOf<Types, SnapshotState>,
         option: &RPCOption,
-    ) -> Result<SnapshotResponse<Types>, RPCError<Types>> {
+    ) -> Result<messages::SnapshotResponse, RPCError<Types>> {
         let SnapshotState { acceptor, rows } = snapshot.snapshot;
         let mut part = SnapshotPart::from(SnapshotChunk {
-            vote,
-            meta: snapshot.meta,
+            vote: vote.into(),
+            meta: (&snapshot.meta).into(),
             offset: 0,
             bytes: Vec::new(),
             last: false,
@@ -294,14 +311,14 @@ impl RemoteReplica {
             return self.call_in(version, kind, &part.chunk, timeout).await;
         }
         let answer = self.call_in(version, kind, part, timeout).await?;
-        let last = part.chunk.meta.last_log_id.map_or(0, |last| last.index);
+        let last = part.chunk.meta.last_log_id().map_or(0, |last| last.index);
         self.network.followers.note_progress(self.target, last);
         Ok(answer)
     }
 }
 
 /// The answer to a part of a snapshot; `None` asks for the next part.
-type PartResult = Result<Option<SnapshotResponse<Types>>, RPCError<Types>>;
+type PartResult = Result<Option<messages::SnapshotResponse>, RPCError<Types>>;
 
 impl RaftNetworkV2<Types> for RemoteReplica {
     type SnapshotData = SnapshotState;
@@ -310,14 +327,14 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         &mut self,
         request: AppendEntriesRequest<Types>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         if let Some(last) = self.delivered {
             self.network.pace.wait(self.target, last, &request).await;
         }
         self.delivered = None;
         let delivery = Delivery::of(&request);
         let answer = self.append_in_time(&request, &option).await;
-        self.delivered = matches!(answer, Ok(AppendEntriesResponse::Success)).then_some(delivery);
+        self.delivered = matches!(answer, Ok(Ok(_))).then_some(delivery);
         answer
     }
 
@@ -326,7 +343,7 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         request: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.call(RpcKind::Vote, &request, option.soft_ttl()).await
+        self.ask_for_vote(RpcKind::Vote, request, &option).await
     }
 
     async fn pre_vote(
@@ -334,8 +351,7 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         request: VoteRequest<Types>,
         option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        self.call(RpcKind::PreVote, &request, option.soft_ttl())
-            .await
+        self.ask_for_vote(RpcKind::PreVote, request, &option).await
     }
 
     async fn full_snapshot(
@@ -347,7 +363,9 @@ impl RaftNetworkV2<Types> for RemoteReplica {
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         tokio::select! {
             closed = cancel => Err(closed.into()),
-            sent = self.send_snapshot(vote, snapshot, &option) => Ok(sent?),
+            sent = self.send_snapshot(vote, snapshot, &option) => {
+                Ok(SnapshotResponse::new(sent?.vote.into()))
+            }
         }
     }
 
@@ -356,7 +374,10 @@ impl RaftNetworkV2<Types> for RemoteReplica {
         request: TransferLeaderRequest<Types>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        self.call(RpcKind::TransferLeader, &request, option.soft_ttl())
-            .await
+        let request = messages::TransferLeaderRequest::from(request);
+        let answer: Result<(), messages::TransferLeaderError> = self
+            .call(RpcKind::TransferLeader, &request, option.soft_ttl())
+            .await?;
+        Ok(answer.map_err(Into::into))
     }
 }

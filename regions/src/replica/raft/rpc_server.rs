@@ -3,16 +3,15 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, Mutex, Once, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, VoteRequest};
+use openraft::raft::AppendEntriesRequest;
 use quorate::__private::spawn_disk_work;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::sync::watch;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::id::{RaftGroupId, RaftId, StartId};
@@ -26,6 +25,10 @@ use super::super::transport::{RPC_BYTES_MAX, RpcKind};
 use super::followers::{DiskLoad, Followers};
 use super::incoming::{IncomingSnapshot, SnapshotChunk, SnapshotPart};
 use super::log::Log;
+use super::messages::{
+    self, AppendEntriesResponse, SnapshotResponse, TransferLeaderError, TransferLeaderRequest,
+    VoteRequest, VoteResponse,
+};
 use super::remote_replica::RpcNetwork;
 use super::state::StateMachine;
 use super::{LogId, Raft, Types, Vote};
@@ -120,7 +123,7 @@ pub(in super::super) struct RpcServer {
     formats: Arc<Formats>,
     reported_version: Once,
     /// When the leader was last heard.
-    heard_at: watch::Sender<Option<Instant>>,
+    heard_at: Mutex<Option<Instant>>,
     log: Log,
     state: StateMachine,
     doubts: Arc<Doubts>,
@@ -143,7 +146,7 @@ impl RpcServer {
             other_groups: Mutex::default(),
             formats: Arc::clone(&network.formats),
             reported_version: Once::new(),
-            heard_at: watch::Sender::default(),
+            heard_at: Mutex::default(),
             log,
             state: network.state.clone(),
             doubts: Arc::clone(&network.doubts),
@@ -185,32 +188,9 @@ impl RpcServer {
                 self.encode(version, answer.map(|answer| (answer, self.load())))
             }
             RpcKind::Append => self.encode(version, self.append(bytes).await),
-            RpcKind::Vote => self.encode(
-                version,
-                match self.vote_request(bytes) {
-                    Ok(request) => self.raft.vote(request).await.map_err(RpcRefusal::from),
-                    Err(refusal) => Err(refusal),
-                },
-            ),
-            RpcKind::PreVote => self.encode(
-                version,
-                match self.vote_request(bytes) {
-                    Ok(request) => self.raft.pre_vote(request).await.map_err(RpcRefusal::from),
-                    Err(refusal) => Err(refusal),
-                },
-            ),
+            RpcKind::Vote | RpcKind::PreVote => self.encode(version, self.vote(kind, bytes).await),
             RpcKind::Snapshot => self.encode(version, self.snapshot_part(version, bytes).await),
-            RpcKind::TransferLeader => self.encode(
-                version,
-                match self.open(bytes) {
-                    Ok(request) => self
-                        .raft
-                        .handle_transfer_leader(request)
-                        .await
-                        .map_err(|_| RpcRefusal::Stopped),
-                    Err(refusal) => Err(refusal),
-                },
-            ),
+            RpcKind::TransferLeader => self.encode(version, self.take_over(bytes).await),
             RpcKind::Lease => self.encode::<()>(version, Err(RpcRefusal::Malformed)),
         }
     }
@@ -293,17 +273,27 @@ impl RpcServer {
         }
     }
 
-    fn vote_request(&self, bytes: &[u8]) -> Result<VoteRequest<Types>, RpcRefusal> {
-        let request: VoteRequest<Types> = self.open(bytes)?;
-        if is_plausible(&request.vote) {
-            Ok(request)
-        } else {
-            Err(RpcRefusal::Malformed)
+    async fn vote(&self, kind: RpcKind, bytes: &[u8]) -> Result<VoteResponse, RpcRefusal> {
+        let request = self.open::<VoteRequest>(bytes)?.for_voter(self.log.vote());
+        if !is_plausible(&request.vote) {
+            return Err(RpcRefusal::Malformed);
         }
+        let answer = match kind {
+            RpcKind::PreVote => self.raft.pre_vote(request).await,
+            _ => self.raft.vote(request).await,
+        };
+        Ok(answer?.into())
     }
 
-    async fn append(&self, bytes: &[u8]) -> Result<AppendEntriesResponse<Types>, RpcRefusal> {
-        let request: AppendEntriesRequest<Types> = self.open(bytes)?;
+    async fn take_over(&self, bytes: &[u8]) -> Result<Result<(), TransferLeaderError>, RpcRefusal> {
+        let request: TransferLeaderRequest = self.open(bytes)?;
+        let answer = self.raft.handle_transfer_leader(request.into()).await;
+        Ok(answer.map_err(|_| RpcRefusal::Stopped)?.map_err(Into::into))
+    }
+
+    async fn append(&self, bytes: &[u8]) -> Result<AppendEntriesResponse, RpcRefusal> {
+        let request: messages::AppendEntriesRequest = self.open(bytes)?;
+        let request = AppendEntriesRequest::<Types>::from(request);
         let first = request.entries.first().map(|entry| entry.log_id.index);
         let follows = match (&request.prev_log_id, first) {
             (_, None) => true,
@@ -338,20 +328,17 @@ impl RpcServer {
             spawn_disk_work(move || drop(file));
         }
         let answer = self.raft.append_entries(request).await?;
-        self.heard_at.send_replace(Some(Instant::now()));
-        Ok(answer)
+        *self.heard_at() = Some(Instant::now());
+        Ok(answer.into())
     }
 
     /// Returns whether a leader was heard within this time.
     pub(in super::super) fn has_heard_within(&self, time: Duration) -> bool {
-        self.heard_at
-            .borrow()
-            .is_some_and(|at| at.elapsed() <= time)
+        self.heard_at().is_some_and(|at| at.elapsed() <= time)
     }
 
-    /// Returns a receiver that is notified when a leader is heard.
-    pub(in super::super) fn watch_heard(&self) -> watch::Receiver<Option<Instant>> {
-        self.heard_at.subscribe()
+    fn heard_at(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.heard_at.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns whether the log of the present leader lacks an entry that this replica has applied.
@@ -374,16 +361,16 @@ impl RpcServer {
         &self,
         version: FormatVersion,
         bytes: &[u8],
-    ) -> Result<Option<SnapshotResponse<Types>>, RpcRefusal> {
+    ) -> Result<Option<SnapshotResponse>, RpcRefusal> {
         let part: SnapshotPart = if version < FormatVersion::RECORDS {
             self.open::<SnapshotChunk>(bytes)?.into()
         } else {
             self.open(bytes)?
         };
-        let (vote, last) = (part.chunk.vote, part.chunk.meta.last_log_id);
+        let (vote, last) = (Vote::from(part.chunk.vote), part.chunk.meta.last_log_id());
         // A former leader must not end the transfer of the present one.
         if let Some(newer) = self.log.vote().filter(|own| *own > vote) {
-            return Ok(Some(SnapshotResponse::new(newer)));
+            return Ok(Some(SnapshotResponse { vote: newer.into() }));
         }
         if !is_plausible(&vote) || last.is_some_and(|last| last.leader_id > vote.leader_id) {
             return Err(RpcRefusal::Malformed);
@@ -393,12 +380,9 @@ impl RpcServer {
         let Some(snapshot) = added.map_err(|_| RpcRefusal::Stopped)?? else {
             return Ok(None);
         };
-        Ok(Some(
-            self.raft
-                .install_full_snapshot(vote, snapshot)
-                .await
-                .map_err(|_| RpcRefusal::Stopped)?,
-        ))
+        let installed = self.raft.install_full_snapshot(vote, snapshot).await;
+        let vote = installed.map_err(|_| RpcRefusal::Stopped)?.vote.into();
+        Ok(Some(SnapshotResponse { vote }))
     }
 }
 

@@ -23,7 +23,7 @@ use crate::formation::DiskId;
 use crate::os::disk::{create_database, open_database, sync_dir};
 use crate::replica::disk::{TemporaryPath, closed, io_error};
 use crate::replica::error::OpenError;
-use crate::replica::raft::SnapshotMeta;
+use crate::replica::raft::{SnapshotMeta, encoded};
 
 use super::copy::RowCopy;
 use super::room::DiskRoom;
@@ -66,7 +66,7 @@ pub(in crate::replica) struct Checkpoint {
 pub(in crate::replica) struct CheckpointHeader {
     /// The id in the `quorate.redb` whose log continues this checkpoint.
     disk: DiskId,
-    meta: SnapshotMeta,
+    meta: encoded::SnapshotMeta,
     sizes: RowSizes,
 }
 
@@ -264,7 +264,7 @@ impl RecordsFile {
         database.change(&transaction, VALUES, [Ok(acceptor)])?;
         let header = CheckpointHeader {
             disk: self.disk,
-            meta: meta.clone(),
+            meta: meta.into(),
             sizes: database.sizes,
         };
         let header = format::encode(FormatVersion::RECORDS, &header).map_err(io::Error::other)?;
@@ -332,7 +332,7 @@ impl RowDatabase {
         let header = format::decode(&value(HEADER)?).map_err(invalid)?;
         let (_, CheckpointHeader { disk, meta, sizes }) = header;
         let checkpoint = Checkpoint {
-            meta,
+            meta: meta.into(),
             acceptor: value(ACCEPTOR)?,
             rows: Some(database.read(ROWS)?),
         };

@@ -20,7 +20,7 @@ use crate::replica::disk::{
 };
 use crate::replica::region_state::RegionState;
 
-use super::super::{SnapshotMeta, Types};
+use super::super::{SnapshotMeta, Types, encoded};
 use super::StateMachine;
 
 /// The weight of changed rows at which a checkpoint begins.
@@ -209,9 +209,10 @@ impl StateMachine {
     /// Writes a checkpoint without rows to `quorate.redb`. The first one with rows removes it.
     async fn update_log_file(&self, new: &Checkpoint) -> io::Result<()> {
         let write = match &new.rows {
-            None => self
-                .writer
-                .put(DiskKey::Snapshot, &(&new.meta, &new.acceptor))?,
+            None => {
+                let meta = encoded::SnapshotMeta::from(&new.meta);
+                self.writer.put(DiskKey::Snapshot, &(meta, &new.acceptor))?
+            }
             Some(_) if self.has_stored_rows() => return Ok(()),
             Some(_) => Write::Remove(DiskKey::Snapshot),
         };
