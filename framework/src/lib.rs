@@ -95,6 +95,7 @@
 //! lease/          leases and fencing tokens of singletons
 //! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
 //! message/, id    archives and shapes of messages; ids
+//! checked_file    files of redb whose pages are checked at each read
 //! runtime/        mailboxes, run queues, pooled memory: knows nothing of actors
 //! world/          simulated machines, clocks and sockets (feature `test-util`)
 //! ```
@@ -126,6 +127,7 @@ extern crate self as quorate;
 #[doc(hidden)]
 pub mod __private;
 mod actor;
+mod checked_file;
 mod error;
 /// [Glossary][page], in the manual.
 ///

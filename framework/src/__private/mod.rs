@@ -46,6 +46,7 @@ pub use crate::actor::start_error::StartError;
 pub use crate::actor::subscription::NO_SUCH_CHILD;
 pub use crate::actor::turn::{LAST_WRITE_FAILED, PlainReply, end_port_method};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
+pub use crate::checked_file::{CheckedFile, DamagedPage};
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::Info;
 pub use crate::header::monitor::Down;

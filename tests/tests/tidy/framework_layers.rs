@@ -3,9 +3,10 @@
 use crate::sources::{Rule, allows, keeps, names_other_modules};
 
 /// The modules of the framework, lowest first: each may use only itself and those before it.
-const LAYERS: [&str; 18] = [
+const LAYERS: [&str; 19] = [
     "world",
     "runtime",
+    "checked_file",
     "id",
     "message",
     "trace",

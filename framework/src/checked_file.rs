@@ -1,0 +1,250 @@
+//! [`CheckedFile`]: a file of redb that returns each page as it was written, or an error.
+//!
+//! redb has a checksum of each page, but compares it only when it checks a whole file. So a file is
+//! checked when it is opened. From then on, a second checksum of each page stays in memory, and is
+//! compared at each read. That covers the pages which prove that a key is absent, and a write that
+//! the disk has lost. The file itself has the form that redb gives it.
+//!
+//! A file that has returned as a whole to an earlier commit while it was closed is not noticed.
+
+use std::ops::{Bound, Range};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::{fmt, io};
+
+use redb::{BackendError, Builder, Database, DatabaseError, StorageBackend};
+
+/// The size of redb's smallest page. Larger pages are multiples, and are aligned to this size.
+const PAGE_BYTES: usize = 4_096;
+/// The size of redb's header, at the start of the first page.
+const HEADER_BYTES: usize = 320;
+/// The checksum of a page that was neither checked nor written.
+const UNKNOWN: u32 = 0;
+
+/// The checksums of one file, which take 4 bytes for each 4 KiB. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct CheckedFile(Arc<Shared>);
+
+#[derive(Debug, Default)]
+struct Shared {
+    /// The checksum of each page. For the first page, it is that of redb's header alone.
+    sums: Mutex<Vec<u32>>,
+    /// Whether redb has checked the file. Until then, a read records checksums.
+    is_checked: AtomicBool,
+    /// The storage while it is open. Locked during a write, whose checksums are behind its bytes.
+    storage: Mutex<Option<Weak<dyn StorageBackend>>>,
+}
+
+/// The cause of an [`io::Error`] of the kind `InvalidData`: the disk has not returned a page.
+#[derive(Debug)]
+pub struct DamagedPage {
+    offset: u64,
+    /// The error of the read; `None` if it has returned other bytes.
+    source: Option<io::Error>,
+}
+
+impl CheckedFile {
+    /// Opens the database in `storage`, or creates one if that is empty. The first call reads all
+    /// used pages. A later call, after the database was closed, relies on the checksums.
+    ///
+    /// # Errors
+    ///
+    /// Those of redb. A damaged file gives `Corrupted`, or an I/O error with a [`DamagedPage`].
+    pub fn open(
+        &self,
+        mut builder: Builder,
+        storage: Arc<dyn StorageBackend>,
+    ) -> Result<Database, DatabaseError> {
+        *lock(&self.0.storage) = Some(Arc::downgrade(&storage));
+        if !self.is_checked() {
+            lock(&self.0.sums).clear();
+        }
+        let file = self.clone();
+        builder.set_check_integrity_on_open(!self.is_checked());
+        let database = builder.create_with_backend(Backend { file, storage })?;
+        self.0.is_checked.store(true, Ordering::Relaxed);
+        Ok(database)
+    }
+
+    /// Returns the end of the last page that has a checksum, or of a later one.
+    pub fn end(&self) -> u64 {
+        (lock(&self.0.sums).len() * PAGE_BYTES) as u64
+    }
+
+    /// Reads the pages in this range, past the cache of redb, and compares their checksums. The
+    /// range begins and ends at a multiple of 4 KiB. A page may have been freed since its write.
+    ///
+    /// # Errors
+    ///
+    /// A [`DamagedPage`], or `BrokenPipe` if the database is closed.
+    pub fn scrub(&self, bytes: Range<u64>) -> io::Result<()> {
+        let open = |storage: &Option<Weak<_>>| storage.as_ref().and_then(Weak::upgrade);
+        let storage = open(&lock(&self.0.storage)).ok_or(io::ErrorKind::BrokenPipe)?;
+        for offset in bytes.step_by(PAGE_BYTES) {
+            // A write may be under way, so only a second read, which excludes writes, is a proof.
+            if self.scrub_page(&*storage, offset).is_err() {
+                let current = lock(&self.0.storage);
+                let storage = open(&current).ok_or(io::ErrorKind::BrokenPipe)?;
+                self.scrub_page(&*storage, offset)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn scrub_page(&self, storage: &dyn StorageBackend, offset: u64) -> io::Result<()> {
+        if self.sum(offset) == UNKNOWN {
+            return Ok(());
+        }
+        let mut page = [0; PAGE_BYTES];
+        let length = if offset == 0 {
+            HEADER_BYTES
+        } else {
+            PAGE_BYTES
+        };
+        self.read(storage, offset, &mut page[..length])
+    }
+
+    fn read(&self, storage: &dyn StorageBackend, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        let read = storage.read(offset, out);
+        read.map_err(|source| damaged(offset, Some(source)))?;
+        // redb reads its magic number alone, and then the whole header.
+        if out.len() < HEADER_BYTES {
+            return Ok(());
+        }
+        for (offset, page) in pages(offset, out) {
+            match self.sum(offset) {
+                UNKNOWN if !self.is_checked() => self.set_sum(offset, checksum(page)),
+                sum if sum == checksum(page) => {}
+                _ => return Err(damaged(offset, None)),
+            }
+        }
+        Ok(())
+    }
+
+    fn is_checked(&self) -> bool {
+        self.0.is_checked.load(Ordering::Relaxed)
+    }
+
+    fn sum(&self, offset: u64) -> u32 {
+        let sums = lock(&self.0.sums);
+        sums.get(page_number(offset)).copied().unwrap_or(UNKNOWN)
+    }
+
+    fn set_sum(&self, offset: u64, sum: u32) {
+        let (mut sums, number) = (lock(&self.0.sums), page_number(offset));
+        if sums.len() <= number {
+            sums.resize(number + 1, UNKNOWN);
+        }
+        sums[number] = sum;
+    }
+}
+
+impl DamagedPage {
+    /// Returns whether this is the cause of `error`.
+    pub fn has_caused(error: &io::Error) -> bool {
+        matches!(error.get_ref(), Some(cause) if cause.is::<Self>())
+    }
+}
+
+impl fmt::Display for DamagedPage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the page at byte {} ", self.offset)?;
+        match &self.source {
+            Some(error) => write!(f, "cannot be read: {error}"),
+            None => f.write_str("has a wrong checksum"),
+        }
+    }
+}
+
+impl std::error::Error for DamagedPage {}
+
+/// The storage as redb sees it.
+#[derive(Debug)]
+struct Backend {
+    file: CheckedFile,
+    storage: Arc<dyn StorageBackend>,
+}
+
+impl StorageBackend for Backend {
+    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+        self.file.read(&*self.storage, offset, out)
+    }
+
+    fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
+        let _writing = lock(&self.file.0.storage);
+        let written = self.storage.write(offset, bytes);
+        for (offset, page) in pages(offset, bytes) {
+            // After a failed write the page may have any bytes, and that is no damage.
+            let sum = written.as_ref().map_or(UNKNOWN, |()| checksum(page));
+            self.file.set_sum(offset, sum);
+        }
+        written
+    }
+
+    fn set_len(&self, length: u64) -> io::Result<()> {
+        let _writing = lock(&self.file.0.storage);
+        lock(&self.file.0.sums).truncate(page_number(length));
+        self.storage.set_len(length)
+    }
+
+    fn close(&self) -> io::Result<()> {
+        *lock(&self.file.0.storage) = None;
+        self.storage.close()
+    }
+
+    fn len(&self) -> io::Result<u64> {
+        self.storage.len()
+    }
+
+    fn sync_data(&self) -> io::Result<()> {
+        self.storage.sync_data()
+    }
+
+    fn try_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<bool> {
+        self.storage.try_lock_range(start, end)
+    }
+
+    fn try_lock_shared_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<bool> {
+        self.storage.try_lock_shared_range(start, end)
+    }
+
+    fn lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<()> {
+        self.storage.lock_range(start, end)
+    }
+
+    fn lock_shared_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<()> {
+        self.storage.lock_shared_range(start, end)
+    }
+
+    fn unlock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<()> {
+        self.storage.unlock_range(start, end)
+    }
+
+    fn query_lock_range(&self, start: Bound<u64>, end: Bound<u64>) -> Locked<bool> {
+        self.storage.query_lock_range(start, end)
+    }
+}
+
+type Locked<T> = Result<T, BackendError>;
+
+/// Splits the bytes at `offset` into pages, each with its own offset.
+fn pages(offset: u64, bytes: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
+    (offset..).step_by(PAGE_BYTES).zip(bytes.chunks(PAGE_BYTES))
+}
+
+fn page_number(offset: u64) -> usize {
+    (offset / PAGE_BYTES as u64) as usize
+}
+
+fn checksum(page: &[u8]) -> u32 {
+    crc32fast::hash(page).max(UNKNOWN + 1)
+}
+
+fn damaged(offset: u64, source: Option<io::Error>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, DamagedPage { offset, source })
+}
+
+/// Locks a mutex even after a panic, which can leave no change half done here.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
