@@ -9,9 +9,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join3;
 use quorate::__private::erased;
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::timeout;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::{MakeTlsConnect, TlsConnect};
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Config, Row, Socket};
@@ -22,6 +24,9 @@ const CANCEL_DELAY: Duration = Duration::from_millis(100);
 const CANCELLED_SESSION_TIME: Duration = Duration::from_millis(300);
 /// The time after which the socket of a cancelled statement is closed without an answer.
 const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
+/// Begins a transaction. The timeout frees its locks if the node is lost just before the `COMMIT`.
+const BEGIN_READ_COMMITTED: &str =
+    "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '5s'";
 
 /// The values of a statement.
 pub(super) type SqlValues<'a> = [&'a dyn SqlValue];
@@ -82,6 +87,30 @@ impl DatabaseConnection {
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
         let values: Vec<_> = values.iter().map(|it| SqlValue::typed(*it)).collect();
         self.client.query_typed(sql, &values).await
+    }
+
+    /// Runs a statement at the isolation level `READ COMMITTED`, also in one round trip.
+    pub(super) async fn query_read_committed(
+        &self,
+        sql: &str,
+        values: &SqlValues<'_>,
+    ) -> Result<Vec<Row>, tokio_postgres::Error> {
+        // The client sends each request at the first poll of its future, so in this order.
+        let (begun, rows, committed) = join3(
+            self.client.batch_execute(BEGIN_READ_COMMITTED),
+            self.query(sql, values),
+            self.client.batch_execute("COMMIT"),
+        )
+        .await;
+        match (begun, rows) {
+            (Err(cause), Err(error))
+                if error.code() == Some(&SqlState::IN_FAILED_SQL_TRANSACTION) =>
+            {
+                Err(cause)
+            }
+            // Without its `BEGIN`, the statement was a transaction of its own.
+            (_, rows) => rows.and_then(|rows| committed.map(|()| rows)),
+        }
     }
 
     pub(super) fn is_closed(&self) -> bool {

@@ -8,6 +8,7 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::Row;
+use tokio_postgres::error::SqlState;
 
 use crate::backoff::Backoff;
 use crate::config::PostgresConfig;
@@ -42,6 +43,11 @@ struct PoolState {
     idle: Vec<(DatabaseConnection, Instant)>,
     /// The last failure since a connection was made.
     failure: Option<ServerFailure>,
+    /// Whether a statement has had a serialization failure, so that all later ones set their own
+    /// isolation level. At `SERIALIZABLE`, a scan of the small table of shards locks all its rows,
+    /// and the writes of different shards abort each other. Servers with the usual default are
+    /// spared the explicit transactions, which a pooler may not send to a standby.
+    sets_isolation: bool,
 }
 
 struct ServerFailure {
@@ -91,7 +97,17 @@ impl ConnectionPool {
     ) -> Result<Vec<Row>, DatabaseError> {
         let _permit = self.statements.acquire().await;
         let connection = self.live_connection().await?;
-        let result = connection.query(sql, values).await;
+        let sets_isolation = self.state().sets_isolation;
+        let result = if sets_isolation {
+            connection.query_read_committed(sql, values).await
+        } else {
+            connection.query(sql, values).await
+        };
+        if let Err(error) = &result
+            && error.code() == Some(&SqlState::T_R_SERIALIZATION_FAILURE)
+        {
+            self.state().sets_isolation = true;
+        }
         let result = result.map_err(DatabaseError::from);
         // A new connection may lead to another server, as after a fail-over.
         match &result {

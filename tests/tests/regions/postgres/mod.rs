@@ -3,6 +3,7 @@
 mod certificates;
 mod failing_methods;
 mod failures;
+mod isolation;
 mod json_view;
 mod mistakes;
 mod outages;

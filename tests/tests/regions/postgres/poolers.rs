@@ -17,13 +17,13 @@ use super::{
 };
 
 /// PgBouncer in transaction mode, with two sessions for all its clients.
-struct PgBouncer<'a> {
+pub(super) struct PgBouncer<'a> {
     server: &'a Server,
     port: ReservedPort,
 }
 
 impl<'a> PgBouncer<'a> {
-    async fn start(server: &'a Server) -> Self {
+    pub(super) async fn start(server: &'a Server) -> Self {
         let port = ReservedPort::new();
         server.run(&format!(
             r#"echo '"postgres" "{PASSWORD}"' > users
@@ -39,6 +39,19 @@ impl<'a> PgBouncer<'a> {
         until("PgBouncer", async || TcpStream::connect(address).await.ok()).await;
         pooler
     }
+
+    pub(super) fn url(&self) -> String {
+        let port = self.port.number;
+        format!("postgres://postgres@127.0.0.1:{port}/postgres")
+    }
+
+    /// Returns the settings and the prepared statements that clients have left in the sessions.
+    pub(super) fn left_behind(&self) -> String {
+        let query = "SELECT name FROM pg_settings WHERE source = 'session'
+            AND name <> 'application_name' UNION ALL SELECT name FROM pg_prepared_statements";
+        let psql = format!(r#"psql -XAt {} -c "{query}" -c "{query}""#, self.url());
+        self.server.run(&psql)
+    }
 }
 
 impl Drop for PgBouncer<'_> {
@@ -52,21 +65,13 @@ impl Drop for PgBouncer<'_> {
 async fn a_transaction_pooler_works_and_its_sessions_stay_as_they_were() {
     let server = Server::new().await;
     let pooler = PgBouncer::start(&server).await;
-    let url = format!(
-        "postgres://postgres@127.0.0.1:{}/postgres",
-        pooler.port.number
-    );
-    server.write("url", &url);
+    server.write("url", &pooler.url());
     let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
     let node = cluster.node("east", 0);
     fill(node, &numbers(100)).await;
     assert_eq!(try_add(node, "7", "milk").await, Ok(()));
     assert_eq!(views(&server, "7").await, [r#"["7", "milk"]"#]);
-
-    let left_behind = "SELECT name FROM pg_settings WHERE source = 'session'
-        AND name <> 'application_name' UNION ALL SELECT name FROM pg_prepared_statements";
-    let psql = format!(r#"psql -XAt {url} -c "{left_behind}" -c "{left_behind}""#);
-    assert_eq!(server.run(&psql), "");
+    assert_eq!(pooler.left_behind(), "");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
