@@ -13,7 +13,7 @@ use tokio::net::lookup_host;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_postgres::NoTls;
-use tokio_postgres::config::{Host, LoadBalanceHosts};
+use tokio_postgres::config::{Host, LoadBalanceHosts, SslMode};
 
 use crate::config::PostgresConfig;
 use crate::os::random;
@@ -89,9 +89,10 @@ impl DatabaseEndpoint {
     ) -> Result<DatabaseConnection, DatabaseError> {
         let (mut config, host) = (self.url.shared.clone(), &self.url.hosts[server.host]);
         config.port(host.port);
+        // As in libpq, a Unix socket is never encrypted.
         match &host.name {
             Host::Tcp(name) => config.host(name),
-            Host::Unix(folder) => config.host_path(folder),
+            Host::Unix(folder) => config.host_path(folder).ssl_mode(SslMode::Disable),
         };
         if let Some(ip) = server.ip {
             config.hostaddr(ip);

@@ -14,7 +14,7 @@ use tokio_postgres::Socket;
 use tokio_postgres::tls::{ChannelBinding, MakeTlsConnect, TlsConnect, TlsStream};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use tokio_rustls::rustls::{self, ClientConfig};
+use tokio_rustls::rustls::{self, AlertDescription, CertificateError, ClientConfig};
 use tokio_rustls::{TlsConnector, client};
 
 use super::certificate::Certificate;
@@ -124,13 +124,25 @@ impl TlsConnect<Socket> for HostTls {
 }
 
 fn with_advice(error: io::Error) -> io::Error {
-    match error.get_ref().and_then(|it| it.downcast_ref()) {
-        Some(rustls::Error::InvalidCertificate(_)) => io::Error::other(format!(
-            "{error} (the ca must have signed it, and it needs the URL's host name unless the URL \
-             has sslmode=verify-ca)"
-        )),
-        _ => error,
-    }
+    let advice = match error.get_ref().and_then(|it| it.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(CertificateError::Other(cause)))
+            if cause.0.downcast_ref() == Some(&webpki::Error::UnsupportedCertVersion) =>
+        {
+            "it has version 1 of X.509, so it must be unexpired and signed directly by a \
+             certificate in the ca; add the intermediate that has signed it to the ca, or sign it \
+             again with a subjectAltName"
+        }
+        Some(rustls::Error::InvalidCertificate(_)) => {
+            "the ca must have signed it, and it needs the URL's host name unless the URL has \
+             sslmode=verify-ca"
+        }
+        Some(rustls::Error::AlertReceived(AlertDescription::HandshakeFailure)) => {
+            "the server's key must be of RSA, P-256, P-384 or Ed25519, and the server may demand \
+             sslcert"
+        }
+        _ => return error,
+    };
+    io::Error::other(format!("{error} ({advice})"))
 }
 
 impl TlsStream for EncryptedSocket {

@@ -61,13 +61,15 @@ impl DatabaseUrl {
     pub(super) fn parse(text: &str, ca: Option<&Path>) -> Result<Self, String> {
         let (start, separator, parameters) = split(text.trim());
         let (mut mode, mut root, mut certificate, mut key) = (None, None, None, None);
-        let mut for_client = Vec::new();
+        let (mut for_client, mut probes) = (Vec::new(), 0);
         for parameter in &parameters {
             match (parameter.key, parameter.value.as_str()) {
                 ("sslmode", value) => mode = Some(value),
                 ("sslrootcert", file) => root = Some(file),
                 ("sslcert", file) => certificate = Some(file.into()),
                 ("sslkey", file) => key = Some(file.into()),
+                // The client has another name for this parameter.
+                ("keepalives_count", count) => probes = count.parse().map_err(|_| INVALID)?,
                 // A node behaves like this anyway.
                 ("target_session_attrs", "primary")
                 | ("gssencmode", "disable" | "prefer")
@@ -81,14 +83,14 @@ impl DatabaseUrl {
         // The errors of this parser may quote the password.
         let parsed = format!("{start}{}", for_client.join(separator)).parse();
         let parsed: Config = parsed.map_err(|_| INVALID)?;
-        let hosts = hosts(&parsed).ok_or(INVALID)?;
+        let port = parameters.iter().rfind(|it| it.key == "port");
+        let hosts = hosts(&parsed, port).ok_or(INVALID)?;
         let identity = match (certificate, key) {
             (Some(certificate), Some(key)) => Some((certificate, key)),
             (None, None) => None,
             _ => return Err("has only one of sslcert and sslkey; add the other".into()),
         };
-        let is_local = hosts.iter().all(DatabaseHost::is_local);
-        let tls = authorities(mode, ca, root, is_local)?.map(|authorities| TlsSettings {
+        let tls = authorities(mode, ca, root, &hosts)?.map(|authorities| TlsSettings {
             authorities,
             host_check: match mode {
                 Some("verify-ca") => HostCheck::Never,
@@ -102,6 +104,9 @@ impl DatabaseUrl {
         shared.ssl_mode(tls.as_ref().map_or(SslMode::Disable, |_| SslMode::Require));
         if !parameters.iter().any(|it| it.key == "keepalives_idle") {
             shared.keepalives_idle(KEEPALIVE_IDLE);
+        }
+        if probes > 0 {
+            shared.keepalives_retries(probes);
         }
         Ok(Self { hosts, shared, tls })
     }
@@ -124,7 +129,7 @@ fn authorities(
     mode: Option<&str>,
     ca: Option<&Path>,
     root: Option<&str>,
-    is_local: bool,
+    hosts: &[DatabaseHost],
 ) -> Result<Option<PathBuf>, &'static str> {
     let is_optional = match mode {
         Some("disable") if ca.is_some() => {
@@ -135,6 +140,10 @@ fn authorities(
         Some("require" | "verify-ca" | "verify-full") => false,
         Some(_) => return Err("has an unknown sslmode; write sslmode=verify-full"),
     };
+    if hosts.iter().all(|it| matches!(it.name, Host::Unix(_))) {
+        return Ok(None);
+    }
+    let is_local = hosts.iter().all(DatabaseHost::is_local);
     let system = matches!(mode, Some("require" | "verify-full")).then_some("system");
     match (ca, root.or(system)) {
         (Some(ca), _) => Ok(Some(ca.into())),
@@ -158,13 +167,17 @@ fn authorities(
 }
 
 /// Pairs the lists `host`, `hostaddr` and `port`. Returns `None` if their lengths do not fit.
-fn hosts(url: &Config) -> Option<Vec<DatabaseHost>> {
-    let (addresses, ports) = (url.get_hostaddrs(), url.get_ports());
+fn hosts(url: &Config, port: Option<&Parameter<'_>>) -> Option<Vec<DatabaseHost>> {
+    let (addresses, mut ports) = (url.get_hostaddrs(), url.get_ports());
     let mut names = url.get_hosts().to_vec();
     if names.is_empty() {
         names.extend(addresses.iter().map(|it| Host::Tcp(it.to_string())));
     }
     let count = names.len();
+    // The client appends the parameter `port` to the ports of `postgres://HOST`, which it replaces.
+    if let Some(port) = port.filter(|_| ports.len() > count) {
+        ports = &ports[ports.len().checked_sub(port.value.split(',').count())?..];
+    }
     let fits =
         count > 0 && [0, count].contains(&addresses.len()) && [0, 1, count].contains(&ports.len());
     let host = |(number, name)| DatabaseHost {
@@ -261,7 +274,8 @@ mod tests {
             ("postgres://localhost,db.invalid", None, tls),
             ("postgres://localhost?hostaddr=192.0.2.1", None, tls),
             ("postgres://[::1]", plain, tls),
-            ("host=/run/postgresql", plain, tls),
+            ("host=/run/postgresql sslmode=verify-ca", plain, plain),
+            ("host=/run/postgresql,db.invalid", None, tls),
             ("hostaddr=192.0.2.1", None, tls),
             ("host=db sslmode=verify-ca sslrootcert=system", None, tls),
             ("", None, None),
@@ -292,6 +306,20 @@ mod tests {
                 (url.hosts[0].port, url.shared.get_options()),
                 (7, Some("-c x"))
             );
+        }
+    }
+
+    #[test]
+    fn a_parameter_replaces_the_ports_of_the_hosts() {
+        for (url, expected) in [
+            ("postgres://localhost/shop?port=7", &[7][..]),
+            ("postgres://localhost:1,[::1]?port=7", &[7, 7]),
+            ("postgres://localhost,[::1]?port=7,8", &[7, 8]),
+            ("postgres://localhost:1,[::1]", &[1, DEFAULT_PORT]),
+        ] {
+            let hosts = DatabaseUrl::parse(url, None).expect(url).hosts;
+            let ports: Vec<_> = hosts.iter().map(|it| it.port).collect();
+            assert_eq!(ports, expected, "{url}");
         }
     }
 

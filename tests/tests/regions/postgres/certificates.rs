@@ -4,8 +4,10 @@ use std::fs;
 
 use tests::three_regions::until;
 
-use super::server::{PASSWORD, Server};
-use super::{ONE_NODE, add, in_postgres, program, quorate, start, try_add};
+use super::server::{PASSWORD, ReservedPort, Server};
+use super::{
+    ONE_NODE, add, assert_refused, impatient, in_postgres, program, quorate, start, try_add,
+};
 
 /// Makes the certificates. Without an extension, OpenSSL 3.0 signs one of X.509 version 1.
 const CERTIFICATES: &str = r#"umask 077
@@ -25,6 +27,8 @@ const CERTIFICATES: &str = r#"umask 077
     sign signed-misnamed db.invalid root
     sign forged localhost namesake
     sign expired localhost root "" "-days -1"
+    sign middle middle root basicConstraints=critical,CA:TRUE
+    sign chained localhost middle; cat middle.crt >> chained.crt
     cat root.crt own.crt > roots.crt
     printf '%s\n' 'local all all trust' 'hostssl all postgres all password' \
       'hostssl all scram all scram-sha-256' \
@@ -128,5 +132,46 @@ async fn a_node_refuses_a_server_that_its_authorities_have_not_certified() {
             (is_refused && status.contains("invalid peer certificate")).then_some(())
         })
         .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn the_refusal_of_a_chain_of_version_1_names_a_cure_that_works() {
+    let server = certified_server().await;
+    let text = server.run("openssl x509 -in chained.crt -noout -text");
+    if !text.contains("Version: 1") {
+        return tests::skip("this OpenSSL signs no certificate of version 1");
+    }
+    present(&server, "good", "", "sslrootcert=./roots.crt");
+    let cluster = start(&server, &ONE_NODE, impatient, program).await;
+    let node = cluster.node("east", 0);
+    add(node, "ann", "tea").await;
+    present(&server, "chained", "", "sslrootcert=./roots.crt");
+    assert_refused(node, "ann", "add the intermediate").await;
+    server.run("cat middle.crt >> roots.crt");
+    add(node, "ann", "milk").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL: .ci/run postgres"]
+async fn a_node_starts_and_saves_with_the_forms_that_psql_accepts() {
+    let (server, unused) = (Server::new().await, ReservedPort::new());
+    let (folder, port) = (server.file(""), server.port.number);
+    let (folder, unused) = (folder.display(), unused.number);
+    let host = format!("postgres://postgres:{PASSWORD}@127.0.0.1:{unused}");
+    let socket = format!("user=postgres sslmode=require host={folder}");
+    for url in [
+        format!("{host}/postgres?port={port}&keepalives_count=3"),
+        format!("{socket} port={port}"),
+        format!("{socket},127.0.0.1 port={port},{unused} sslrootcert={folder}/ca"),
+    ] {
+        server.run(&format!("psql -X '{url}' -c 'DROP SCHEMA public CASCADE'"));
+        server.sql("CREATE SCHEMA public").await;
+        server.write("url", &url);
+        let cluster = start(&server, &ONE_NODE, in_postgres, program).await;
+        let node = cluster.node("east", 0);
+        add(node, "ann", "tea").await;
+        node.kill().await;
     }
 }
