@@ -21,6 +21,10 @@ use crate::message::{Archiver, shape};
 /// The most levels of arrays and objects in a text.
 pub(super) const NESTING_MAX: usize = 100;
 
+/// The beginning of an object that `serde_json` may read as another value, with its features
+/// `raw_value` or `arbitrary_precision`.
+const RESERVED_START: &str = r#"{"$serde_json::private::"#;
+
 /// The codec. `IS_VALUE` is set for the types of `serde_json`, which ignore no field.
 #[derive(Debug)]
 pub struct JsonText<const IS_VALUE: bool = false>;
@@ -37,6 +41,10 @@ impl<const IS_VALUE: bool> JsonText<IS_VALUE> {
     fn parse<T: Serialize + DeserializeOwned>(text: &str, is_own: bool) -> serde_json::Result<T> {
         check_nesting(text)?;
         let value = serde_json::from_str(text)?;
+        if is_own && text.contains(RESERVED_START) && print(&value)? != text {
+            let why = "serde_json would change an object whose key begins with `$serde_json`";
+            return Err(serde_json::Error::custom(why));
+        }
         if !IS_VALUE {
             check_all_kept(text, &print(&value)?, is_own)?;
         }

@@ -118,8 +118,9 @@ fn date(days: i128) -> String {
     let day = day - (365 * year + year / 4 - year / 100);
     let month = (5 * day + 2) / 153;
     let (day, month) = (day - (153 * month + 2) / 5 + 1, (month + 2) % 12 + 1);
-    format!(
-        "{:04}-{month:02}-{day:02}",
-        400 * era + year + i128::from(month <= 2)
-    )
+    // ISO 8601 demands a sign of the years that lie outside of its four digits.
+    match 400 * era + year + i128::from(month <= 2) {
+        year @ 0..=9999 => format!("{year:04}-{month:02}-{day:02}"),
+        year => format!("{year:+05}-{month:02}-{day:02}"),
+    }
 }

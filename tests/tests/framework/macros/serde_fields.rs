@@ -99,3 +99,13 @@ fn an_untagged_variant_that_would_come_back_with_another_value_is_refused() {
         (0..50).collect::<std::collections::HashSet<u8>>()
     ));
 }
+
+#[test]
+fn an_object_with_a_reserved_key_of_serde_json_is_refused_only_if_it_would_change() {
+    let key = "$serde_json::private::RawValue";
+    let it = serde_json::json!([{ key: "7" }]);
+    assert!(!is_written(it.clone()));
+    assert!(StoredState::try_of(&One { it }).is_err());
+    let map = std::collections::BTreeMap::from([(key.to_owned(), "7".to_owned())]);
+    round_trip(&Json(map));
+}

@@ -103,6 +103,21 @@ fn all_crates_store_a_time_in_the_same_bytes() {
 }
 
 #[test]
+fn a_year_has_four_digits_or_else_a_sign() {
+    for json in [
+        "-10000-01-01",
+        "-0001-12-31",
+        "0000-01-01",
+        "9999-12-31",
+        "+10000-01-01",
+    ] {
+        let it = parsed::<chrono::NaiveDate>(json);
+        let shown = StoredState::of(&One { it }).to_json().unwrap();
+        assert_eq!(shown, format!(r#"{{"it":"{json}"}}"#));
+    }
+}
+
+#[test]
 fn ids_numbers_texts_and_lists_keep_their_bytes() {
     let id = uuid::Uuid::from_bytes(*b"0123456789abcdef");
     assert_form(id, ("uuid", b"0123456789abcdef", &id.to_string()));
