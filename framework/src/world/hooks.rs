@@ -22,7 +22,15 @@ const UNIX_TIME: Duration = Duration::from_hours(525_960);
 /// Starts the clock and the random numbers of this thread.
 pub(super) fn enable(seed: u64) {
     ELAPSED.set(Some(Duration::ZERO));
+    // The crate getrandom looks its function up with `dlsym`, which fails with a static glibc. The
+    // simulation still works, so this only prints a note, which a test shows when it fails.
     RANDOM.set(seed);
+    if getrandom::u64().is_ok() && RANDOM.replace(seed) == seed {
+        eprintln!(
+            "the seed does not repeat this simulation, because the crate getrandom bypasses \
+             `simulation_hooks!`; link glibc dynamically, and set no `getrandom_backend`"
+        );
+    }
     assert!(
         std::time::UNIX_EPOCH.elapsed().ok() == Some(UNIX_TIME),
         "a simulation needs Linux, and the line `quorate::testing::simulation_hooks!();` once in its program"
