@@ -25,6 +25,11 @@ jobs:
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
           && '["change"]' || '["world", "processes", "shipping", "core"]') }}
     runs-on: ubuntu-latest
+    # The checks install Debian's packages. Ubuntu has Chromium only as a snap, and its AppArmor
+    # profile keeps `named` out of temporary folders. The privileges allow network namespaces.
+    container:
+      image: rust:bookworm
+      options: --privileged --init
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v4
@@ -37,6 +42,18 @@ jobs:
           rustup toolchain install "$version" --profile minimal --component clippy,rustfmt
           rustup default "$version"
       - uses: mamba-org/setup-micromamba@v2
-      # Root can install missing tools and create network namespaces.
       - name: Run the checks
-        run: sudo env "PATH=$PATH" "HOME=$HOME" "CI=$CI" .ci/run ${{ matrix.group }}
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          .ci/run ${{ matrix.group }}
+
+  # This is not in `.ci/checks`, because it needs the internet and can fail without any change.
+  advisories:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          command: check advisories
