@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::{fmt, io};
 
-use redb::{BackendError, Builder, Database, DatabaseError, StorageBackend};
+use redb::{BackendError, Builder, Database, DatabaseError, ReadOnlyDatabase, StorageBackend};
 
 /// The size of redb's smallest page. Larger pages are multiples, and are aligned to this size.
 const PAGE_BYTES: usize = 4_096;
@@ -64,6 +64,18 @@ impl CheckedFile {
         let database = builder.create_with_backend(Backend { file, storage })?;
         self.0.is_checked.store(true, Ordering::Relaxed);
         Ok(database)
+    }
+
+    /// Opens a database that [`open`](Self::open) has checked and that was closed cleanly, without
+    /// any write.
+    pub(crate) fn open_read_only(
+        &self,
+        builder: &Builder,
+        storage: Arc<dyn StorageBackend>,
+    ) -> Result<ReadOnlyDatabase, DatabaseError> {
+        debug_assert!(self.is_checked());
+        let file = self.clone();
+        builder.open_read_only_with_backend(Backend { file, storage })
     }
 
     /// Returns the end of the last page that has a checksum, or of a later one.

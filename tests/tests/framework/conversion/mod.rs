@@ -14,7 +14,7 @@ pub mod random_types;
 use quorate::__private::{Archive, Body, Conversion, Layout, Message, Mismatch};
 
 /// Seeded random numbers, by SplitMix64.
-struct Dice(u64);
+pub(crate) struct Dice(pub(crate) u64);
 
 impl Dice {
     fn number(&mut self) -> u64 {
@@ -24,11 +24,11 @@ impl Dice {
         mixed ^ mixed >> 31
     }
 
-    fn below(&mut self, bound: usize) -> usize {
+    pub(crate) fn below(&mut self, bound: usize) -> usize {
         self.number() as usize % bound
     }
 
-    fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+    pub(crate) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.below(choices.len())]
     }
 

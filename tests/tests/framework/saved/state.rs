@@ -160,11 +160,11 @@ async fn a_file_keeps_the_state_beyond_the_process() {
         assert_eq!(invoices.number(number).await, Ok(Ok(number)));
         system.shutdown().await.expect("it ends");
     }
-    std::fs::write(&path, [0; 12]).expect("a file is written");
+    std::fs::write(&path, [1; 12]).expect("a file is written");
     let system = System::new("test");
     let other = system.spawn(invoices().store(FileStore::new(&path))).await;
     let error = other.expect_err("the type is another one").to_string();
-    assert!(error.contains("0000000000000000"), "{error}");
+    assert!(error.contains("0101010101010101"), "{error}");
     assert!(error.contains("the saved state was not changed"), "{error}");
 }
 

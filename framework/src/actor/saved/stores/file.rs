@@ -14,7 +14,8 @@ use bytes::Bytes;
 
 use super::row_folder::RowFolder;
 use super::{
-    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, save_number,
+    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, checksum,
+    save_number,
 };
 use crate::actor::saved::{SaveError, StoredState};
 
@@ -26,6 +27,9 @@ use crate::actor::saved::{SaveError, StoredState};
 /// restore the two only together, and while the actor does not run. A start without the file
 /// deletes the folder, and one with an older file fails. A store reads each file of the folder
 /// once, at its first use, to check it.
+///
+/// All files have checksums. An actor whose state file is damaged does not start, and a read of
+/// damaged entries fails.
 #[derive(Clone, Debug)]
 pub struct FileStore(Arc<StateFile>);
 
@@ -147,7 +151,7 @@ impl RowStore for FileRows {
         self.0.run(move |file, _| {
             let (mut folder, mut values) = (file.folder()?, Vec::new());
             for keys in keys.chunk_by(|a, b| a.0 == b.0) {
-                values.append(&mut folder.with_file(keys[0].0, |it| {
+                values.append(&mut folder.read(keys[0].0, |it| {
                     keys.iter().map(|(_, key)| it.get(key)).collect()
                 })?);
             }
@@ -157,7 +161,7 @@ impl RowStore for FileRows {
 
     fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
         self.0
-            .run(move |file, _| file.folder()?.with_file(space, |it| it.range(&range)))
+            .run(move |file, _| file.folder()?.read(space, |it| it.range(&range)))
     }
 }
 
@@ -249,10 +253,13 @@ fn read_file(path: &Path) -> io::Result<Option<StoredState>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         file => file?,
     };
-    let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
-    let (shape, bytes) = file.split_first_chunk().ok_or_else(damaged)?;
-    let (shape, bytes) = (u64::from_le_bytes(*shape), bytes.to_vec());
-    Ok(Some(StoredState { shape, bytes }))
+    checksum::decode(&file).map(Some).ok_or_else(|| {
+        io::Error::other(format!(
+            "the file {} is damaged; restore it from a copy, together with its folder `.rows` if \
+             it has one",
+            path.display()
+        ))
+    })
 }
 
 /// Replaces the file as a whole, or removes it. On Unix, the change is on disk afterwards.
@@ -260,8 +267,7 @@ fn write_file(path: &Path, state: Option<&StoredState>) -> io::Result<()> {
     if let Some(state) = state {
         let new = with_suffix(path, ".new");
         let mut file = std::fs::File::create(&new)?;
-        io::Write::write_all(&mut file, &state.shape.to_le_bytes())?;
-        io::Write::write_all(&mut file, &state.bytes)?;
+        io::Write::write_all(&mut file, &checksum::encode(state))?;
         file.sync_all()?;
         drop(file);
         std::fs::rename(&new, path)?;

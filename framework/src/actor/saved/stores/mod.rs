@@ -4,11 +4,13 @@
 //! rows        the part of a store that keeps entries outside of the record
 //! memory      the store for tests
 //! file        the store on the disk of this machine
+//! checksum    the bytes of its state file
 //! row_folder  its folder with one file for each space
 //! space_file  the rows in such a file
 //! save_number tells whether a state file is older than its rows
 //! ```
 
+mod checksum;
 mod file;
 mod memory;
 mod row_folder;

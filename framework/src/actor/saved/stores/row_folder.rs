@@ -3,7 +3,7 @@
 //! A file is named `SPACE.redb`, and `SPACE.new` until it is complete. redb opens a file only once,
 //! so all stores of this process with the same path share one `RowFolder`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Weak};
 use std::{fs, io};
@@ -11,8 +11,9 @@ use std::{fs, io};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::file::{directory_of, lock, remove_file, sync_directory_of};
-use super::space_file::SpaceFile;
+use super::space_file::{SpaceFile, SpaceRows};
 use super::{SpaceId, save_number};
+use crate::checked_file::CheckedFile;
 use crate::runtime::panics;
 
 /// The most files that stay open in this process. Any further one is opened for each use, so that
@@ -26,8 +27,8 @@ static FOLDERS: Mutex<BTreeMap<PathBuf, Weak<Mutex<RowFolder>>>> = Mutex::new(BT
 pub(super) struct RowFolder {
     path: PathBuf,
     open: BTreeMap<SpaceId, (SpaceFile, SemaphorePermit<'static>)>,
-    /// The spaces whose files were found sound, and have not failed since.
-    checked: BTreeSet<SpaceId>,
+    /// The checksums of the files that were found sound, and have not failed since.
+    checked: BTreeMap<SpaceId, CheckedFile>,
     /// The number of the last operation that has begun to change a file.
     pub(super) last: u64,
 }
@@ -42,7 +43,7 @@ impl RowFolder {
         let new = || Self {
             path,
             open: BTreeMap::new(),
-            checked: BTreeSet::new(),
+            checked: BTreeMap::new(),
             last: 0,
         };
         let folder = known
@@ -79,6 +80,27 @@ impl RowFolder {
         sync_directory_of(&self.path)
     }
 
+    /// Runs `work` on the rows of a space. A file that cannot stay open is opened only for reading,
+    /// because redb otherwise writes and syncs when it opens and closes the file.
+    pub(super) fn read<T>(
+        &mut self,
+        space: SpaceId,
+        work: impl Fn(&SpaceRows) -> Result<T, redb::Error>,
+    ) -> io::Result<T> {
+        if !self.open.contains_key(&space)
+            && OPEN_FILES.available_permits() == 0
+            && let Some(checks) = self.checked.get(&space)
+        {
+            let path = self.path_of(space);
+            if let Ok(Ok(done)) = panics::caught(|| SpaceFile::read_closed(&path, checks, &work)) {
+                return Ok(done);
+            }
+            // The check repairs a file that was not closed cleanly, and reports any other failure.
+            self.checked.remove(&space);
+        }
+        self.with_file(space, |file| work(&file.rows()?))
+    }
+
     /// Runs `work` on the file of a space. A failure closes the file, because redb refuses all
     /// further work after an error of the disk. redb may also panic on a damaged file.
     pub(super) fn with_file<T>(
@@ -87,17 +109,14 @@ impl RowFolder {
         work: impl FnOnce(&SpaceFile) -> Result<T, redb::Error>,
     ) -> io::Result<T> {
         let path = self.path_of(space);
-        let is_checked = self.checked.remove(&space);
+        let mut checks = self.checked.remove(&space);
         let done = panics::caught(|| {
             let (file, permit) = match self.open.remove(&space) {
                 Some((file, permit)) => (file, Some(permit)),
-                None => (
-                    SpaceFile::open(&path, is_checked)?,
-                    OPEN_FILES.try_acquire().ok(),
-                ),
+                None => (open(&path, &mut checks)?, OPEN_FILES.try_acquire().ok()),
             };
             let done = work(&file)?;
-            self.checked.insert(space);
+            self.checked.extend(checks.map(|checks| (space, checks)));
             self.open
                 .extend(permit.map(|permit| (space, (file, permit))));
             Ok(done)
@@ -127,6 +146,15 @@ impl RowFolder {
 
     fn path_of(&self, space: SpaceId) -> PathBuf {
         self.path.join(format!("{space}.redb"))
+    }
+}
+
+/// Opens a file by its known checksums. Checks the file anew if there are none, or if they do not
+/// fit, because it may have been restored from a copy.
+fn open(path: &Path, checks: &mut Option<CheckedFile>) -> Result<SpaceFile, redb::Error> {
+    match checks.as_ref().map(|it| SpaceFile::open(path, it)) {
+        Some(Ok(file)) => Ok(file),
+        _ => SpaceFile::open(path, checks.insert(CheckedFile::default())),
     }
 }
 

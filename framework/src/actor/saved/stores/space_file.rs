@@ -2,12 +2,17 @@
 //!
 //! The file has one table, `rows`, from bytes to bytes. This form is stored for ever.
 
+use std::fs::File;
+use std::io;
 use std::path::Path;
+use std::sync::Arc;
 
 use bytes::Bytes;
-use redb::{Database, Error, ReadableDatabase as _, TableDefinition};
+use redb::backends::FileBackend;
+use redb::{Database, Error, ReadOnlyTable, ReadableDatabase, TableDefinition};
 
 use super::{RowPage, RowRange};
+use crate::checked_file::CheckedFile;
 
 const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("rows");
 /// The cache of one open file. The operating system has a larger one.
@@ -19,21 +24,26 @@ const PAGE_BYTES: usize = 1 << 20;
 #[derive(Debug)]
 pub(super) struct SpaceFile(Database);
 
+/// The rows of a file, for reading.
+pub(super) struct SpaceRows(ReadOnlyTable<&'static [u8], &'static [u8]>);
+
 impl SpaceFile {
     /// Writes a file without rows, in place of any other at `path`.
     pub(super) fn create(path: &Path) -> Result<(), Error> {
-        std::fs::File::create(path)?;
+        File::create(path)?;
         Self(builder().create(path)?).write(&[])
     }
 
-    /// Opens a file, and reads all of it unless it was checked before. Without that check, redb
+    /// Opens a file, and reads all of it unless `checks` has its checksums. Without them, redb
     /// trusts a damaged file: it may hide rows, or abort the process by a panic within a panic.
-    pub(super) fn open(path: &Path, is_checked: bool) -> Result<Self, Error> {
-        Ok(Self(
-            builder()
-                .set_check_integrity_on_open(!is_checked)
-                .open(path)?,
-        ))
+    pub(super) fn open(path: &Path, checks: &CheckedFile) -> Result<Self, Error> {
+        let file = File::options().read(true).write(true).open(path)?;
+        // redb would make a new database of it, in which all rows are absent.
+        if file.metadata()?.len() == 0 {
+            return Err(io::Error::other("the file is empty").into());
+        }
+        let storage = Arc::new(FileBackend::new(file)?);
+        Ok(Self(checks.open(builder(), storage)?))
     }
 
     /// Saves or deletes rows. They are on disk afterwards.
@@ -52,14 +62,36 @@ impl SpaceFile {
         Ok(transaction.commit()?)
     }
 
+    pub(super) fn rows(&self) -> Result<SpaceRows, Error> {
+        SpaceRows::of(&self.0)
+    }
+
+    /// Reads a file that was closed cleanly, without the writes of [`open`](Self::open).
+    pub(super) fn read_closed<T>(
+        path: &Path,
+        checks: &CheckedFile,
+        work: impl FnOnce(&SpaceRows) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let storage = Arc::new(FileBackend::new(File::open(path)?)?);
+        let file = checks.open_read_only(&builder(), storage)?;
+        work(&SpaceRows::of(&file)?)
+    }
+}
+
+impl SpaceRows {
+    fn of(file: &impl ReadableDatabase) -> Result<Self, Error> {
+        Ok(Self(file.begin_read()?.open_table(ROWS)?))
+    }
+
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let table = self.0.begin_read()?.open_table(ROWS)?;
-        Ok(table.get(key)?.map(|it| Bytes::copy_from_slice(it.value())))
+        Ok(self
+            .0
+            .get(key)?
+            .map(|it| Bytes::copy_from_slice(it.value())))
     }
 
     pub(super) fn range(&self, range: &RowRange) -> Result<RowPage, Error> {
-        let table = self.0.begin_read()?.open_table(ROWS)?;
-        let mut rows = table.range(&*range.from..&*range.to)?;
+        let mut rows = self.0.range(&*range.from..&*range.to)?;
         let mut next = || {
             if range.is_reversed {
                 rows.next_back()

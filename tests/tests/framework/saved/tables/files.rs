@@ -7,9 +7,9 @@ use quorate::__private::{RowSpace, SpaceId};
 use quorate::{FileStore, ReadError, StateStore as _};
 use tempfile::TempDir;
 use tests::PATIENCE;
-use tests::test_process::TestProcess;
+use tests::test_process::{TestProcess, run_alone};
 
-use super::{book, books, close, fill, open};
+use super::{book, books, close, fill, open, record};
 
 const PATH_VAR: &str = "TEST_SHELF_PATH";
 
@@ -97,7 +97,10 @@ async fn two_stores_share_a_path_and_no_write_overtakes_a_later_one() {
 }
 
 #[tokio::test]
-async fn a_process_uses_more_spaces_than_it_keeps_open() {
+async fn beyond_the_files_that_stay_open_reads_write_nothing_and_find_damage() {
+    if run_alone(beyond_the_files_that_stay_open_reads_write_nothing_and_find_damage) {
+        return;
+    }
     let home = Home::new();
     let rows = home.store().rows().unwrap();
     for id in (0..70).map(SpaceId) {
@@ -106,7 +109,15 @@ async fn a_process_uses_more_spaces_than_it_keeps_open() {
         rows.write(vec![(key.clone(), value.clone())])
             .await
             .unwrap();
-        assert_eq!(rows.get(vec![key]).await, Ok(vec![value]));
+        let file = home.0.path().join(format!("shelf.rows/{id}.redb"));
+        let mut bytes = fs::read(&file).unwrap();
+        assert_eq!(rows.get(vec![key.clone()]).await, Ok(vec![value]));
+        assert!(fs::read(&file).unwrap() == bytes, "{id}");
+        if id == SpaceId(69) {
+            flip_each(&mut bytes, b"keyvalue");
+            fs::write(&file, bytes).unwrap();
+            assert!(rows.get(vec![key]).await.is_err());
+        }
     }
 }
 
@@ -118,7 +129,9 @@ async fn t8_a_load_deletes_the_files_that_a_crash_has_left_unless_the_state_is_d
     }
     home.store().load().await.unwrap();
     assert_eq!(home.row_files(), [&*file]);
-    let state = fs::read(home.state_file()).unwrap();
+    // Only a file of an earlier release can be damaged without being refused.
+    let state = record(&home.store()).await;
+    let state = [&state.shape.to_le_bytes()[..], &state.bytes].concat();
     for at in 0..state.len() {
         let mut damaged = state.clone();
         damaged[at] ^= 1;
@@ -234,4 +247,20 @@ async fn a_state_file_that_is_older_than_its_rows_is_refused() {
     fs::write(home.state_file(), older).unwrap();
     let error = home.store().load().await.unwrap_err().to_string();
     assert!(error.contains("is older than the entries"), "{error}");
+}
+
+#[tokio::test]
+async fn a_store_goes_on_from_files_that_were_restored_while_it_existed() {
+    let (home, file) = Home::filled().await;
+    let copies = [home.state_file(), file.with_extension("save"), file];
+    let copies = copies.map(|path| (fs::read(&path).unwrap(), path));
+    let store = home.store();
+    fill(&store).await;
+    store.rows().unwrap().write(vec![]).await.unwrap();
+    store.load().await.unwrap();
+    for (bytes, path) in copies {
+        fs::write(path, bytes).unwrap();
+    }
+    let all = open(&store).await.all().timeout(PATIENCE).await;
+    assert_eq!(all, Ok(Ok(books(20, 1_000))));
 }

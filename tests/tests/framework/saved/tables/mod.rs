@@ -1,9 +1,10 @@
 //! Tables, and the idempotency keys that lie beside them. `tests/simulation` has their model test.
 //!
-//! - `reads`, `bounds`, `versions`: tables in any store. `files`: in a `FileStore`.
+//! - `reads`, `bounds`, `versions`: tables in any store. `files`, `damage`: in a `FileStore`.
 //! - `once`: many idempotency keys. `forms`: the stored bytes.
 
 mod bounds;
+mod damage;
 mod files;
 mod forms;
 mod once;
