@@ -6,6 +6,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use quorate::__private::erased;
 use quorate::message::Storable;
 use quorate::remote::Peer;
@@ -27,6 +29,10 @@ use super::lookup::{finder, lookup};
 
 /// The longest time for [`Client::connect`].
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time after which a silent node is joined by an attempt at the next one.
+const ATTEMPT_DELAY: Duration = Duration::from_millis(500);
+/// The time in which the attempts at all nodes begin. It leaves the last one its time to answer.
+const ATTEMPTS_SPREAD: Duration = Duration::from_secs(4);
 /// Time between two questions where a singleton is.
 const LOCATE_INTERVAL: Duration = Duration::from_millis(500);
 /// The same while its holder is not known.
@@ -291,7 +297,7 @@ impl Connection {
         let own_region = &self.config.node.region;
         let mut regions = self.nodes.contacts();
         regions.sort_by_key(|(region, _)| region != own_region);
-        let (mut failures, mut outsider) = (Vec::new(), None);
+        let (mut failures, mut nodes) = (Vec::new(), Vec::new());
         for (region, contacts) in regions {
             let contacts = contacts.borrow().clone();
             failures.extend(
@@ -300,15 +306,25 @@ impl Connection {
                     .as_ref()
                     .map(|error| format!("{region}: {error}")),
             );
-            for node in contacts.targets() {
-                match self.directory_of(&node).await {
-                    Ok((directory, true)) => return Ok(directory),
-                    Ok((directory, false)) => drop(outsider.get_or_insert(directory)),
-                    Err(reason) => failures.push(format!("{node}: {reason}")),
-                }
+            nodes.extend(contacts.targets());
+        }
+        let delay = ATTEMPT_DELAY.min(ATTEMPTS_SPREAD / nodes.len().max(1) as u32);
+        let ask = |node| async move { (self.directory_of(&node).await, node) };
+        let (mut nodes, mut attempts) = (nodes.into_iter(), FuturesUnordered::new());
+        let mut outsider = None;
+        loop {
+            attempts.extend(nodes.next().map(ask));
+            tokio::select! {
+                biased;
+                answer = attempts.next() => match answer {
+                    Some((Ok((directory, true)), _)) => return Ok(directory),
+                    Some((Ok((directory, false)), _)) => drop(outsider.get_or_insert(directory)),
+                    Some((Err(reason), node)) => failures.push(format!("{node}: {reason}")),
+                    None => return outsider.ok_or_else(|| failures.join("; ")),
+                },
+                () = tokio::time::sleep(delay), if nodes.len() > 0 => {}
             }
         }
-        outsider.ok_or_else(|| failures.join("; "))
     }
 
     /// Returns a node's directory, and whether its region votes. Only such a one is kept: a region
@@ -316,7 +332,8 @@ impl Connection {
     async fn directory_of(&self, node: &HostPort) -> Result<(ActorRef<Directory>, bool), String> {
         let session = self.nodes.sessions.get(node, NODE_TIMEOUT).await;
         let session = session.map_err(|error| error.to_string())?;
-        let directory = session.lookup(DIRECTORY).await;
+        let directory = tokio::time::timeout(NODE_TIMEOUT, session.lookup(DIRECTORY)).await;
+        let directory = directory.map_err(|_| "it does not answer".to_owned())?;
         let directory = directory.map_err(|_| "it has not joined yet".to_owned())?;
         // A node of an earlier release does not know the question.
         let votes = directory.votes().timeout(NODE_TIMEOUT).await != Ok(false);
