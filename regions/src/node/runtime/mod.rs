@@ -353,6 +353,8 @@ impl NodeRuntime {
         let (stores, replica) = (Arc::downgrade(&self.stores), self.replica.clone());
         let (time, manager) = (self.clock.clone(), sender.clone());
         let mut actors = HostedActors::new(app, sessions, time, starts, manager, stores, replica);
+        let is_known = |name: &String| name == "*" || singletons.iter().any(|it| it.name == name);
+        let paused = config.paused().iter().cloned().partition(is_known);
         let own = NodeFacts {
             process: self.process,
             name: MemberName {
@@ -370,7 +372,7 @@ impl NodeRuntime {
                 .collect(),
         };
         let watches = NodeWatches {
-            paused: config.paused().to_vec(),
+            paused,
             retired: config.retired().to_vec(),
             names: self.names.clone(),
             records: self.stores.regions.clone(),

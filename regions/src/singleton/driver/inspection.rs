@@ -24,8 +24,8 @@ use super::calls::NodeCalls;
 
 /// The values that the driver shares with the rest of its node.
 pub(crate) struct NodeWatches {
-    /// The key `paused` of the node.
-    pub(crate) paused: Vec<String>,
+    /// The names in the key `paused` that the node's program has, and those that it lacks.
+    pub(crate) paused: (Vec<String>, Vec<String>),
     /// The key `retired` of the node.
     pub(crate) retired: Vec<String>,
     pub(crate) names: Vec<NamedRecords>,
@@ -162,8 +162,12 @@ impl Inspection {
                 ));
             }
         }
-        if !self.node.paused.is_empty() {
-            problems.push(format!("it has `paused = {:?}`, and runs none of those actors; after the restore, remove that key and restart it", self.node.paused));
+        let (paused, unknown) = &self.node.paused;
+        if !unknown.is_empty() {
+            problems.push(format!("it has {unknown:?} in `paused`, but its program has no such name, so that pauses nothing; correct the key and restart it"));
+        }
+        if !paused.is_empty() {
+            problems.push(format!("it has `paused = {paused:?}`, and runs none of those actors; after the restore, remove that key and restart it"));
         }
         problems.extend(self.node.starts.problems());
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
