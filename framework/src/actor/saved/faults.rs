@@ -1,7 +1,7 @@
 //! Deliberate faults, by which the simulations show that they check each rule of entries.
 
-/// A fault that breaks one rule of `docs/internals/tables.md` or `durable-sends.md`, or one of
-/// `docs/concepts/failing-methods.md`.
+/// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md` or `backup.md`,
+/// or one of `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
 pub enum EntryFault {
@@ -45,6 +45,14 @@ pub enum EntryFault {
     AbandonsDropped,
     /// The error of a failed read is the final reply of a `once` call.
     KeepsFailedRead,
+    /// A courier sends during the hold of a restore (B13).
+    SendsUnderHold,
+    /// A receiver takes attempts during the hold of a restore (B13).
+    AcceptsUnderHold,
+    /// A running actor gets its reminders during the hold of a restore (B13).
+    RemindsUnderHold,
+    /// A receiver takes an attempt that was sent before the end of its hold (B15).
+    TakesAttemptsFromBeforeHold,
 }
 
 #[cfg(feature = "test-util")]

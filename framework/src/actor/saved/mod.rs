@@ -18,6 +18,7 @@
 //! tables, sends    the entries of users; messages that must arrive
 //! unattended       work on entries without their actor
 //! backup           a record and its entries, as a backup keeps them
+//! restore_hold     keeps messages and reminders back during a restore
 //! faults           deliberate faults in all this, for simulations
 //! stored, types    a value with its schema; its conversion for the types of this program
 //! saved_trace      the trace of a reminder or a durable message
@@ -43,6 +44,7 @@ mod receipts;
 pub(crate) mod reminders;
 mod repetition;
 mod requests;
+mod restore_hold;
 mod saved_trace;
 mod saving;
 mod sends;
@@ -72,6 +74,7 @@ pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::ReceivedAttempt;
 pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
+pub use self::restore_hold::RestoreHold;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
 pub(crate) use self::sends::{

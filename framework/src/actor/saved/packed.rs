@@ -14,6 +14,7 @@
 //! tag 6      see `entries/tail.rs`                                       the unfiled entries
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
+//! tag 32     see `restore_hold.rs`                                      the hold of a restore
 //! bytes      length:u32 and that many bytes
 //! ```
 //! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.

@@ -17,7 +17,7 @@ use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
 use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
 use crate::actor::saved::pauses::random_share;
-use crate::actor::saved::{EntryFault, SaveError, StateStore};
+use crate::actor::saved::{EntryFault, RestoreHold, SaveError, StateStore};
 use crate::actor::system::System;
 use crate::header::panics;
 use crate::lease::Lease;
@@ -184,19 +184,24 @@ impl Courier {
         } else {
             AttemptStage::Attended
         };
+        let hold = store.restore_hold();
         loop {
-            while under_way.len() < BATCHES_MAX {
+            let closed = hold.filter(|it| !it.lets_send());
+            while closed.is_none() && under_way.len() < BATCHES_MAX {
                 let Some(batch) = shared.lock().poll_batch(origin.elapsed()) else {
                     break;
                 };
                 let (courier, now) = (self.clone(), millis_of(store.clock().now().await));
                 self.system.first_attempts().note(&batch, begun);
-                under_way.spawn(async move { (courier.send(&batch, now).await, batch) });
+                let hold = hold.cloned();
+                under_way.spawn(async move {
+                    (courier.send_until_held(&batch, now, hold).await, batch)
+                });
             }
             let next = shared
                 .lock()
                 .next_deadline()
-                .filter(|_| under_way.len() < BATCHES_MAX);
+                .filter(|_| closed.is_none() && under_way.len() < BATCHES_MAX);
             let (retries, paused) = (self.system.retries(), shared.lock().paused_life());
             tokio::select! {
                 biased;
@@ -210,11 +215,28 @@ impl Courier {
                     }
                 }
                 () = shared.confirmed.notified() => {}
+                Some(()) = when_some(closed.map(RestoreHold::sending_resumed)) => {}
                 () = sleep_until(origin + next.unwrap_or_default()), if next.is_some() => {}
                 () = retries.requested(paused.unwrap_or_default()), if paused.is_some() => {
                     shared.lock().retry();
                 }
             }
+        }
+    }
+
+    /// Gives a batch up when a restore begins, because its search could end much later (B13).
+    async fn send_until_held(
+        &self,
+        batch: &SendBatch,
+        now: u64,
+        hold: Option<RestoreHold>,
+    ) -> BatchResult {
+        tokio::select! {
+            biased;
+            Some(()) = when_some(hold.as_ref().map(RestoreHold::sending_stopped)) => {
+                (0, Some(BatchFault::Transient.because("a restore has held it back")))
+            }
+            result = self.send(batch, now) => result,
         }
     }
 
@@ -288,4 +310,9 @@ impl Courier {
             tracing::warn!(target: "quorate::dead_letter", last_10s, problem, "a durable message is kept for later; check its receiver");
         }
     }
+}
+
+/// Awaits an event. Without one, the `None` disables its branch of a `select!`.
+async fn when_some<T>(event: Option<impl Future<Output = T>>) -> Option<T> {
+    Some(event?.await)
 }

@@ -18,7 +18,7 @@ use crate::actor::saved::packed::SavedMessage;
 use crate::header::ref_name::RefName;
 
 /// The time for which a receiver takes an attempt (D7).
-pub(super) const ATTEMPT_LASTS: u64 = 10 * 60_000;
+pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
 /// The time for which a mark stays after its release, for attempts that are still under way (D6).
 pub(crate) const RELEASED_MARK_LASTS: u64 = 60 * 60_000;
 /// The numbers that belong to one millisecond (D1).

@@ -25,7 +25,7 @@ pub use self::file::FileStore;
 pub use self::memory::MemoryStore;
 pub use self::rows::{ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use super::clock::{MachineClock, WallClock};
-use super::{SaveError, StoredState};
+use super::{RestoreHold, SaveError, StoredState};
 
 /// A step of a [`StateStore`].
 pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
@@ -83,6 +83,13 @@ pub trait StateStore: Send + Sync + 'static {
     /// Returns the place for the actor's entries. Without one, all of them stay in its state.
     #[doc(hidden)]
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        None
+    }
+
+    /// Returns the hold by which a restore keeps the actor's messages and reminders back. It must
+    /// be up to date once a [`load`](Self::load) has succeeded.
+    #[doc(hidden)]
+    fn restore_hold(&self) -> Option<&RestoreHold> {
         None
     }
 
