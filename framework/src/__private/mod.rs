@@ -36,9 +36,9 @@ pub use crate::actor::request::{
 pub use crate::actor::saved::EntryFault;
 pub use crate::actor::saved::{
     EntryContent, EntryFacts, EntryReader, HasSavedField, MarkHolder, MarkQuery, ROW_KEY_BYTES_MAX,
-    Released, ReminderFacts, RestoreHold, RestoredRecord, RowKey, RowPage, RowRange, RowSpace,
-    RowStore, SavedEntries, SavedField, SpaceId, StartWatch, StateView, StoredTypes, UnsentFacts,
-    deliver_unsent, drop_unsent, load_field, pause_after_death, read_mark, read_state,
+    Readability, Released, ReminderFacts, RestoreHold, RestoredRecord, RowKey, RowPage, RowRange,
+    RowSpace, RowStore, SavedEntries, SavedField, SpaceId, StartWatch, StateView, StoredTypes,
+    UnsentFacts, deliver_unsent, drop_unsent, load_field, pause_after_death, read_mark, read_state,
     release_mark, retry_unsent,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};

@@ -20,7 +20,7 @@ use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::pipeline;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::saved::{FirstAttempts, Retries};
+use crate::actor::saved::{FirstAttempts, Retries, UsedTables};
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::actor::subscription::Topics;
@@ -69,6 +69,7 @@ struct Inner {
     repetitions: Repetitions,
     retries: Retries,
     topics: Topics,
+    used_tables: Arc<UsedTables>,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
 }
@@ -100,6 +101,7 @@ impl System {
             repetitions: Repetitions::default(),
             retries: Retries::default(),
             topics: Topics::default(),
+            used_tables: Arc::default(),
             owner: OnceLock::new(),
         }))
     }
@@ -239,6 +241,10 @@ impl System {
 
     pub(crate) fn retries(&self) -> &Retries {
         &self.0.retries
+    }
+
+    pub(crate) fn used_tables(&self) -> &Arc<UsedTables> {
+        &self.0.used_tables
     }
 
     pub(crate) fn first_attempts(&self) -> &FirstAttempts {

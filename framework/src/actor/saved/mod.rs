@@ -88,8 +88,9 @@ pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
     SpaceId, StateStore, Storing,
 };
+pub(crate) use self::tables::UsedTables;
 pub use self::tables::{ReadError, Table, TableCursor, TableKey};
-pub use self::types::StoredTypes;
+pub use self::types::{Readability, StoredTypes};
 pub use self::unattended::{
     EntryFacts, SavedEntries, UnsentFacts, deliver_unsent, drop_unsent, read_mark, release_mark,
 };

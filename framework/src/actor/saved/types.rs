@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use super::UsedTables;
 use super::stored::{StoredData, StoredState};
 use crate::actor::Actor;
 use crate::actor::request::IncomingMethod;
@@ -22,6 +23,21 @@ pub struct StoredTypes {
     /// The present type, and then those of `from`.
     pub(crate) readers: Vec<&'static OwnSchema>,
     file: Arc<SchemaFile>,
+    /// The tables of the system, once that is known.
+    tables: Option<Arc<UsedTables>>,
+}
+
+/// The answer of a program about one stored value.
+#[derive(Debug)]
+pub enum Readability {
+    /// The program reads each value of this type.
+    AllValues,
+    /// The program reads this value, and perhaps not others of its type.
+    ThisValue,
+    /// The program cannot read this value.
+    Unreadable(Mismatch),
+    /// The value belongs to a table whose types this process does not know.
+    UnknownTable,
 }
 
 impl StoredTypes {
@@ -53,6 +69,7 @@ impl StoredTypes {
             subject,
             readers,
             file: Arc::default(),
+            tables: None,
         }
     }
 
@@ -60,6 +77,7 @@ impl StoredTypes {
     #[must_use]
     pub fn in_system(mut self, system: &System) -> Self {
         self.file = Arc::clone(system.schema_file());
+        self.tables = Some(Arc::clone(system.used_tables()));
         self
     }
 
@@ -89,6 +107,38 @@ impl StoredTypes {
             self.readers[reader],
             body.as_bytes(),
         ))
+    }
+
+    /// Returns whether one of these types reads a value.
+    pub fn check(&self, value: &StoredState) -> Readability {
+        let Some(data) = value.data().filter(|it| !self.shapes().contains(&it.shape)) else {
+            return Readability::AllValues;
+        };
+        self.convert(data)
+            .map_or_else(Readability::Unreadable, |_| Readability::ThisValue)
+    }
+
+    /// As [`check`](Self::check), for a table of the actor whose states have these types. A table
+    /// is known from its first use on, and before that from the schema file.
+    pub fn check_entry(&self, table: &str, value: &StoredState) -> Readability {
+        let subject = self.subject.table_beside(table);
+        let used = self.tables.iter().flat_map(|it| it.types_of(&subject));
+        let mut answers: Vec<_> = used
+            .map(|mut types| {
+                types.file = Arc::clone(&self.file);
+                types.check(value)
+            })
+            .collect();
+        if answers.is_empty() {
+            let listed = self.file.lines_of(&subject);
+            answers.extend(listed.map(|it| Readability::as_listed(value, &it.stored)));
+        }
+        let best = answers.into_iter().min_by_key(|it| match it {
+            Readability::AllValues => 0,
+            Readability::ThisValue => 1,
+            Readability::Unreadable(_) | Readability::UnknownTable => 2,
+        });
+        best.unwrap_or(Readability::UnknownTable)
     }
 
     /// As [`StoredState::to_json`], but also for data without a schema whose type is known here.
@@ -168,6 +218,19 @@ impl StoredTypes {
 
     fn listed(&self) -> impl Iterator<Item = &Layout> {
         self.file.lines_of(&self.subject).map(|it| &it.stored)
+    }
+}
+
+impl Readability {
+    /// Compares a value with a type of the schema file, all of which the program reads.
+    fn as_listed(value: &StoredState, listed: &Layout) -> Self {
+        let Some(data) = value.data().filter(|it| !it.has_shape_of(listed)) else {
+            return Self::AllValues;
+        };
+        let writer = data.writer().ok_or_else(|| Mismatch::new("has no schema"));
+        writer
+            .and_then(|it| Conversion::between(&it, listed)?.apply(&data.body()))
+            .map_or_else(Self::Unreadable, |_| Self::ThisValue)
     }
 }
 

@@ -101,12 +101,16 @@ impl Subject {
         Self::new("table", &format!("{actor}.{table}"))
     }
 
+    /// Returns a table of the actor whose state this is.
+    pub(crate) fn table_beside(&self, table: &str) -> Self {
+        Self::table(self.words().1, table)
+    }
+
     pub(crate) fn method(actor: &str, method: &str) -> Self {
         Self::new("method", &format!("{actor}.{method}"))
     }
 
     /// Returns the kind and the name.
-    #[cfg(feature = "test-util")]
     pub(crate) fn words(&self) -> (&str, &str) {
         self.0.split_once(' ').unwrap_or_default()
     }

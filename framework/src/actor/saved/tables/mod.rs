@@ -6,6 +6,7 @@
 //! writing   puts and removals
 //! reading   reads by key and by range
 //! history   the events that a subscriber has missed; `feed` sends the new ones
+//! used      the types of the tables that a program has used, for restores
 //! ```
 
 mod feed;
@@ -13,6 +14,7 @@ mod history;
 mod key;
 mod layout;
 mod reading;
+mod used;
 mod writing;
 
 use std::fmt;
@@ -22,7 +24,9 @@ pub(super) use self::feed::{Feeds, history_of};
 pub use self::key::TableKey;
 pub(super) use self::layout::{EncodedEntry, StoredTable};
 pub use self::reading::{ReadError, TableCursor};
+pub(crate) use self::used::UsedTables;
 use super::StoredTypes;
+use crate::actor::system::System;
 use crate::message::schema::Schema;
 use crate::message::{Body, DecodeError, Storable};
 
@@ -136,6 +140,11 @@ impl<K: TableKey, V: Storable> Table<K, V> {
     pub(crate) fn types(&self, actor: &str) -> StoredTypes {
         let schemas: Vec<_> = self.readers().iter().map(|it| it.0).collect();
         StoredTypes::of_table(actor, self.name, &schemas)
+    }
+
+    fn note_use(&self, system: &System, actor: &'static str) {
+        let table = (actor, self.name, V::STORED_SCHEMA.own().layout.shape);
+        system.used_tables().note(table, &|| self.types(actor));
     }
 
     /// Returns the present type, and then those of `from`.

@@ -124,10 +124,11 @@ impl<A: Actor> Context<A> {
         }
     }
 
-    fn reader<K, V: Storable>(
+    fn reader<K: TableKey, V: Storable>(
         &self,
         table: Table<K, V>,
     ) -> Result<Option<TableReader<'_, K, V>>, ReadError> {
+        table.note_use(self.system(), A::NAME);
         let storage = self.storage_ref().filter(|it| !it.needs_load);
         let storage = storage.ok_or_else(|| unavailable(no_store()))?;
         let tables = storage.entries().zip(storage.saved.extras.spaces.tables());

@@ -47,6 +47,7 @@ impl<A: Actor> Saving<'_, A> {
         Q: Encode + ?Sized,
         V: Storable,
     {
+        table.note_use(self.cx.system(), A::NAME);
         self.with_entry(table.stored().encode(key, value).map(EntryChange::Put))
     }
 
