@@ -8,18 +8,18 @@ use quorate::__private::{RowStore, SpaceId};
 use quorate::{Lease, SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 
-use crate::os::clock::ValidityCell;
 use crate::records::{Record, RecordPage, WallTime};
 
 use super::cut::Cut;
 use super::shapes::RecordTypes;
-use super::store::{Task, stored};
+use super::store::{LeaseStore, Task, stored};
 
 /// A shard or a singleton that this node holds. The key of a singleton is empty.
 #[derive(Clone)]
 pub(crate) struct HeldData {
     pub(crate) lease: Lease,
-    pub(crate) cell: Arc<ValidityCell>,
+    /// The state of the lease, which has its validity and its hold.
+    pub(crate) state: Arc<LeaseStore>,
     pub(crate) types: RecordTypes,
     pub(crate) store: Arc<dyn BackupSource>,
     pub(crate) actors: Arc<dyn RestoreTarget>,

@@ -7,6 +7,7 @@
 //! - `shown_entries`: the tables and the unsent messages of an actor, for an operator.
 //! - `unsent`: an operator's requests about many such messages.
 //! - `held_data`: the saved data for backups and restores; `cut` keeps it as it was at one moment.
+//! - `hold`: saves that a restore holds messages and reminders back.
 //! - `shapes`: tells which nodes can read the saved data of an actor.
 
 mod any_actor_ref;
@@ -15,6 +16,8 @@ mod any_singleton;
 mod cut;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
 mod held_data;
+#[cfg_attr(not(feature = "admin"), allow(dead_code))]
+mod hold;
 mod host;
 mod problems;
 mod shapes;
@@ -30,6 +33,9 @@ pub(crate) use any_singleton::SingletonRedirector;
 pub(crate) use cut::KEPT_BYTES_MAX;
 pub(crate) use cut::{Cut, Cuts};
 pub(crate) use held_data::{BackupSource, HeldData, KeyResult, RestoreTarget, is_vacant_for};
+#[cfg(feature = "admin")]
+pub(crate) use hold::SavedHold;
+pub(crate) use hold::{HoldForm, SplitState};
 #[cfg(feature = "admin")]
 pub(crate) use host::NOT_RUNNING;
 pub(crate) use host::{HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost};

@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
-use quorate::__private::RowStore;
+use quorate::__private::{RestoreHold, RowStore};
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 
@@ -14,6 +14,7 @@ use crate::os::clock::ValidityCell;
 use crate::rpc::OwnReplica;
 
 use super::held_data::BackupSource;
+use super::hold::{HoldForm, LeaseHold};
 use super::problems::LeaseProblems;
 use super::shapes::Shapes;
 use super::start_notes::StartNotes;
@@ -60,8 +61,11 @@ pub(crate) struct LeaseStore {
     pub(crate) rows: Option<Arc<dyn StateRows>>,
     /// Set when an operator stops the actor, whose end is no failure then.
     pub(crate) operator_stop: OnceLock<()>,
-    send: Box<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>,
+    pub(crate) hold: Arc<LeaseHold>,
+    send: SendRequest,
 }
+
+type SendRequest = Arc<dyn Fn(StoreRequest) -> Task<()> + Send + Sync>;
 
 impl LeaseStore {
     pub(crate) fn new(
@@ -70,17 +74,19 @@ impl LeaseStore {
         starts: Arc<StartNotes>,
         problems: Arc<LeaseProblems>,
         rows: Option<Arc<dyn StateRows>>,
+        form: &'static HoldForm,
         send: impl Fn(StoreRequest) -> Task<()> + Send + Sync + 'static,
     ) -> Self {
         Self {
             cell,
+            hold: Arc::new(LeaseHold::new(form, clock.clone(), Arc::clone(&problems))),
             began: clock.guess().into(),
             clock,
             starts,
             problems,
             rows,
             operator_stop: OnceLock::new(),
-            send: Box::new(send),
+            send: Arc::new(send),
         }
     }
 
@@ -91,6 +97,19 @@ impl LeaseStore {
 
     pub(crate) fn report_failing_starts(&self) -> Task<()> {
         (self.send)(StoreRequest::StartsFail)
+    }
+
+    /// Loads the state together with its hold.
+    pub(super) fn load_whole(&self) -> Storing<Option<StoredState>> {
+        self.ask(StoreRequest::Load, Err(SaveError::InDoubt))
+    }
+
+    /// Saves a state that has its hold already.
+    pub(super) fn save_whole(&self, state: Option<StoredState>) -> Storing<()> {
+        self.ask(
+            |done| StoreRequest::Save(state, done),
+            Err(SaveError::InDoubt),
+        )
     }
 
     fn ask<T: Send + 'static>(
@@ -109,10 +128,12 @@ impl LeaseStore {
 
 impl StateStore for LeaseStore {
     fn load(&self) -> Storing<Option<StoredState>> {
-        let loaded = self.ask(StoreRequest::Load, Err(SaveError::InDoubt));
+        let (loaded, hold) = (self.load_whole(), Arc::clone(&self.hold));
         let (problems, rows) = (Arc::clone(&self.problems), self.rows.clone());
         Box::pin(async move {
-            let state = loaded.await?;
+            let turn = hold.state_turn().await;
+            let state = hold.note_load(loaded.await?);
+            drop(turn);
             problems.note_singleton(state.as_ref());
             if let Some(rows) = rows {
                 rows.note_load(state.as_ref()).await;
@@ -131,10 +152,12 @@ impl StateStore for LeaseStore {
         self.problems.note_singleton(state.as_ref());
         let (done, answer) = oneshot::channel();
         let confirm = self.rows.clone().map(|it| it.begin_save(state.as_ref()));
-        let queued = (self.send)(StoreRequest::Save(state, done));
+        let (send, hold) = (Arc::clone(&self.send), Arc::clone(&self.hold));
         Box::pin(async move {
-            queued.await;
+            let turn = hold.state_turn().await;
+            send(StoreRequest::Save(hold.add_to(state)?, done)).await;
             Ok(Box::pin(async {
+                let _turn = turn;
                 answer.await.unwrap_or(Err(SaveError::InDoubt))?;
                 if let Some(confirm) = confirm {
                     confirm();
@@ -159,6 +182,10 @@ impl StateStore for LeaseStore {
 
     fn rows(&self) -> Option<Arc<dyn RowStore>> {
         self.rows.clone().map(StateRows::of_actor)
+    }
+
+    fn restore_hold(&self) -> Option<&RestoreHold> {
+        Some(&self.hold.actors)
     }
 
     fn abandon(&self) {

@@ -191,6 +191,12 @@ pub enum Mutation {
     CleansUnderCut,
     /// A cut of one moment is marked while handlers run (breaks B4).
     CutsBusyActors,
+    /// Durable messages and reminders go on during a restore (breaks B13).
+    HoldsNothing,
+    /// The hold of a restore is only in the memory of its holder (breaks B14).
+    SavesNoHold,
+    /// A holder takes the writes of a restore whose hold has ended (breaks B16).
+    RestoresWithoutHold,
 }
 
 #[cfg(any(test, feature = "mutations"))]

@@ -24,6 +24,8 @@ const KEYS_MAX: usize = 64;
 pub(crate) enum ActorProblem {
     /// A handler does not yield, although its actor was told to stop.
     Blocked,
+    /// A restore holds durable messages and reminders back (B13). The key is empty.
+    RestoreHold,
     /// No node's program reads the saved state, or the arguments of a child.
     UnknownState,
     /// Another node has sent a method with other types. The key is the method.
@@ -52,6 +54,7 @@ impl ActorProblem {
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Blocked => "blocked",
+            Self::RestoreHold => "restore_hold",
             Self::UnknownState => "unknown_state",
             Self::SchemaMismatch => "schema_mismatch",
             Self::UnknownMessage => "unknown_message",
@@ -151,7 +154,7 @@ impl ProblemTable {
     pub(crate) fn note_deletion(&mut self, key: &str) {
         self.note_end(key);
         self.noted.retain(|kind, keys| {
-            if *kind != ActorProblem::Undelivered {
+            if !matches!(kind, ActorProblem::Undelivered | ActorProblem::RestoreHold) {
                 keys.remove(key);
             }
             !keys.is_empty()

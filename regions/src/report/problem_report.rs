@@ -81,6 +81,9 @@ fn sentence(subject: &Subject, finding: &Finding) -> String {
         ActorProblem::Blocked => format!(
             "{actor} cannot be stopped or moved, because a handler does not end; if the handler never returns, kill this node's process"
         ),
+        ActorProblem::RestoreHold => format!(
+            "a restore holds the durable messages and reminders of {name} back; if its command has ended, run it again, or use `quorate restore --abandon`"
+        ),
         ActorProblem::UnknownState => format!(
             "{actor} cannot start, because no node's program reads the type of the saved data, which is kept; deploy a program with `#[saved(from = OldState)]`, or the one that saved it"
         ),

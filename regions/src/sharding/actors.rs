@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use quorate::__private::erased;
-use quorate::{ExitReason, Restart, StartError, StateStore as _, System};
+use quorate::{ExitReason, Restart, StartError, System};
 use tokio::sync::{Notify, watch};
 
 use crate::hosting::{AnyActorRef, START_MAX};
@@ -192,13 +192,13 @@ impl ShardActors {
         spec: Box<dyn KeySpec>,
     ) -> Result<Running, StartError> {
         let (lease, validity) = self.lease.of_key(key);
-        let (records, clock) = (Arc::clone(&self.data.records), self.data.store.clock());
+        let records = Arc::clone(&self.data.records);
         let is_keyed = self.asleep.is_some();
         let store = Arc::new(KeyStore::new(
             key,
             records,
             spec.lifetime(),
-            clock,
+            &self.data.store,
             validity,
             is_keyed,
         ));

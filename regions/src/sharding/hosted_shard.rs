@@ -198,7 +198,7 @@ impl SingletonHost for HostedShard {
         let data = held.data();
         data.store.cell.is_valid().then(|| HeldData {
             lease: data.lease.clone(),
-            cell: Arc::clone(&data.store.cell),
+            state: Arc::clone(&data.store),
             types: data.types.clone(),
             store: Arc::clone(&data.records) as _,
             actors: Arc::clone(&held) as _,

@@ -4,10 +4,11 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::RowStore;
+use quorate::__private::{RestoreHold, RowStore};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
+use crate::hosting::LeaseStore;
 use crate::lease::{Mutation, STATE_BYTES_MAX, State};
 use crate::persistence::{LastRecord, RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
@@ -17,6 +18,7 @@ use crate::sharding::lease::KeyValidity;
 pub(crate) struct KeyStore {
     shared: Arc<Shared>,
     clock: Arc<dyn WallClock>,
+    hold: RestoreHold,
     /// Ends the lease of an actor that has dropped a save.
     validity: Arc<KeyValidity>,
     is_keyed: bool,
@@ -71,7 +73,7 @@ impl KeyStore {
         key: &str,
         records: Arc<ShardRecords>,
         lifetime: Option<Duration>,
-        clock: Arc<dyn WallClock>,
+        shard: &LeaseStore,
         validity: Arc<KeyValidity>,
         is_keyed: bool,
     ) -> Self {
@@ -84,7 +86,8 @@ impl KeyStore {
         });
         Self {
             shared,
-            clock,
+            clock: shard.clock(),
+            hold: shard.hold.actors.clone(),
             validity,
             is_keyed,
         }
@@ -182,6 +185,10 @@ impl StateStore for KeyStore {
             .records
             .note_undelivered(&self.shared.key, problem);
         true
+    }
+
+    fn restore_hold(&self) -> Option<&RestoreHold> {
+        Some(&self.hold)
     }
 
     fn abandon(&self) {

@@ -1,11 +1,13 @@
 //! The part of a node in backups and restores. The command asks each holder directly, so data
-//! passes through no third node. The rules B1 to B12 are in `docs/internals/backup.md`.
+//! passes through no third node. The rules B1 to B16 are in `docs/internals/backup.md`.
 //!
 //! - `protocol`: the requests and their answers.
 //! - `runs`: the cuts and the half-written actors of each command, until it ends or is silent.
 //! - `reading`: makes pages of a cut; `pause` marks the cuts of one moment.
 //! - `writing`: fills new spaces, and then saves their records.
+//! - `holding`: keeps durable messages and reminders back meanwhile.
 
+mod holding;
 mod pause;
 #[cfg_attr(not(feature = "cli"), allow(dead_code))]
 pub(crate) mod protocol;
@@ -27,10 +29,10 @@ use super::node::AdminNode;
 use crate::config::Config;
 use crate::format::{self, FormatVersion};
 use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
-use crate::id::name_of;
-
+use crate::id::{ResourceId, name_of};
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
+use crate::replica::Replica;
 use crate::singleton::RegisteredResource;
 
 const LAST_BACKUP: &str = "quorate_backup_timestamp_seconds";
@@ -120,26 +122,27 @@ impl NodeBackups {
                 },
             );
         }
-        let replica = node
-            .replica()
-            .ok_or_else(|| BackupError::Transient("it has no replica yet".to_owned()))?;
         let stored: Vec<_> =
-            replica.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
-        // A singleton may have a name like that of a shard.
-        let stored = stored
-            .iter()
-            .map(|it| {
-                Some(it.to_string())
-                    .filter(|own| names.contains_key(own))
-                    .unwrap_or_else(|| name_of(it))
-            })
-            .collect();
+            Self::replica(node)?.read(|acceptor, _, _| acceptor.with_states().cloned().collect());
+        let stored = stored.iter().map(|it| self.name_of(it)).collect();
         Ok(NodeData {
             regions,
             allows_restore: self.allows_restore,
             names,
             stored,
         })
+    }
+
+    fn replica(node: &AdminNode) -> Result<Replica, BackupError> {
+        node.replica()
+            .ok_or_else(|| BackupError::Transient("it has no replica yet".to_owned()))
+    }
+
+    /// A singleton may have a name like that of a shard.
+    fn name_of(&self, resource: &ResourceId) -> String {
+        Some(resource.to_string())
+            .filter(|own| self.names.contains_key(own))
+            .unwrap_or_else(|| name_of(resource))
     }
 
     fn note_backup(&self, time: WallTime, names: BTreeSet<String>) {
@@ -190,7 +193,21 @@ impl AdminNode {
                 let record = record_of(actor.state.map(stored), actor.arguments);
                 encoded(&Ok(own.held(&part)?.types.reads(&record)))
             }
-            BackupRequest::Write(part, items) => encoded(&own.write(run, part, items).await),
+            BackupRequest::Write(part, items) => {
+                let data = own.held(&part)?;
+                encoded(&own.write(run, part, data, items, false).await)
+            }
+            BackupRequest::Holds => encoded(&own.holds(self)),
+            BackupRequest::Hold { part, is_total } => {
+                encoded(&own.hold(run, &part, is_total).await)
+            }
+            BackupRequest::HeldWrite(part, items) => {
+                encoded(&own.write_held(run, part, items).await)
+            }
+            BackupRequest::EndHold { part, abandons } => {
+                encoded(&own.end_hold(run, &part, abandons).await)
+            }
+            BackupRequest::Check(part, kind, values) => encoded(&own.check(&part, &kind, values)),
         })
     }
 }

@@ -139,10 +139,7 @@ impl Pause {
             busy.retain_mut(|it| !(it.is_at_rest() && (!marks || it.mark(&self.room))));
             let PausedPart { part, data, .. } = busy.first()?;
             if Instant::now() >= deadline {
-                return Some(match data.actors.busy_key() {
-                    Some(key) => format!("the key {key:?} of {}", part.name),
-                    None => part.name.clone(),
-                });
+                return Some(part.busy_actor(data));
             }
             sleep(LOOK_INTERVAL).await;
         }
@@ -153,7 +150,7 @@ impl Pause {
         for PausedPart { part, data, cut } in &mut self.parts {
             let cut = cut
                 .take()
-                .filter(|_| data.cell.is_valid())
+                .filter(|_| data.state.cell.is_valid())
                 .ok_or(BackupError::NotHeld)?;
             cut.hold_saves(false);
             cuts.push((
@@ -167,6 +164,16 @@ impl Pause {
         }
         self.runs
             .with(self.run, |it| it.cuts = cuts.into_iter().collect())
+    }
+}
+
+impl Part {
+    /// Describes an actor that keeps this part from its rest.
+    pub(super) fn busy_actor(&self, data: &HeldData) -> String {
+        match data.actors.busy_key() {
+            Some(key) => format!("the key {key:?} of {}", self.name),
+            None => self.name.clone(),
+        }
     }
 }
 

@@ -42,6 +42,42 @@ pub(crate) enum BackupRequest {
     Reads(Part, SavedActor),
     /// [`WriteReport`].
     Write(Part, ItemWrite),
+    /// `BTreeSet<String>`: the names of which the node's replica has a hold. Earlier releases know
+    /// neither this request nor the following ones.
+    Holds,
+    /// [`HoldReport`]. Begins the hold of this command, or takes an earlier one over (B13).
+    Hold { part: Part, is_total: bool },
+    /// [`WriteReport`]. As `Write`, but only under the hold of this command (B16).
+    HeldWrite(Part, ItemWrite),
+    /// `bool`: whether a hold has ended. That of another command ends only if it is abandoned.
+    EndHold { part: Part, abandons: bool },
+    /// [`TypeReport`]. The values have one type.
+    Check(Part, ValueKind, Vec<State>),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct HoldReport {
+    /// Whether an earlier command has left its hold.
+    pub(crate) is_inherited: bool,
+    pub(crate) busy: BusyActor,
+}
+
+/// The use of a saved value.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) enum ValueKind {
+    State,
+    Arguments,
+    Table(String),
+}
+
+/// The answer of a node's program about some values of one type.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum TypeReport {
+    ReadsAllValues,
+    ReadsTheseValues,
+    /// The index of a value, and the reason.
+    Unreadable(usize, String),
+    UnknownTable,
 }
 
 /// The reason why a request has no answer.

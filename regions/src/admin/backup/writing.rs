@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use quorate::__private::{RestoredRecord, RowKey};
+use quorate::__private::{Readability, RestoredRecord, RowKey};
 use quorate::{SaveError, StoredState};
 
 use super::NodeBackups;
 use super::protocol::{
-    BackupError, BackupItem, ItemWrite, Part, RestoreRules, SavedActor, SavedEntry, WriteReport,
+    BackupError, BackupItem, ItemWrite, Part, RestoreRules, SavedActor, SavedEntry, TypeReport,
+    ValueKind, WriteReport,
 };
-use crate::hosting::{HeldData, is_vacant_for};
-use crate::lease::STATE_BYTES_MAX;
+use crate::hosting::{HeldData, RecordTypes, is_vacant_for};
+use crate::lease::{STATE_BYTES_MAX, State};
 use crate::os::random;
 use crate::persistence::{record_of, restored_space, stored};
 use crate::records::Record;
@@ -41,26 +42,53 @@ enum NewSpaces {
 }
 
 impl NodeBackups {
+    pub(super) fn check_allowed(&self) -> Result<(), BackupError> {
+        (self.allows_restore.then_some(()))
+            .ok_or_else(|| refused("its holder has `allow_restore = false`"))
+    }
+
+    /// Tells whether this program reads some values of one type (B6).
+    pub(super) fn check(
+        &self,
+        part: &Part,
+        kind: &ValueKind,
+        values: Vec<State>,
+    ) -> Result<TypeReport, BackupError> {
+        let RecordTypes { states, arguments } = self.held(part)?.types;
+        for (index, value) in values.into_iter().map(stored).enumerate() {
+            let answer = match (kind, &arguments) {
+                (ValueKind::State, _) => states.check(&value),
+                (ValueKind::Table(table), _) => states.check_entry(table, &value),
+                (ValueKind::Arguments, Some(types)) => types.check(&value),
+                (ValueKind::Arguments, None) => return Err(refused("it has no children")),
+            };
+            return Ok(match answer {
+                Readability::ThisValue => continue,
+                Readability::AllValues => TypeReport::ReadsAllValues,
+                Readability::Unreadable(why) => TypeReport::Unreadable(index, why.to_string()),
+                Readability::UnknownTable => TypeReport::UnknownTable,
+            });
+        }
+        Ok(TypeReport::ReadsTheseValues)
+    }
+
     pub(super) async fn write(
         &self,
         run: u64,
         part: Part,
+        data: HeldData,
         write: ItemWrite,
+        has_hold: bool,
     ) -> Result<WriteReport, BackupError> {
-        let (
-            data,
-            ItemWrite {
-                job,
-                step,
-                items,
-                goes_on,
-                rules,
-            },
-        ) = (self.held(&part)?, write);
+        let ItemWrite {
+            job,
+            step,
+            items,
+            goes_on,
+            rules,
+        } = write;
         let name = &self.names[&part.name];
-        if !self.allows_restore {
-            return Err(refused("its holder has `allow_restore = false`"));
-        }
+        self.check_allowed()?;
         if rules.needs_pause && !name.is_paused {
             return Err(refused("its holder is not paused"));
         }
@@ -71,10 +99,15 @@ impl NodeBackups {
             )
         })?;
         if is_first {
+            let risk = if has_hold || name.is_paused {
+                ""
+            } else {
+                "; the command or a node has an earlier release, so durable messages and reminders go on meanwhile, and may be lost or run twice"
+            };
             tracing::warn!(
                 name = part.name,
                 replaces = rules.replaces,
-                "an operator restores saved data from a backup"
+                "an operator restores saved data from a backup{risk}"
             );
         }
         let epoch = data.lease.epoch();

@@ -68,7 +68,7 @@ impl HostedSingleton {
         let (store, lease) = self.store()?;
         Some(HeldData {
             lease,
-            cell: Arc::clone(&store.cell),
+            state: Arc::clone(&store),
             types: RecordTypes {
                 states: (self.state_types)().in_system(&self.system),
                 arguments: None,

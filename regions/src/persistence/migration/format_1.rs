@@ -17,6 +17,9 @@ use crate::records::{Agenda, DuePage, Record, SavedShapes, ShardTotals, WallTime
 /// An upper bound for what an entry takes in the encoded map, besides its key and its bytes.
 const ENTRY_BYTES: usize = 96;
 
+/// The key under which the unused map of a marker has the hold of a restore.
+const HOLD_KEY: &str = "hold";
+
 /// The map in its saved form, with the list of children.
 #[message]
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -31,6 +34,17 @@ impl SavedStates {
         let states = state.map_or(Some(Ok(Self::default())), |it| it.read());
         let damaged = || SaveError::Failed("the states of the shard are damaged".to_owned());
         states.and_then(Result::ok).ok_or_else(damaged)
+    }
+
+    pub(super) fn of_hold(bytes: Vec<u8>) -> Self {
+        Self {
+            states: [(HOLD_KEY.to_owned(), ShapedBytes { shape: 0, bytes })].into(),
+            children: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn into_hold(mut self) -> Option<Vec<u8>> {
+        Some(self.states.remove(HOLD_KEY)?.bytes)
     }
 
     /// Encodes the map without a schema, for which the bound on its size leaves no room.

@@ -9,12 +9,14 @@
 //! The bytes are the format version, the marker, and in `Importing` the frozen map. They are stored
 //! for ever. A frozen map is shorter than its old form, so a full map leaves room for the marker.
 //! The marker of a shard with rows has the same bytes under version 4, which older nodes refuse.
+//! Outside of `Importing`, no release reads the map, and it may have the hold of a restore (B14).
 
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 
 use crate::config::StoreKind;
 use crate::format::{self, FormatVersion};
+use crate::hosting::{HoldForm, SplitState};
 use crate::persistence::StoreIdentity;
 use crate::records::MARKER_SHAPE;
 
@@ -46,6 +48,11 @@ pub(crate) enum MoveStage {
 }
 
 impl Marker {
+    pub(crate) const HOLD_FORM: HoldForm = HoldForm {
+        join: Self::join_hold,
+        split: Self::split_hold,
+    };
+
     /// Returns the marker of a shard that has had none.
     pub(in crate::persistence) fn first(store: StoreKind) -> Self {
         Self {
@@ -80,6 +87,24 @@ impl Marker {
             .filter(|_| shape == MARKER_SHAPE)?;
         let ((_version, marker), _map) = postcard::take_from_bytes::<(u16, Self)>(bytes).ok()?;
         Some(marker.in_version(version))
+    }
+
+    fn join_hold(state: Option<StoredState>, hold: Vec<u8>) -> Result<StoredState, SaveError> {
+        match Self::decode(state)?.0 {
+            Some(marker) if marker.stage != MoveStage::Importing => {
+                marker.encode(&SavedStates::of_hold(hold))
+            }
+            _ => Err(SaveError::Failed(
+                "a shard has not moved its data into records yet; see `quorate records`".to_owned(),
+            )),
+        }
+    }
+
+    fn split_hold(state: &StoredState) -> Option<SplitState> {
+        let marker = Self::peek(state.shape, &state.bytes);
+        let marker = marker.filter(|it| it.stage != MoveStage::Importing)?;
+        let hold = Self::decode(Some(state.clone())).ok()?.1.into_hold()?;
+        Some((Some(marker.encode(&SavedStates::default()).ok()?), hold))
     }
 
     fn in_version(self, version: FormatVersion) -> Self {

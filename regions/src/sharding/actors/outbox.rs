@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::{RowStore, drop_unsent};
+use quorate::__private::{RestoreHold, RowStore, drop_unsent};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::lease::{STATE_BYTES_MAX, State};
@@ -135,6 +135,10 @@ impl StateStore for OutboxStore {
 
     fn clock(&self) -> Arc<dyn WallClock> {
         self.data.store.clock()
+    }
+
+    fn restore_hold(&self) -> Option<&RestoreHold> {
+        self.data.store.restore_hold()
     }
 
     fn note_undelivered(&self, problem: Option<&str>) -> bool {

@@ -172,6 +172,10 @@ impl ShardChildren {
             if record.arguments.is_some() {
                 return Err(Refused::AlreadyStarted);
             }
+            if self.data().store.hold.actors.is_held() {
+                let why = "a restore holds its messages back";
+                return Err(Refused::NotStarted(why.to_owned()));
+            }
             Ok(self.actors.outbox_store(id, &record))
         };
         // Asking for the turn interrupts the courier of this id, which may be the one that asks.

@@ -90,6 +90,7 @@ impl AgendaDriver {
             };
             let pause = tokio::time::sleep(LIST_PAUSE);
             for key in keys {
+                data.store.hold.actors.ended().await;
                 let turn = name.limits.turn(name.name, self.agenda).await;
                 let acting = act(key.clone(), now, turn);
                 let (driver, clock) = (Arc::clone(self), clock.clone());

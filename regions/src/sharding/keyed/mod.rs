@@ -239,8 +239,11 @@ impl KeyedShard {
             return Ok(Released::AskReceiver);
         }
         let store = async || {
-            let record = self.data().record(key).await;
-            record.map(|it| self.actors.outbox_store(key, &it))
+            let record = self.data().record(key).await?;
+            match self.data().store.hold.actors.refusal(&release) {
+                Some(_) => Err(Refused::Moving),
+                None => Ok(self.actors.outbox_store(key, &record)),
+            }
         };
         // Asking for the turn interrupts the courier of this key, which may be the one that asks.
         if read_mark(store().await?, release.query()).await?.is_none() {

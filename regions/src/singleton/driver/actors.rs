@@ -14,12 +14,13 @@ use tokio::task::JoinSet;
 use crate::cluster_time::ClusterTime;
 use crate::config::{Config, HostPort, Overrun, SingletonConfig};
 use crate::hosting::{
-    LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes, StoreRequest, Task,
+    HoldForm, LeaseStore, NodeProblems, Obstacle, START_MAX, SingletonHost, StartNotes,
+    StoreRequest, Task,
 };
 use crate::id::{Epoch, ResourceId};
 use crate::lease::{ClockReadings, Time, ValidityPeriod};
 use crate::os::clock::ValidityCell;
-use crate::persistence::{LeaseRows, SingletonRows, Stores};
+use crate::persistence::{LeaseRows, Marker, SingletonRows, Stores};
 use crate::rpc::{OwnReplica, Sessions};
 use crate::singleton::message::{HostCommand, LeaseEvent};
 use crate::singleton::search::TargetSearch;
@@ -169,6 +170,11 @@ impl HostedActors {
                         host.needs_store(),
                     )) as _
                 });
+                let form = if host.is_shard() {
+                    &Marker::HOLD_FORM
+                } else {
+                    &HoldForm::OF_SINGLETON
+                };
                 let replica = self.replica.clone();
                 let reporter = Reporter(self.manager.clone(), resource, epoch);
                 // The pause begins here, so that it hears the next command.
@@ -176,7 +182,8 @@ impl HostedActors {
                 self.user.spawn(erased(async move {
                     if pause.await {
                         let send = reporter.clone().into_store_sender();
-                        let store = LeaseStore::new(cell, clock, starts, problems, rows, send);
+                        let store =
+                            LeaseStore::new(cell, clock, starts, problems, rows, form, send);
                         return run_actor(host, lease, store, replica, reporter).await;
                     }
                     let reason = "the actor was stopped before its start".to_owned();

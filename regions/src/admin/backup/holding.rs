@@ -1,0 +1,98 @@
+//! Begins and ends the hold of a restore, and writes under it (B13, B14, B16).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
+use super::{AdminNode, NodeBackups};
+use crate::hosting::{HoldForm, KILL_AFTER, SavedHold};
+use crate::persistence::{Marker, stored};
+
+/// The time between two looks at the handlers that were running when a hold began.
+const LOOK_INTERVAL: Duration = Duration::from_millis(5);
+
+impl NodeBackups {
+    /// Returns the names with a hold, as the node's replica has them.
+    pub(super) fn holds(&self, node: &AdminNode) -> Result<BTreeSet<String>, BackupError> {
+        let states: Vec<_> = Self::replica(node)?.read(|acceptor, _, _| {
+            let with_states = acceptor.with_states();
+            with_states
+                .filter_map(|it| Some((it.clone(), acceptor.saved(it)?.state.clone()?)))
+                .collect()
+        });
+        let held = states.into_iter().filter_map(|(resource, state)| {
+            let state = stored(state);
+            (Marker::HOLD_FORM.split)(&state).or_else(|| (HoldForm::OF_SINGLETON.split)(&state))?;
+            Some(self.name_of(&resource))
+        });
+        Ok(held.collect())
+    }
+
+    /// Saves the hold, and waits for the handlers that have begun before it.
+    pub(super) async fn hold(
+        &self,
+        run: u64,
+        part: &Part,
+        is_total: bool,
+    ) -> Result<HoldReport, BackupError> {
+        self.check_allowed()?;
+        let data = self.held(part)?;
+        let decide = |present: Option<SavedHold>| match present {
+            Some(it) if it.run == run || (it.is_total && !is_total) => present,
+            _ => Some(SavedHold {
+                run,
+                is_total,
+                is_inherited: present.is_some(),
+            }),
+        };
+        let [_, hold] = data.state.change_hold(decide).await?;
+        let Some(SavedHold { is_inherited, .. }) = hold.filter(|it| it.run == run) else {
+            return Err(BackupError::Refused(
+                "an unfinished restore with --replace --prune holds it; finish that one, or use `quorate restore --abandon`".to_owned(),
+            ));
+        };
+        let (deadline, mut busy) = (Instant::now() + KILL_AFTER, None);
+        while busy.is_none() && !data.lease.is_at_rest() {
+            busy = (Instant::now() >= deadline).then(|| part.busy_actor(&data));
+            sleep(LOOK_INTERVAL).await;
+        }
+        Ok(HoldReport { is_inherited, busy })
+    }
+
+    pub(super) async fn write_held(
+        &self,
+        run: u64,
+        part: Part,
+        write: ItemWrite,
+    ) -> Result<WriteReport, BackupError> {
+        let data = self.held(&part)?;
+        let Some(_hold) = data.state.keep_hold(run).await? else {
+            return Err(BackupError::Refused(
+                "this restore was abandoned, or another one has taken its place".to_owned(),
+            ));
+        };
+        self.write(run, part, data.clone(), write, true).await
+    }
+
+    pub(super) async fn end_hold(
+        &self,
+        run: u64,
+        part: &Part,
+        abandons: bool,
+    ) -> Result<bool, BackupError> {
+        let decide = |present: Option<SavedHold>| present.filter(|it| it.run != run && !abandons);
+        let [before, after] = self.held(part)?.state.change_hold(decide).await?;
+        let has_ended = before != after;
+        if has_ended
+            && abandons
+            && self
+                .runs
+                .with(run, |it| it.logged.insert(part.name.clone()))?
+        {
+            tracing::warn!(name = part.name, "an operator abandons a restore");
+        }
+        Ok(has_ended)
+    }
+}
