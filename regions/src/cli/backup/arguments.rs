@@ -76,14 +76,15 @@ pub(in crate::cli) struct BackupArguments {
 
 #[derive(Args)]
 #[allow(clippy::struct_excessive_bools, reason = "each is a flag")]
-#[command(group(ArgGroup::new("chosen").args(["names", "all"]).required(true)))]
+#[command(group(ArgGroup::new("chosen").args(["names", "all", "abandon"]).required(true).multiple(true)))]
 pub(in crate::cli) struct RestoreArguments {
     /// The backup, or - for standard input
-    pub(super) file: PathBuf,
+    #[arg(required_unless_present = "abandon")]
+    pub(super) file: Option<PathBuf>,
     #[command(flatten)]
     pub(super) selection: Selection,
-    /// Restore all names; the nodes must be paused
-    #[arg(long, conflicts_with = "keys")]
+    /// Restore all names; without --replace --prune, the nodes must be paused
+    #[arg(long, conflicts_with_all = ["names", "keys"])]
     pub(super) all: bool,
     /// Also overwrite the actors that have saved data
     #[arg(long, requires = "undo")]
@@ -109,12 +110,18 @@ pub(in crate::cli) struct RestoreArguments {
     /// Say what becomes of the durable messages that were unsent at the time of the backup
     #[arg(long)]
     pub(super) unsent: Option<PendingWork>,
-    /// Also restore states that the program of the nodes cannot read
+    /// Also restore values that the program of the nodes cannot read
     #[arg(long)]
     pub(super) force: bool,
-    /// Check everything, and write nothing
+    /// Check everything, count what would be replaced and deleted, and write nothing
     #[arg(long)]
     pub(super) dry_run: bool,
+    /// Give an interrupted restore up, and let its names send and accept messages again
+    #[arg(long, conflicts_with_all = [
+        "file", "keys", "replace", "undo", "regions", "rename", "overdue", "drop_reminder",
+        "unsent", "force", "dry_run",
+    ])]
+    pub(super) abandon: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]

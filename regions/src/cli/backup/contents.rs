@@ -1,6 +1,6 @@
 //! Counts what a backup has, and prints that for `quorate verify`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::io::Read;
 use std::path::Path;
@@ -34,6 +34,8 @@ pub(super) struct BackupContents {
     /// The number of overdue reminders by their names; the others have none.
     overdue: BTreeMap<Option<String>, u64>,
     pub(super) unsent: u64,
+    /// The names that the outboxes have messages for.
+    pub(super) receivers: BTreeSet<String>,
 }
 
 impl BackupContents {
@@ -43,6 +45,7 @@ impl BackupContents {
             names: BTreeMap::new(),
             overdue: BTreeMap::new(),
             unsent: 0,
+            receivers: BTreeSet::new(),
         }
     }
 
@@ -76,6 +79,10 @@ impl BackupContents {
                     .read(it.space, it.key.clone(), it.value.clone())
                 {
                     EntryContent::Confirmation => self.unsent = self.unsent.saturating_sub(1),
+                    EntryContent::Unsent(message) => {
+                        self.unsent += 1;
+                        self.receivers.insert(message.receiver.0);
+                    }
                     _ => self.unsent += 1,
                 }
             }

@@ -24,7 +24,7 @@ use crate::{Client, Config, FindError, MemberStatus};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// Time limit for a question to all nodes, of which some may be gone.
-const SURVEY_TIMEOUT: Duration = Duration::from_secs(4);
+pub(super) const SURVEY_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The pause before a failed request is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -165,6 +165,21 @@ impl Holders {
             }
             self.known().wanted.insert(part.name.clone());
             survey = self.survey().await;
+        }
+    }
+
+    /// Asks the holder of a part, and repeats the request after a move or a failure.
+    pub(super) async fn ask<T: DeserializeOwned>(
+        &self,
+        part: &Part,
+        request: &BackupRequest,
+    ) -> Result<T, String> {
+        let mut failures = Failures::default();
+        loop {
+            match self.of(part).await?.ask(request).await {
+                Ok(answer) => return Ok(answer),
+                Err(error) => self.recover(part, &error, &mut failures).await?,
+            }
         }
     }
 

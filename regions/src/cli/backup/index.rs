@@ -17,14 +17,11 @@ use crate::records::WallTime;
 pub(super) const CHUNK_BYTES: u64 = 512 << 10;
 const CHUNK_ACTORS: usize = 256;
 
-/// The size in the file of the actors that are kept to ask whether the nodes read their types.
-const SAMPLE_BYTES_MAX: u64 = 32 << 20;
-
 pub(super) struct FileIndex {
     pub(super) contents: BackupContents,
     pub(super) chunks: Vec<Chunk>,
-    /// The first actor with each type of each name.
-    pub(super) samples: Vec<(Part, SavedActor)>,
+    /// The names in `--drop-reminder` that no chosen actor has.
+    pub(super) unknown_reminders: BTreeSet<String>,
     hasher: RandomState,
     /// The sorted hashes of the names and keys, if they were asked for.
     hashes: Vec<u64>,
@@ -57,12 +54,11 @@ impl FileIndex {
         let mut index = Self {
             contents: BackupContents::new(),
             chunks: Vec::new(),
-            samples: Vec::new(),
+            unknown_reminders: reminders.names.iter().cloned().collect(),
             hasher: RandomState::new(),
             hashes: Vec::new(),
         };
         let (mut reader, mut takes) = (from_start(file)?, false);
-        let (mut types, mut sample_bytes) = (BTreeSet::new(), 0);
         while let Some(mut item) = reader.next()? {
             let (part, span) = (&reader.part, reader.span());
             if let BackupItem::Actor(actor) = &mut item {
@@ -70,19 +66,17 @@ impl FileIndex {
                 if !takes {
                     continue;
                 }
+                let unknown = &mut index.unknown_reminders;
+                if let Some(state) = actor.state.clone().filter(|_| !unknown.is_empty()) {
+                    for reminder in stored(state).reminder_facts() {
+                        unknown.remove(&reminder.name);
+                    }
+                }
                 reminders.apply(actor);
                 index.add_actor(part, span.start);
                 index
                     .hashes
                     .extend(lists_keys.then(|| index.hasher.hash_one((&part.name, &actor.key))));
-                let shapes = (
-                    actor.state.clone().and_then(|it| stored(it).state_shape()),
-                    actor.arguments.as_ref().map(|it| it.shape),
-                );
-                if sample_bytes < SAMPLE_BYTES_MAX && types.insert((part.name.clone(), shapes)) {
-                    sample_bytes += span.end - span.start;
-                    index.samples.push((part.clone(), actor.clone()));
-                }
             }
             if let Some(chunk) = index.chunks.last_mut().filter(|_| takes) {
                 chunk.span.end = span.end;

@@ -5,7 +5,7 @@
 //! - `holders`: finds the node that holds each lease, and asks it.
 //! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
 //! - `contents`: counts what a file has, for `verify` and `restore`; `export` prints it.
-//! - `restore`: decides whether a file may be restored.
+//! - `restore`: decides whether a file may be restored, and takes the steps of that.
 //! - `index`: finds the chosen actors in a file; `transfer` sends them to their holders.
 
 mod arguments;

@@ -50,7 +50,7 @@ pub(super) struct ItemCheck {
     pub(super) entries: EntryReader,
     last_entry: Option<(usize, Bytes)>,
     /// The last key of each part. Keys rise, so none occurs twice.
-    last_keys: BTreeMap<Part, String>,
+    pub(super) last_keys: BTreeMap<Part, String>,
 }
 
 /// The lines of a file, of which none takes more memory than the longest valid one.

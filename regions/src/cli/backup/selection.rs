@@ -78,6 +78,27 @@ impl BackupArguments {
 }
 
 impl RestoreArguments {
+    /// Refuses to replace a key that several of these names have, if one word stands for them.
+    pub(super) fn check_place_is_named(
+        &self,
+        key: &str,
+        names: &BTreeSet<&str>,
+    ) -> Result<(), String> {
+        let words = &self.selection.names;
+        let is_placed = |name: &str| words.iter().any(|it| it != bare(name) && means(it, name));
+        for name in names.iter().filter(|it| !is_placed(it)) {
+            let namesakes = names.iter().filter(|it| bare(it) == bare(name));
+            let namesakes: Vec<_> = namesakes.copied().collect();
+            if namesakes.len() > 1 {
+                return Err(format!(
+                    "the key {key:?} exists in {}; say with --name which of them to replace",
+                    namesakes.join(" and in ")
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns the name that each name of a backup would have among those of a cluster.
     pub(super) fn targets(
         &self,
@@ -150,12 +171,17 @@ fn matching<'a>(
 
 /// Returns whether an operator's word stands for a full name. One without a place stands for all.
 fn means(typed: &str, name: &str) -> bool {
-    let bare = short(name).split('@').next().unwrap_or_default();
+    let bare = bare(name);
     typed == name
         || typed == bare
         || typed
             .split_once('@')
             .is_some_and(|(own, place)| own == bare && Some(place) == place_of(name))
+}
+
+/// Returns a name without its scope and its place.
+fn bare(name: &str) -> &str {
+    short(name).split('@').next().unwrap_or_default()
 }
 
 fn region_of(name: &str) -> Option<&str> {

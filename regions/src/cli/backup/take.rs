@@ -30,7 +30,7 @@ use crate::lease::RegionSet;
 use crate::os::wall_clock;
 
 /// The most parts that are read at once.
-const READERS_MAX: usize = 8;
+pub(super) const READERS_MAX: usize = 8;
 
 /// The size from which a segment waits on the disk.
 const SEGMENT_BYTES_MAX: usize = 4 << 20;
@@ -38,6 +38,13 @@ const SEGMENT_BYTES_MAX: usize = 4 << 20;
 /// The lines of whole actors. An actor whose holder changes is read again before any of it is in
 /// the backup.
 struct Segment(SpooledTempFile, ItemCheck);
+
+/// The actors of a backup that lacks only its end.
+pub(super) struct Taken {
+    counts: Counts,
+    /// The keys of its header that no name has.
+    missing: BTreeSet<String>,
+}
 
 /// Reads one part.
 struct PartReader {
@@ -55,7 +62,7 @@ pub(super) async fn backup(
     arguments: &BackupArguments,
     printer: &mut Printer<'_>,
 ) -> Result<BTreeSet<String>, String> {
-    let writer = BackupWriter::open(&arguments.file, printer)?;
+    let mut writer = BackupWriter::open(&arguments.file, printer)?;
     let (survey, regions) = holders.first_survey().await?;
     if let Some(unknown) = arguments
         .regions
@@ -89,7 +96,15 @@ pub(super) async fn backup(
     let pause = arguments
         .exact
         .then(|| pause_plan(arguments, &survey, &header));
-    let summary = take(holders, &header, pause, arguments.max_rate, writer).await?;
+    let taken = take(holders, &header, pause, arguments.max_rate, &mut writer).await?;
+    for key in &taken.missing {
+        let text = format!("the key {key:?} has no saved data; `quorate keys` lists the keys");
+        if taken.counts.actors == 0 {
+            return Err(text);
+        }
+        writer.printer.line(format_args!("warning: {text}"));
+    }
+    let summary = taken.finish(writer)?;
     for region in regions
         .regions
         .keys()
@@ -125,15 +140,14 @@ pub(super) fn header(
     }
 }
 
-/// Writes the backup that a header describes, and returns its amounts in words.
+/// Writes the header of a backup, and the actors that it describes.
 pub(super) async fn take(
     holders: &Arc<Holders>,
     header: &FileHeader,
     pause: Option<PausePlan>,
     max_rate: u32,
-    mut writer: BackupWriter<'_, '_>,
-) -> Result<String, String> {
-    let unwritten = |error: io::Error| format!("it cannot be written: {error}");
+    writer: &mut BackupWriter<'_, '_>,
+) -> Result<Taken, String> {
     let (mut jobs, mut moment) = (jobs(header), None);
     if let Some(mut pause) = pause {
         let (number, time) = moment::mark(holders, &pause, writer.printer).await?;
@@ -147,10 +161,10 @@ pub(super) async fn take(
         ));
         moment = Some(number);
     }
-    write_line(&mut writer, header).map_err(unwritten)?;
+    write_line(writer, header).map_err(unwritten)?;
     let (mut readers, (segments, mut finished)) = (JoinSet::new(), mpsc::channel(1));
     let (mut counts, all, mut shown) = (Counts::default(), jobs.len(), Instant::now());
-    let mut next_write = Instant::now();
+    let (mut next_write, mut missing) = (Instant::now(), header.keys.clone());
     while !jobs.is_empty() || !readers.is_empty() || !finished.is_empty() {
         while readers.len() < READERS_MAX
             && let Some((part, keys)) = jobs.pop()
@@ -174,23 +188,33 @@ pub(super) async fn take(
                 shown = Instant::now();
             }
             Some(ended) = readers.join_next() => ended.map_err(|it| it.to_string())??,
-            Some(Segment(mut lines, ItemCheck { counts: more, .. })) = segment_at(next_write, &mut finished) => {
-                let bytes = lines.rewind().and_then(|()| io::copy(&mut lines, &mut writer)).map_err(unwritten)?;
+            Some(Segment(mut lines, items)) = segment_at(next_write, &mut finished) => {
+                let bytes = lines.rewind().and_then(|()| io::copy(&mut lines, writer)).map_err(unwritten)?;
                 next_write = Instant::now() + time_for(bytes, max_rate);
-                counts.actors += more.actors;
-                counts.entries += more.entries;
+                counts.actors += items.counts.actors;
+                counts.entries += items.counts.entries;
+                // Each named key has a segment of its own.
+                for key in items.last_keys.values() {
+                    missing.remove(key);
+                }
             }
         }
     }
-    write_line(
-        &mut writer,
-        &Line::End {
-            counts,
-            ended_at: wall_clock::now().into(),
-        },
-    )
-    .map_err(unwritten)?;
-    Ok(amounts(counts, writer.finish().map_err(unwritten)?))
+    Ok(Taken { counts, missing })
+}
+
+impl Taken {
+    /// Makes the backup whole, and returns its amounts in words.
+    pub(super) fn finish(self, mut writer: BackupWriter<'_, '_>) -> Result<String, String> {
+        let (counts, ended_at) = (self.counts, wall_clock::now().into());
+        write_line(&mut writer, &Line::End { counts, ended_at }).map_err(unwritten)?;
+        Ok(amounts(counts, writer.finish().map_err(unwritten)?))
+    }
+}
+
+#[allow(clippy::needless_pass_by_value, reason = "it is given to `map_err`")]
+fn unwritten(error: io::Error) -> String {
+    format!("it cannot be written: {error}")
 }
 
 /// Returns the next segment, but not before this time. Meanwhile the readers wait.
@@ -313,7 +337,7 @@ fn check_replaced(path: &Path, new: &FileHeader, all: &BTreeSet<String>) -> Resu
     };
     let why = if old.groups.is_disjoint(&new.groups) {
         "is the backup of another or an earlier cluster"
-    } else if (old.keys.is_empty() && !new.keys.is_empty())
+    } else if (!new.keys.is_empty() && (old.keys.is_empty() || !old.keys.is_subset(&new.keys)))
         || old
             .names
             .keys()
@@ -376,7 +400,7 @@ fn names_with_data(config: &Config, survey: &ClusterData, regions: &RegionSet) -
 
 /// Returns the parts with their chosen keys. Singletons are last, to be read first: one that
 /// cannot start keeps its lease only for a moment.
-fn jobs(header: &FileHeader) -> Vec<(Part, Vec<String>)> {
+pub(super) fn jobs(header: &FileHeader) -> Vec<(Part, Vec<String>)> {
     let mut jobs = Vec::new();
     for (name, kind) in &header.names {
         for shard in 0..kind.parts() {

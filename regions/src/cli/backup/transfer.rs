@@ -32,6 +32,20 @@ pub(super) struct Transfer {
     pub(super) receivers: BTreeMap<String, String>,
     /// Whether the actors of the file are deleted instead.
     pub(super) deletes: bool,
+    /// Whether the command holds the parts (B13).
+    pub(super) has_hold: bool,
+    /// Whether the outcome lists each key. Only a restore of named keys has few enough.
+    pub(super) lists_keys: bool,
+}
+
+/// The outcome of a transfer.
+#[derive(Default)]
+pub(super) struct Transferred {
+    pub(super) written: usize,
+    /// The number of actors that have kept their own data.
+    pub(super) kept: usize,
+    /// For each key and name, whether it was written.
+    pub(super) keys: BTreeMap<String, BTreeMap<String, bool>>,
 }
 
 /// The work on one chunk. After a failure it begins again, without the actors that are done.
@@ -46,16 +60,15 @@ struct ChunkJob {
 }
 
 impl Transfer {
-    /// Returns the numbers of the actors that were written, and that have kept their own data.
     pub(super) async fn run(
         self,
         chunks: Vec<Chunk>,
         actors: u64,
         printer: &mut Printer<'_>,
-    ) -> Result<(usize, usize), String> {
+    ) -> Result<Transferred, String> {
         let (transfer, mut chunks) = (Arc::new(self), chunks.into_iter().enumerate());
         let (mut jobs, mut shown) = (JoinSet::new(), Instant::now());
-        let (mut done, mut written, mut outcome) = (0, 0, Ok(()));
+        let (mut done, mut all, mut outcome) = (0, Transferred::default(), Ok(()));
         loop {
             while jobs.len() < JOBS_MAX
                 && outcome.is_ok()
@@ -68,7 +81,7 @@ impl Transfer {
                     done: BTreeMap::new(),
                     entries: None,
                 };
-                jobs.spawn(async move { (job.run().await, job.done) });
+                jobs.spawn(async move { (job.run().await, job.chunk.part.name, job.done) });
             }
             tokio::select! {
                 biased;
@@ -78,14 +91,18 @@ impl Transfer {
                 }
                 ended = jobs.join_next() => {
                     let Some(ended) = ended else { break };
-                    let (result, keys) = ended.map_err(|it| it.to_string())?;
+                    let (result, name, keys) = ended.map_err(|it| it.to_string())?;
                     done += keys.len();
-                    written += keys.values().filter(|it| **it).count();
+                    all.written += keys.values().filter(|it| **it).count();
+                    all.kept = done - all.written;
+                    for (key, is_written) in keys.into_iter().filter(|_| transfer.lists_keys) {
+                        all.keys.entry(key).or_default().insert(name.clone(), is_written);
+                    }
                     outcome = outcome.and(result);
                 }
             }
         }
-        outcome.map(|()| (written, done - written)).map_err(|why| format!(
+        outcome.map(|()| all).map_err(|why| format!(
             "{why}\nThe restore has stopped after {done} of {actors} actors. Each actor is as it was, or as in the backup. Run the command again; if it has an undo file, keep that one and name another."
         ))
     }
@@ -108,11 +125,12 @@ impl ChunkJob {
                 goes_on: !rest.is_empty(),
                 rules: self.transfer.rules,
             };
-            let report = holders
-                .of(&part)
-                .await?
-                .ask(&BackupRequest::Write(part.clone(), write))
-                .await;
+            let request = if self.transfer.has_hold {
+                BackupRequest::HeldWrite(part.clone(), write)
+            } else {
+                BackupRequest::Write(part.clone(), write)
+            };
+            let report = holders.of(&part).await?.ask(&request).await;
             if let Err(error) = report.and_then(|it| self.note(it)) {
                 holders.recover(&part, &error, &mut failures).await?;
                 rest = self.chunk.span.clone();

@@ -1,0 +1,170 @@
+//! [`CommandHold`]: has the holders keep durable messages and reminders back (B13 to B16).
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
+use serde::de::DeserializeOwned;
+use tokio::time::{Instant, sleep_until, timeout};
+
+use crate::admin::backup::protocol::{BackupError, BackupRequest, BusyActor, HoldReport, Part};
+use crate::cli::backup::arguments::Selection;
+use crate::cli::backup::holders::{ClusterData, Holders, SURVEY_TIMEOUT};
+use crate::cli::backup::lines::FileHeader;
+use crate::cli::backup::take::jobs;
+use crate::cli::print::Printer;
+
+/// The most parts that are asked at once.
+const REQUESTS_MAX: usize = 128;
+
+/// The least time of a hold. It covers the difference between the clocks of two holders, by which
+/// a receiver tells the attempts from before the hold (B15).
+const HOLD_MIN: Duration = Duration::from_secs(1);
+
+/// The holds of one restore.
+pub(super) struct CommandHold<'a> {
+    holders: &'a Holders,
+    /// The parts that this command holds, and whether it has taken each hold over from another.
+    parts: Vec<(Part, bool)>,
+    /// Whether a part may have a hold, although it has not confirmed one.
+    is_in_doubt: bool,
+    earliest_end: Instant,
+}
+
+impl<'a> CommandHold<'a> {
+    pub(super) fn new(holders: &'a Holders) -> Self {
+        Self {
+            holders,
+            parts: Vec::new(),
+            is_in_doubt: false,
+            earliest_end: Instant::now(),
+        }
+    }
+
+    /// Holds all parts of a scope. Returns an actor whose handler has not ended in time.
+    pub(super) async fn begin(
+        &mut self,
+        scope: &FileHeader,
+        is_total: bool,
+    ) -> Result<BusyActor, String> {
+        let parts = jobs(scope).into_iter().rev().map(|(part, _)| part);
+        let request = |part| BackupRequest::Hold { part, is_total };
+        let (reports, outcome) = ask_each(self.holders, parts.collect(), request).await;
+        (self.is_in_doubt, self.earliest_end) = (outcome.is_err(), Instant::now() + HOLD_MIN);
+        let mut any_busy = None;
+        for (part, HoldReport { is_inherited, busy }) in reports {
+            self.parts.push((part, is_inherited));
+            any_busy = any_busy.or(busy);
+        }
+        outcome.map(|()| any_busy)
+    }
+
+    pub(super) async fn end(self) -> Result<(), String> {
+        sleep_until(self.earliest_end).await;
+        let parts = self.parts.into_iter().map(|(part, _)| part).collect();
+        end_all(self.holders, parts, false).await.map(drop)
+    }
+
+    /// Ends the holds of a restore that has written nothing, except those that it has taken over.
+    /// Returns whether no hold is left.
+    pub(super) async fn take_back(mut self) -> bool {
+        let all = self.parts.len();
+        self.parts.retain(|(_, is_inherited)| !is_inherited);
+        let ends_all = self.parts.len() == all && !self.is_in_doubt;
+        self.end().await.is_ok() && ends_all
+    }
+}
+
+/// Runs `quorate restore --abandon`.
+pub(super) async fn abandon(
+    holders: &Holders,
+    selection: &Selection,
+    printer: &mut Printer<'_>,
+) -> Result<(), String> {
+    let (survey, _) = holders.first_survey().await?;
+    let known = survey.nodes.iter();
+    let known = known.flat_map(|(_, it)| it.names.keys().chain(&it.stored));
+    let chosen = selection.choose(known, "the cluster")?;
+    let mut names = BTreeSet::new();
+    for (node, answer) in ask_for_holds(&survey).await {
+        match answer {
+            Ok(held) => names.extend(held.into_iter().filter(|it| chosen.contains(it))),
+            Err(error) => printer.line(format_args!("warning: {node} is left out: {error}")),
+        }
+    }
+    let mut parts = Vec::new();
+    for name in &names {
+        let kind = survey.kind(name).ok_or_else(|| {
+            format!("a restore holds {name}, and no live node runs it; start such a node, or add --skip {name}")
+        })?;
+        parts.extend((0..kind.parts()).map(|shard| Part {
+            name: name.clone(),
+            shard,
+        }));
+    }
+    let ended = end_all(holders, parts, true).await?;
+    if ended.is_empty() {
+        printer.good(format_args!(
+            "no restore holds these names{}",
+            survey.silent
+        ));
+        return Ok(());
+    }
+    printer.good(format_args!(
+        "durable messages and reminders of {} go on",
+        Vec::from_iter(ended).join(", ")
+    ));
+    printer.line("warning: each actor is as it was, or as in the backup. Messages between those two kinds may be lost or run twice");
+    Ok(())
+}
+
+/// Returns a node whose release knows no holds.
+pub(super) async fn node_without_holds(survey: &ClusterData) -> Option<&str> {
+    let mut answers = ask_for_holds(survey).await.into_iter();
+    let (node, _) = answers.find(|(_, it)| matches!(it, Err(BackupError::Refused(_))))?;
+    Some(node)
+}
+
+async fn ask_for_holds(survey: &ClusterData) -> Vec<(&str, Result<BTreeSet<String>, BackupError>)> {
+    let mut asked = Vec::new();
+    for (node, _) in survey.answers() {
+        asked.push(async move {
+            let answer = timeout(SURVEY_TIMEOUT, node.ask(&BackupRequest::Holds)).await;
+            let silent = |_| Err(BackupError::Transient("it does not answer".to_owned()));
+            (node.name.as_str(), answer.unwrap_or_else(silent))
+        });
+    }
+    join_all(asked).await
+}
+
+/// Returns the names of which a hold has ended.
+async fn end_all(
+    holders: &Holders,
+    parts: Vec<Part>,
+    abandons: bool,
+) -> Result<BTreeSet<String>, String> {
+    let request = |part| BackupRequest::EndHold { part, abandons };
+    let (answers, outcome) = ask_each::<bool>(holders, parts, request).await;
+    let ended = answers.into_iter().filter(|(_, has_ended)| *has_ended);
+    outcome.map(|()| ended.map(|(part, _)| part.name).collect())
+}
+
+/// Asks the holder of each part, also after one has failed. Returns the first such failure too.
+async fn ask_each<T: DeserializeOwned>(
+    holders: &Holders,
+    parts: Vec<Part>,
+    request: impl Fn(Part) -> BackupRequest,
+) -> (Vec<(Part, T)>, Result<(), String>) {
+    let mut asked = Vec::new();
+    for part in parts {
+        let request = request(part.clone());
+        asked.push(async move { (holders.ask(&part, &request).await, part) });
+    }
+    let mut asked = stream::iter(asked).buffer_unordered(REQUESTS_MAX);
+    let (mut answers, mut outcome) = (Vec::new(), Ok(()));
+    while let Some((answer, part)) = asked.next().await {
+        outcome = outcome.and(answer.map(|it| answers.push((part, it))));
+    }
+    (answers, outcome)
+}
