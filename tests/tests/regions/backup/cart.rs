@@ -106,6 +106,11 @@ impl Cart {
         other.rally(other.clone(), me).cast().unwrap();
     }
 
+    /// Keeps the actor busy, and saves nothing.
+    pub async fn nap(&mut self, time: Duration) {
+        tokio::time::sleep(time).await;
+    }
+
     /// Sets a reminder that adds an item, and has a name such as `add-7`.
     pub async fn plan(&mut self, item: u32, after: Duration, cx: &mut Context<Self>) {
         cx.save(&self.saved)

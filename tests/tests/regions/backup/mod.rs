@@ -1,4 +1,4 @@
-//! The commands `backup`, `verify`, `export` and `restore` (B1 to B12).
+//! The commands `backup`, `verify`, `export` and `restore` (B1 to B16).
 //!
 //! `cart` is the actor, and `world` the cluster. `files` and `fuzz` read `sample.jsonl`, a backup
 //! of a child with a table, a reminder, an idempotency key and an unsent message.
@@ -7,6 +7,7 @@ mod cart;
 mod exact;
 mod files;
 mod fuzz;
+mod hold;
 mod large;
 mod lost_cluster;
 mod names;
@@ -14,4 +15,6 @@ mod output;
 mod pending_work;
 mod refusals;
 mod replacing;
+mod selections;
+mod types;
 mod world;

@@ -187,7 +187,7 @@ impl World {
     }
 
     /// Runs a backup until it has written its header. It then reads only the first few parts until
-    /// the result is awaited, as if it wrote to a slow pipe.
+    /// the result is awaited, as if it wrote to a slow pipe. A restore stops in its undo file.
     pub(super) async fn begin_backup(
         &self,
         command: &str,
@@ -200,6 +200,15 @@ impl World {
         })
         .await;
         backup
+    }
+
+    /// Waits until the status has these words.
+    pub(super) async fn until_status(&self, words: &'static str) {
+        until(words, async || {
+            let (Ok(status) | Err(status)) = self.run("status").await;
+            status.contains(words).then_some(())
+        })
+        .await;
     }
 
     /// Waits until the rows of a name are those of one table with so many lines.
