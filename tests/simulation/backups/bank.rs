@@ -78,6 +78,11 @@ impl Bank {
         tokio::join!(work, join_all((0..CUSTOMERS).map(customer))).0
     }
 
+    /// Notes that a restore has taken confirmed saves back.
+    pub(super) fn forget_saves(&self) {
+        self.confirmed.take();
+    }
+
     /// Takes an ordinary backup. A wrong one panics, and the error is the output of a failed one.
     pub(super) async fn backup(&self, node: &TestNode) -> Result<Export, String> {
         Ok(self.take(node, "backup", Duration::ZERO).await?.1)

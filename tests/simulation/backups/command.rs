@@ -39,7 +39,10 @@ pub(super) async fn run(
     file: &Path,
     stall: Duration,
 ) -> Result<String, String> {
-    note(format_args!("`{command}` begins on {}", node.name()));
+    // The folder differs between two runs of one seed, whose notes must be equal.
+    let folder = file.with_file_name("").display().to_string();
+    let shown = command.replace(&folder, "");
+    note(format_args!("`{shown}` begins on {}", node.name()));
     let mut words: Vec<OsString> = vec![
         "quorate".into(),
         "--config".into(),
@@ -71,12 +74,12 @@ pub(super) async fn run(
         .await
         .unwrap_or_else(|_| Err("the command has died".to_owned()));
     let (Ok(output) | Err(output)) = &outcome;
-    let colours = ["\x1b[31m", "\x1b[32m", "\x1b[0m"];
-    let output = colours
+    let hidden = ["\x1b[31m", "\x1b[32m", "\x1b[0m", &folder];
+    let output = hidden
         .iter()
         .fold(output.clone(), |text, it| text.replace(it, ""));
     for line in output.lines().filter(|it| !it.starts_with("read ")) {
-        note(format_args!("`{command}` on {}: {line}", node.name()));
+        note(format_args!("`{shown}` on {}: {line}", node.name()));
     }
     outcome
 }

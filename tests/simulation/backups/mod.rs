@@ -3,7 +3,7 @@
 //! - `account`: the actor, which pays by durable sends and by calls.
 //! - `bank`: the cluster and its customers; it takes and checks each backup.
 //! - `command`: runs `quorate`; `export` reads a backup through it.
-//! - `restore`: brings a backup into a new cluster.
+//! - `restore`: brings a backup into a new cluster, or into the running one.
 
 mod account;
 mod bank;
@@ -47,6 +47,12 @@ fn backups_have_confirmed_states_and_exact_ones_the_right_sum() {
         restore::into_new_cluster(&file.ok_or("no exact backup has money under way")?).await?;
         Ok(observer::check()?)
     });
+}
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn backups_come_back_into_a_running_cluster_with_each_message_once() {
+    Simulation::new().seeds(1).run(taken_back);
 }
 
 #[test]
@@ -102,6 +108,24 @@ fn finds_a_cut_of_busy_actors() {
         bank.during(backups).await
     };
     is_found(Mutation::CutsBusyActors, scenario, "a wrong sum");
+}
+
+/// The customers go on for a while after an exact backup, which is then restored without them.
+async fn taken_back() -> Outcome {
+    let bank = open(one_of(&[&[1, 1, 1], &[1, 1, 1], &[2, 1, 1]])).await?;
+    let work = async {
+        while bank.restorable.borrow().is_none() {
+            pause(2).await;
+            let node = bank.cluster.any_node().await;
+            bank.exact_backup(node, Duration::ZERO).await?;
+        }
+        pause(5).await;
+        Outcome::Ok(())
+    };
+    bank.during(work).await?;
+    let file = bank.restorable.take().ok_or("there is no backup")?;
+    restore::into_running_cluster(&bank, &file).await?;
+    Ok(observer::check()?)
 }
 
 async fn faultless() -> Outcome {

@@ -1,10 +1,12 @@
-//! Restores an exact backup into a new cluster, which loses a node meanwhile (B7, B11).
+//! Restores an exact backup into a new cluster (B7, B11), and into the running one (B13 to B16).
+//! Both lose a node meanwhile.
 
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use quorate::testing::random_below;
 use quorate_regions::testing::TestNode;
 use tokio::time::sleep;
 
@@ -15,7 +17,7 @@ use super::{command, two_nodes};
 use crate::Outcome;
 
 /// The most backups that wait for the delivery of the restored messages.
-const LOOKS_MAX: usize = 20;
+const LOOKS_MAX: usize = 40;
 
 pub(super) async fn into_new_cluster(file: &Path) -> Outcome {
     let (original, verified) = (Export::of(file).await, command::read("verify", file).await);
@@ -60,10 +62,54 @@ pub(super) async fn into_new_cluster(file: &Path) -> Outcome {
     }
     try_join_all(cluster.nodes().map(TestNode::restart)).await?;
     cluster.settle().await?;
-    await_delivery(&bank, node).await?;
+    check_books(&bank, node, &original).await
+}
+
+/// Restores a backup into its own cluster, whose customers have gone and left messages under way.
+pub(super) async fn into_running_cluster(bank: &Bank, file: &Path) -> Outcome {
+    let has_fault = random_below(4) > 0;
+    let ([node, victim], original) = (two_nodes(bank), Export::of(file).await);
+    let restore = async |node| {
+        let undo = file.with_file_name(format!("{}.jsonl", random_below(u64::MAX)));
+        let words = format!("restore --all --replace --prune --undo {}", undo.display());
+        command::run(node, &words, file, Duration::ZERO).await
+    };
+    // Half of the commands run on the node that is lost.
+    let first = [node, victim][usize::from(has_fault && random_below(2) == 0)];
+    let lose = async {
+        if has_fault {
+            sleep(Duration::from_millis(random_below(5_000))).await;
+            match random_below(2) {
+                0 => victim.kill().await,
+                _ => drop(victim.leave().await),
+            }
+        }
+    };
+    let (restored, ()) = tokio::join!(restore(first), lose);
+    if restored.is_err() && first.name() == victim.name() {
+        sleep(Duration::from_secs(random_below(20))).await;
+        restore(node).await?;
+    } else {
+        restored?;
+    }
+    if has_fault {
+        victim.restart().await?;
+    }
+    bank.forget_saves();
+    REFUSES.set(false);
+    check_books(bank, node, &original).await
+}
+
+/// Checks that each message of the backup has arrived once, and no other.
+async fn check_books(bank: &Bank, node: &TestNode, original: &Export) -> Outcome {
+    await_delivery(bank, node).await?;
     for (number, cents) in (0..).zip(original.final_cents()) {
         let books = account(node, number).books().await?;
-        assert_eq!(books.cents, cents, "a restored account has {books:?}");
+        let sent = original.books.iter().map(|it| it.sent[usize::from(number)]);
+        assert!(
+            books.cents == cents && sent.eq(books.received),
+            "a restored account has lost or doubled a message: {books:?}"
+        );
     }
     Ok(())
 }
