@@ -41,6 +41,12 @@ groups:
         annotations:
           summary: Durable messages from {{ $labels.name }} do not arrive.
           action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
+      - alert: QuorateRestoreUnfinished
+        expr: sum by (name) (quorate_actor_problems{kind="restore_hold"}) > 0
+        for: 5m
+        annotations:
+          summary: A restore holds the durable messages and reminders of {{ $labels.name }} back.
+          action: If its command has ended, run it again, or use `quorate restore --abandon`.
       - alert: QuorateEntriesFail
         expr: sum by (name) (quorate_actor_problems{kind="entries_fail"}) > 0
         for: 3m

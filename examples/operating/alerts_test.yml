@@ -30,6 +30,8 @@ tests:
         values: 0x20 1x20
       - series: quorate_actor_problems{name="global/carts", kind="undelivered", instance="a"}
         values: 0 1 1 0x17 1x20
+      - series: quorate_actor_problems{name="global/carts", kind="restore_hold", instance="a"}
+        values: 0 1 1 0x17 1x20
       - series: quorate_actor_problems{name="global/carts", kind="entries_fail", instance="a"}
         values: 0 1 1 0x17 1x20
       - series: quorate_replica_stopped{instance="c"}
@@ -102,6 +104,15 @@ tests:
             exp_annotations:
               summary: Durable messages from global/carts do not arrive.
               action: "`quorate status` names a sender and the cause. Mend its receiver, or use `quorate drop-message`."
+      - eval_time: 2m
+        alertname: QuorateRestoreUnfinished
+      - eval_time: 30m
+        alertname: QuorateRestoreUnfinished
+        exp_alerts:
+          - exp_labels: { name: global/carts }
+            exp_annotations:
+              summary: A restore holds the durable messages and reminders of global/carts back.
+              action: If its command has ended, run it again, or use `quorate restore --abandon`.
       - eval_time: 2m
         alertname: QuorateEntriesFail
       - eval_time: 30m
