@@ -2,6 +2,7 @@
 
 use std::time::UNIX_EPOCH;
 
+use quorate::__private::world::elapsed;
 use quorate::testing::random_below;
 use quorate_regions::ClusterSupervisor;
 use quorate_regions::prelude::*;
@@ -13,6 +14,9 @@ pub(crate) static GLOBAL: Name<Journal> = Name::new("global");
 pub(crate) static KEYS: Name<Journal> = Name::new("keys");
 pub(crate) static CHILDREN: Name<ClusterSupervisor<Journal, String>> = Name::new("children");
 pub(crate) static MEMBERS: GroupName<Member> = GroupName::new("members");
+
+/// The time at which each simulation begins: 1 January 2030.
+const WORLD_BEGINS: Duration = Duration::from_hours(525_960);
 
 #[actor]
 pub(crate) struct Journal {
@@ -126,6 +130,7 @@ impl Member {
     pub fn ping(&mut self) {}
 }
 
+/// Returns the true time since 1970, whatever the clock of the node shows.
 fn wall_time() -> Duration {
-    UNIX_EPOCH.elapsed().expect("it is later")
+    WORLD_BEGINS + elapsed()
 }

@@ -182,7 +182,13 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 #[test]
 fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
-        let readers = ["cli", "os/wall_clock", "rpc/voter", "cluster_time"];
+        let readers = [
+            "cli",
+            "os/wall_clock",
+            "rpc/voter",
+            "cluster_time",
+            "testing",
+        ];
         let may_read = |place| source.is_in(&format!("regions/src/{place}"));
         let is_bound = source.is_in("regions/src") && !readers.into_iter().any(may_read);
         let reads = ["SystemTime::now", "ClockId::Realtime", "wall_clock::"];

@@ -11,6 +11,7 @@ use std::time::Duration;
 thread_local! {
     static ELAPSED: Cell<Option<Duration>> = const { Cell::new(None) };
     static RANDOM: Cell<u64> = const { Cell::new(0) };
+    static WALL_ORIGIN: Cell<Duration> = const { Cell::new(UNIX_TIME) };
 }
 
 /// The reading of the monotonic clocks when the world begins.
@@ -39,6 +40,12 @@ pub(super) fn enable(seed: u64) {
 
 pub(super) fn advance(time: Duration) {
     ELAPSED.set(Some(elapsed() + time));
+}
+
+/// Switches to the wall clock of a machine, by its reading at the time when the world began. `None`
+/// is a clock that was never set.
+pub(super) fn use_wall_clock(origin: Option<Duration>) {
+    WALL_ORIGIN.set(origin.unwrap_or(UNIX_TIME));
 }
 
 /// Returns whether this thread runs a world.
@@ -80,7 +87,7 @@ pub unsafe fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -
     };
     super::stepper::count_clock_reading();
     let now = match clock {
-        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => UNIX_TIME + elapsed,
+        libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => WALL_ORIGIN.get() + elapsed,
         _ => UPTIME + elapsed,
     };
     // SAFETY: the caller allows writes to `time`, and its fields have no destructors.

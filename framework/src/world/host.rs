@@ -2,11 +2,11 @@
 
 use std::fmt;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::runtime::Handle;
 
-use super::hooks::{UPTIME, elapsed, is_simulated};
+use super::hooks::{UPTIME, elapsed, is_simulated, use_wall_clock};
 use super::network::LinkQuality;
 use super::stepper::Stepper;
 use super::{WORLD, trace, with};
@@ -24,6 +24,8 @@ pub(super) struct HostState {
     clock_ppm: i32,
     /// The time at which the clock got its rate, and how long the clock had run by then.
     clock_set: (Duration, Duration),
+    /// The reading that the wall clock would have had when the world began, if it was set.
+    wall_origin: Option<Duration>,
 }
 
 /// A tokio runtime on a machine. Dropping this value kills the process.
@@ -96,6 +98,12 @@ impl SimulatedHost {
         self.change(|it| (it.clock_set, it.clock_ppm) = ((elapsed(), it.clock_elapsed()), ppm));
     }
 
+    /// Sets the wall clock that the machine's code reads from its next turn on.
+    pub fn set_wall_clock(self, time: SystemTime) {
+        let reading = time.duration_since(UNIX_EPOCH).unwrap_or_default();
+        self.change(|it| it.wall_origin = Some(reading.saturating_sub(elapsed())));
+    }
+
     /// Sets the way from this machine to another, also for open connections.
     pub fn set_link(self, to: Self, quality: LinkQuality) {
         with(|world| world.network.set_link(self, to, quality));
@@ -118,6 +126,7 @@ impl SimulatedHost {
         WORLD.with_borrow_mut(|world| {
             world.current = self;
             let state = &world.hosts[self.0];
+            use_wall_clock(state.wall_origin);
             state
                 .process
                 .clone()

@@ -18,6 +18,7 @@ use crate::node::JoinError;
 use super::cluster::TestCluster;
 use super::error::TestClusterError;
 use super::faults::Faults;
+use super::jumping_clock::JumpingClock;
 use super::network::Network;
 use super::node::TestNode;
 
@@ -41,12 +42,14 @@ pub struct Disturbance<'a> {
     cluster: &'a TestCluster,
     is_ending: Arc<AtomicBool>,
     series: JoinSet<Result<(), TestClusterError>>,
+    clock: Option<JumpingClock>,
 }
 
 /// The cluster, as the tasks of the faults share it.
 struct Targets {
     regions: Vec<Vec<Target>>,
     network: Arc<Network>,
+    clock: Option<JumpingClock>,
     /// The regions that have lost a disk. A second loss could take their majority.
     weakened: Mutex<BTreeSet<String>>,
     /// The numbers of cuts and of times of jitter that go on. Those that overlap end together.
@@ -82,9 +85,15 @@ impl TestCluster {
         } else {
             faults - Faults::LOST_DISKS
         };
+        let has_jumps = faults - Faults::CLOCK_JUMPS != faults;
+        let clock = has_jumps.then(|| JumpingClock::of(self)).flatten();
+        let faults = match clock {
+            Some(_) => faults,
+            None => faults - Faults::CLOCK_JUMPS,
+        };
         assert!(
             !faults.kinds().is_empty(),
-            "no fault can happen; `LOST_DISKS` needs a region of three nodes"
+            "no fault can happen; `LOST_DISKS` needs a region of three nodes, and `CLOCK_JUMPS` three clocks that vote"
         );
         let target = |node: &Arc<TestNode>| Target {
             node: Arc::clone(node),
@@ -97,6 +106,7 @@ impl TestCluster {
                 .map(|it| it.iter().map(target).collect())
                 .collect(),
             network: Arc::clone(&self.site.network),
+            clock: clock.clone(),
             weakened: Mutex::default(),
             cuts: AtomicUsize::new(0),
             jitters: AtomicUsize::new(0),
@@ -119,6 +129,7 @@ impl TestCluster {
             cluster: self,
             is_ending,
             series,
+            clock,
         }
     }
 }
@@ -147,6 +158,7 @@ impl Disturbance<'_> {
             let ended = ended.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()));
             result = result.and(ended);
         }
+        self.clock.iter().for_each(JumpingClock::correct);
         note("the faults have ended");
         result
     }
@@ -212,6 +224,7 @@ impl Targets {
                     target.node.set_clock_rate(*one_of(&[drift, -drift]));
                 }
             }
+            Faults::CLOCK_JUMPS => self.clock.iter().for_each(JumpingClock::jump),
             _ => {}
         }
         Ok(())
@@ -275,6 +288,6 @@ async fn ends_last(faults: &AtomicUsize, length: Duration) -> bool {
     faults.fetch_sub(1, Ordering::Relaxed) == 1
 }
 
-fn one_of<T>(items: &[T]) -> &T {
+pub(super) fn one_of<T>(items: &[T]) -> &T {
     &items[random_below(items.len() as u64) as usize]
 }

@@ -7,7 +7,7 @@ use std::ops::{BitOr, Sub};
 ///
 /// All guarantees of Quorate hold under all of them. Calls may fail meanwhile.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Faults(u8);
+pub struct Faults(u16);
 
 impl Faults {
     /// A node, a region or all nodes are killed, and start again. A node may be killed once more
@@ -29,15 +29,23 @@ impl Faults {
     pub const JITTER: Self = Self(1 << 6);
     /// A clock runs as fast or as slow as `timings.clock_drift_ppm` allows.
     pub const CLOCK_RATES: Self = Self(1 << 7);
+    /// The [wall clock](super::TestNode::set_wall_clock) of one node jumps ahead and back, by
+    /// seconds or by days. It is always the same node, and one whose clock the others outvote: its
+    /// region has three voters, or the cluster has three regions and no name with regional scope.
+    ///
+    /// This kind is not in [`all`](Self::all), because it also reaches your own code that reads
+    /// `SystemTime`.
+    pub const CLOCK_JUMPS: Self = Self(1 << 8);
 
-    /// Returns all kinds. Later versions may add more.
+    /// Returns the kinds from [`KILLS`](Self::KILLS) to [`CLOCK_RATES`](Self::CLOCK_RATES). Add the
+    /// others with `|`.
     pub const fn all() -> Self {
-        Self(u8::MAX)
+        Self(0xff)
     }
 
     /// Returns each kind of this set alone.
     pub(super) fn kinds(self) -> Vec<Self> {
-        let bits = (0..u8::BITS).map(|bit| self.0 & 1 << bit);
+        let bits = (0..u16::BITS).map(|bit| self.0 & 1 << bit);
         bits.filter(|it| *it != 0).map(Self).collect()
     }
 }

@@ -56,6 +56,7 @@ mod delay;
 mod disturbance;
 mod error;
 mod faults;
+mod jumping_clock;
 // Public for the rigs of this project, whose nodes are processes. It is no part of the API.
 #[doc(hidden)]
 pub mod network;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -22,6 +22,9 @@ pub(super) struct Site {
     pub(super) skipped: watch::Sender<Duration>,
     common: ConfigBuilder,
     program: Program,
+    /// The name of the only node whose clock jumps. The others remember its time for a while, so a
+    /// later disturbance that chose another node could have two wrong clocks.
+    pub(super) jumping: OnceLock<String>,
     folder: TempDir,
 }
 
@@ -39,6 +42,7 @@ impl Site {
             skipped: watch::Sender::default(),
             common,
             program,
+            jumping: OnceLock::new(),
             folder: TempDir::new()?,
         })
     }

@@ -1,7 +1,7 @@
 //! The faults that only the machine of a simulated node can have.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use std::{fmt, io};
 
 use quorate::__private::world::{SimulatedHost, is_simulated};
@@ -63,6 +63,21 @@ impl TestNode {
     pub fn set_clock_rate(&self, ppm: i32) {
         self.machine().host.set_clock_rate(ppm);
         self.note(format_args!("has a clock rate of {ppm:+} ppm"));
+    }
+
+    /// Sets the wall clock of the node's machine, which runs on from `time`, also across restarts.
+    /// All code on the node sees that clock in `SystemTime::now()`. Timers and leases do not.
+    ///
+    /// The test's own clock is always right. So `SystemTime::now() + error` makes the node's clock
+    /// wrong, and `SystemTime::now()` makes it right again.
+    pub fn set_wall_clock(&self, time: SystemTime) {
+        self.machine().host.set_wall_clock(time);
+        let (error, side) = match time.duration_since(SystemTime::now()) {
+            Ok(Duration::ZERO) => return self.note("has the right time"),
+            Ok(error) => (error, "ahead"),
+            Err(error) => (error.duration(), "behind"),
+        };
+        self.note(format_args!("has a clock that is {error:.0?} {side}"));
     }
 
     /// Holds back all bytes from this node to `other`, until this node is [healed](Self::heal).
