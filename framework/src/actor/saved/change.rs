@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::StoredState;
 use super::attempts::Risk;
-use super::clock::millis;
+use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
@@ -75,7 +75,10 @@ impl Change {
     }
 
     /// `serving` is the number of the reminder whose handler runs.
-    pub(super) fn apply(self, to: &mut Contents, now: u64, serving: Option<u64>) {
+    ///
+    /// The next run of a reminder that has come counts from the time that has passed. Otherwise one
+    /// clock that is ahead could put it off by its whole error.
+    pub(super) fn apply(self, to: &mut Contents, now: ClockReading, serving: Option<u64>) {
         let reminders = &mut to.extras.reminders;
         match self {
             Self::State(state) => to.state = Some(state),
@@ -86,11 +89,11 @@ impl Change {
                 set(reminders, serving, Reminder::new(name, message, due, None));
             }
             Self::Remind(name, message, DueTime::After(delay)) => {
-                let due = now.saturating_add(millis(delay));
+                let due = now.latest.saturating_add(millis(delay));
                 set(reminders, serving, Reminder::new(name, message, due, None));
             }
             Self::Remind(name, message, DueTime::Every(length)) => {
-                let mut first = now.saturating_add(length);
+                let mut first = now.latest.saturating_add(length);
                 match reminders.iter_mut().find(|it| it.name == name) {
                     Some(old) if old.has_period(length) => return old.message = message,
                     Some(old) if Some(old.number) != serving => first = first.min(old.due),
@@ -110,14 +113,14 @@ impl Change {
                 if let Some(done) = done
                     && let Some(period) = done.period
                 {
-                    let due = period.next_after(now.max(done.due));
+                    let due = period.next_after(now.passed.max(done.due));
                     let next = Reminder::new(done.name, done.message, due, Some(period));
                     set(reminders, serving, next);
                 }
             }
             Self::Postpone { pause, is_stuck } => {
                 if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
-                    failed.due = now.saturating_add(millis(pause));
+                    failed.due = now.passed.saturating_add(millis(pause));
                     let attempts = failed.unfinished.take().map_or(1, |it| it.attempts);
                     failed.failures = failed.failures.saturating_add(attempts);
                     (failed.is_stuck, failed.risk) = (is_stuck, Risk::Ordinary);
@@ -127,7 +130,7 @@ impl Change {
                 if let Some(risky) = reminders.iter_mut().find(|it| it.number == number) {
                     risky.unfinished = Some(Unfinished {
                         attempts: risky.unfinished_attempts().saturating_add(1),
-                        retry_at: now.saturating_add(millis(pause)),
+                        retry_at: now.passed.saturating_add(millis(pause)),
                     });
                     risky.risk = Risk::Counted;
                 }

@@ -6,6 +6,8 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
+use super::EntryFault;
+
 /// The longest sleep without a look at the clock, which may be set meanwhile.
 const SLEEP_MAX: Duration = Duration::from_mins(1);
 
@@ -38,8 +40,46 @@ pub trait WallClock: Send + Sync + 'static {
         self.now_at_once()
     }
 
+    /// Returns the time that has surely passed, when the clock has just returned `now`. The default
+    /// suits a clock that is always sure.
+    #[doc(hidden)]
+    fn passed(&self, now: SystemTime) -> SystemTime {
+        now
+    }
+
     /// Completes when this time has surely come.
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()>;
+}
+
+/// The bounds of the present time, in milliseconds since 1970. They may lie days apart.
+#[derive(Clone, Copy, Default)]
+pub(super) struct ClockReading {
+    /// The time that has surely passed. Only this one may decide that something has expired.
+    pub(super) passed: u64,
+    /// The latest time that it may be. A lifetime or a delay that must not end early begins here.
+    pub(super) latest: u64,
+}
+
+impl ClockReading {
+    pub(super) async fn of(clock: &dyn WallClock) -> Self {
+        Self::new(clock, clock.now().await)
+    }
+
+    pub(super) fn at_once(clock: &dyn WallClock) -> Self {
+        Self::new(clock, clock.now_at_once())
+    }
+
+    fn new(clock: &dyn WallClock, now: SystemTime) -> Self {
+        let passed = if EntryFault::ExpiresByLatestTime.is_planted() {
+            now
+        } else {
+            clock.passed(now)
+        };
+        Self {
+            passed: millis_of(passed),
+            latest: millis_of(now),
+        }
+    }
 }
 
 /// The clock of this machine.

@@ -19,6 +19,8 @@ pub enum EntryFault {
     CreatesNoSpace,
     /// A key that was read ahead keeps its result after a save (T9).
     KeepsLookups,
+    /// A key expires by the latest time that it may be (T9).
+    ExpiresByLatestTime,
     /// Two messages of one millisecond get the same number (D1).
     RepeatsNumbers,
     /// A message is sent before its record is firm (D2).

@@ -42,9 +42,9 @@ impl SavedRequests {
         self.handled.is_empty() && self.signatures.is_empty()
     }
 
-    pub(super) fn drop_expired(&mut self, now: u64) {
-        self.signatures.retain(|it| it.expires > now);
-        self.handled.retain(|it| it.expires > now);
+    pub(super) fn drop_expired(&mut self, passed: u64) {
+        self.signatures.retain(|it| it.expires > passed);
+        self.handled.retain(|it| it.expires > passed);
     }
 
     pub(super) fn insert(&mut self, mut request: SavedRequest, method: &OwnMethod) {

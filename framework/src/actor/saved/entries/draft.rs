@@ -7,6 +7,7 @@ use bytes::Bytes;
 use super::spaces::{Space, SpaceKind};
 use super::{ActorEntries, KnownEntries};
 use crate::actor::saved::change::Change;
+use crate::actor::saved::clock::ClockReading;
 use crate::actor::saved::packed::Contents;
 use crate::actor::saved::sends::{Mark, RELEASED_MARK_LASTS, UnsentMessage, next_number};
 use crate::actor::saved::tables::EncodedEntry;
@@ -40,7 +41,7 @@ pub(crate) struct Draft<'a> {
     entries: &'a ActorEntries,
     known: MutexGuard<'a, KnownEntries>,
     next: &'a mut Contents,
-    now: u64,
+    now: ClockReading,
     adds_value: bool,
     /// Whether the save handles a durable message.
     drains: bool,
@@ -62,7 +63,7 @@ impl<'a> Draft<'a> {
     pub(in crate::actor::saved) fn new(
         entries: &'a ActorEntries,
         next: &'a mut Contents,
-        now: u64,
+        now: ClockReading,
     ) -> Self {
         Self {
             entries,
@@ -116,7 +117,9 @@ impl<'a> Draft<'a> {
             EntryChange::Release(mark) => {
                 self.remove_mark(mark);
                 let (key, value) = mark.entry();
-                let space = self.expiring_space(self.now + RELEASED_MARK_LASTS).id;
+                let space = self
+                    .expiring_space(self.now.latest + RELEASED_MARK_LASTS)
+                    .id;
                 self.set(space, key, Some(value));
             }
             EntryChange::RemoveMark(mark) => self.remove_mark(mark),
@@ -152,7 +155,7 @@ impl<'a> Draft<'a> {
     /// Drops the spaces that have ended, and gives rows to those that have grown (T7).
     fn settle_spaces(&mut self) {
         let (spaces, tail) = (&mut self.next.extras.spaces, &mut self.known.tail);
-        spaces.drop_ended(self.now);
+        spaces.drop_ended(self.now.passed);
         for space in spaces.0.iter_mut().filter(|it| !it.has_rows) {
             space.has_rows =
                 tail.bytes_of(space.id) > SMALL_BYTES_MAX && self.entries.may_get_rows();
@@ -175,7 +178,7 @@ impl<'a> Draft<'a> {
     }
 
     fn send(&mut self, mut unsent: UnsentMessage) -> Result<(), SaveError> {
-        let (now, present) = (self.now, self.next.extras.spaces.outbox());
+        let (now, present) = (self.now.latest, self.next.extras.spaces.outbox());
         let space = self.space(present, || SpaceKind::Outbox {
             life: random_id(),
             last_number: 0,
@@ -213,7 +216,7 @@ impl<'a> Draft<'a> {
     /// Returns the space for a key that must stay until `expires`.
     fn expiring_space(&mut self, expires: u64) -> &mut Space {
         let lasts = |kind| matches!(kind, SpaceKind::Expiring { end, .. } if end >= expires);
-        let end = expires.saturating_add(expires.saturating_sub(self.now) / 2);
+        let end = expires.saturating_add(expires.saturating_sub(self.now.latest) / 2);
         let space = self.space(self.next.extras.spaces.find(lasts), || {
             SpaceKind::Expiring { end, last: 0 }
         });

@@ -37,7 +37,8 @@ impl ActorEntries {
         };
         let (mut pause, mut is_full) = (PAUSE_MIN, false);
         loop {
-            let begin = |only_removals| self.begin_filing(rows, clock.now_at_once(), only_removals);
+            let passed = clock.passed(clock.now_at_once());
+            let begin = |only_removals| self.begin_filing(rows, passed, only_removals);
             // A full store still takes removals, which make room.
             let Some((filing, request)) = is_full
                 .then(|| begin(true))
@@ -71,14 +72,14 @@ impl ActorEntries {
     fn begin_filing(
         &self,
         rows: &dyn RowStore,
-        now: SystemTime,
+        passed: SystemTime,
         only_removals: bool,
     ) -> Option<(Filing, Storing<()>)> {
         let known = self.known();
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for (space, key, version) in known.tail.unfiled() {
             let is_created = known.tail.is_created(space.id);
-            let has_ended = space.end.is_some_and(|end| end <= now);
+            let has_ended = space.end.is_some_and(|end| end <= passed);
             if has_ended || (only_removals && (version.value.is_some() || !is_created)) {
                 continue;
             }
