@@ -27,7 +27,7 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 45] = [
+const PURE: [&str; 46] = [
     "framework/src/actor/pipeline/gate",
     "framework/src/actor/saved/entries/spaces",
     "framework/src/actor/saved/entries/tail",
@@ -63,6 +63,7 @@ const PURE: [&str; 45] = [
     "regions/src/config/values",
     "regions/src/controller",
     "regions/src/discovery/cache",
+    "regions/src/cluster_time/review",
     "regions/src/cluster_time/table",
     "regions/src/formation",
     "regions/src/groups/table",

@@ -2,7 +2,11 @@
 //!
 //! From its first use on, it asks all voters twice a minute. In between, and while they are silent,
 //! this node's monotonic clock counts on from their last answers.
+//!
+//! - `table`: the last answers of the voters, and the time that follows from them.
+//! - `review`: the sentences about clocks that disagree or jump.
 
+mod review;
 mod table;
 
 use std::collections::BTreeSet;
@@ -10,18 +14,20 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
-use quorate::{ClockFuture, WallClock};
+use quorate::{ActorRef, ClockFuture, WallClock};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::id::{RegionName, ResourceId};
+use crate::lease::Mutation;
 use crate::os::wall_clock;
 use crate::records::WallTime;
-use crate::rpc::{KnownRegions, RemoteActors, Voter};
+use crate::rpc::{HeardClocks, KnownRegions, RemoteActors, Voter};
 
-use self::table::{ClockSample, ClockTable};
+use self::review::ClockReview;
+use self::table::{ClockSample, ClockTable, Interval};
 
 /// The time between two rounds of requests to a region.
 const ROUND_INTERVAL: Duration = Duration::from_secs(30);
@@ -31,8 +37,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 const ASK_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most nodes of a region that are asked at once.
 const ASKED_MAX: usize = 5;
-/// How long after the first use [`ClusterTime::now`] still waits for answers.
-const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long after the start of a lease [`ClusterTime::now`] still waits for answers.
+const FIRST_ANSWERS_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long [`ClusterTime::has_passed`] waits for the first answers of a majority.
 const MAJORITY_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -42,15 +48,20 @@ pub(crate) struct ClusterTime {
     shared: Arc<Shared>,
     /// The only region whose clocks count.
     scope: Option<RegionName>,
+    /// The instant from which [`now`](Self::now) does not wait for answers any more.
+    waits_until: Instant,
 }
 
 struct Shared {
     table: Mutex<ClockTable>,
+    review: Mutex<ClockReview>,
     /// The origin of the table's instants.
     first_use: OnceLock<Instant>,
     used: Notify,
     /// Changes when sleepers must look at the table again.
     news: watch::Sender<()>,
+    /// Changes when the voters must be asked before their next round.
+    wanted: watch::Sender<()>,
     /// The time that a test has skipped.
     skipped: watch::Sender<Duration>,
 }
@@ -63,46 +74,61 @@ impl ClusterTime {
     ) -> Self {
         let shared = Arc::new(Shared {
             table: Mutex::new(ClockTable::new(regions)),
+            review: Mutex::default(),
             first_use: OnceLock::new(),
             used: Notify::new(),
             news: watch::Sender::default(),
+            wanted: watch::Sender::default(),
             skipped,
         });
         Self {
             shared,
             scope: None,
+            waits_until: Instant::now(),
         }
     }
 
-    /// Returns the clock of the regions that vote about this resource.
+    /// Returns the clock of the regions that vote about this resource, for a lease that begins.
     pub(crate) fn of(&self, resource: &ResourceId) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
             scope: resource.scope.region().cloned(),
+            waits_until: Instant::now() + FIRST_ANSWERS_TIMEOUT,
         }
     }
 
-    /// Returns the time from which a delay counts. It may be a round trip ahead, so only
-    /// [`passed`](Self::passed) says what is due.
+    /// Returns the time from which a delay counts. It is the latest time that it may be, so only
+    /// [`passed`](Self::passed) says what is due or has expired.
     ///
-    /// Only the first calls wait. Until a majority has answered, this is the node's own time.
+    /// The first calls under a lease wait until enough clocks have answered. A lifetime that began
+    /// at the time of this node alone would end early if its clock were behind.
     pub(crate) async fn now(&self) -> WallTime {
         let (origin, scope) = (self.origin(), self.scope.as_ref());
-        let deadline = origin + FIRST_ANSWERS_TIMEOUT;
-        if Instant::now() < deadline {
+        let is_decided = || self.table().is_decided(origin.elapsed(), scope);
+        let may_wait = Instant::now() < self.waits_until && !Mutation::TakesOwnTime.is_planted();
+        if may_wait && !is_decided() {
             let mut news = self.shared.news.subscribe();
-            let settled = news.wait_for(|()| self.table().is_settled(origin.elapsed(), scope));
-            drop(timeout_at(deadline, settled).await);
+            self.shared.wanted.send_replace(());
+            drop(timeout_at(self.waits_until, news.wait_for(|()| is_decided())).await);
         }
         self.guess()
     }
 
     /// As [`now`](Self::now), without waiting for answers, and without beginning to ask.
     pub(crate) fn guess(&self) -> WallTime {
-        let now = self.shared.first_use.get().map(Instant::elapsed);
         let (own, scope) = (wall_clock::now().into(), self.scope.as_ref());
-        let latest = self.table().latest(now.unwrap_or_default(), scope, own);
+        let latest = self.table().latest(self.elapsed(), scope, own);
         self.with_skipped(latest)
+    }
+
+    /// Returns the time that has [passed](Self::passed), or a [guess](Self::guess) until a majority
+    /// has answered.
+    pub(crate) fn earliest_guess(&self) -> WallTime {
+        let passed = self.table().passed(self.elapsed(), self.scope.as_ref());
+        match passed {
+            WallTime(0) => self.guess(),
+            passed => self.with_skipped(passed),
+        }
     }
 
     /// Returns the time that has surely passed. It is near 0 until a majority has answered.
@@ -140,6 +166,20 @@ impl ClusterTime {
         }
     }
 
+    /// Returns a sentence for each problem of the clocks, and logs those that are new.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        let (now, own) = (self.origin().elapsed(), wall_clock::now().into());
+        let review = self.shared.review.lock();
+        let mut review = review.unwrap_or_else(PoisonError::into_inner);
+        review.update(&self.table(), now, own)
+    }
+
+    /// Returns the source of the hearsay that this node gives to others.
+    pub(crate) fn heard_clocks(&self) -> HeardClocks {
+        let clock = self.clone();
+        Arc::new(move || clock.table().clocks(clock.elapsed(), None))
+    }
+
     /// Asks the voters for their time, from the first use of the clock on.
     pub(crate) async fn run(self, mut regions: KnownRegions, actors: Arc<RemoteActors<Voter>>) {
         self.shared.used.notified().await;
@@ -167,29 +207,33 @@ impl ClusterTime {
         contacts: &watch::Receiver<Contacts>,
         actors: &RemoteActors<Voter>,
     ) {
-        let is_settled = |scope| self.table().is_settled(self.origin().elapsed(), scope);
+        let is_settled = || self.table().is_settled(self.elapsed(), Some(region));
         let mut voters: Vec<HostPort> = Vec::new();
         loop {
-            let mut asked = BTreeSet::new();
+            let mut wanted = self.shared.wanted.subscribe();
+            let (mut asked, mut has_answer) = (BTreeSet::new(), false);
             loop {
                 // Any node can name the voters, and a voter may have another address by now.
-                let others = (!is_settled(Some(region))).then(|| contacts.borrow().targets());
+                let lacks_voters = !has_answer
+                    && voters.iter().all(|it| asked.contains(it))
+                    && !Mutation::AsksNoContacts.is_planted();
+                let others = (lacks_voters || !is_settled()).then(|| contacts.borrow().targets());
                 let nodes = voters.iter().cloned().chain(others.into_iter().flatten());
                 let nodes = nodes.filter(|it| asked.insert(it.clone())).take(ASKED_MAX);
                 let requests: Vec<_> = nodes.map(|it| self.ask(region, it, actors)).collect();
                 if requests.is_empty() {
                     break;
                 }
-                let answers = join_all(requests).await;
-                voters = answers.into_iter().flatten().next().unwrap_or(voters);
+                if let Some(named) = join_all(requests).await.into_iter().flatten().next() {
+                    (voters, has_answer) = (named, true);
+                }
             }
-            let is_known = is_settled(Some(region));
-            sleep(if is_known {
+            let pause = if is_settled() && !self.needs_hearsay(region) {
                 ROUND_INTERVAL
             } else {
                 RETRY_INTERVAL
-            })
-            .await;
+            };
+            drop(timeout(pause, wanted.changed()).await);
         }
     }
 
@@ -204,7 +248,7 @@ impl ClusterTime {
         let asked = self.origin().elapsed();
         let reply = voter.time().timeout(ASK_TIMEOUT).await.ok()??;
         let sample = ClockSample {
-            time: WallTime(reply.millis),
+            shown: Interval::at(WallTime(reply.millis)),
             asked,
             answered: self.origin().elapsed(),
         };
@@ -215,12 +259,43 @@ impl ClusterTime {
         if is_news {
             self.shared.news.send_replace(());
         }
+        if self.needs_hearsay(region) {
+            if is_news {
+                // The voters that have answered before this one were not asked for hearsay.
+                self.shared.wanted.send_replace(());
+            }
+            self.ask_for_hearsay(&voter).await;
+        }
         Some(
             addresses
                 .iter()
                 .filter_map(|it| HostPort::parse(it))
                 .collect(),
         )
+    }
+
+    /// Hearsay only decides between clocks that this node has heard itself. So one node cannot
+    /// dictate the time of the cluster.
+    fn needs_hearsay(&self, region: &RegionName) -> bool {
+        let (table, now) = (self.table(), self.elapsed());
+        (table.is_disputed(now, None) || table.is_disputed(now, Some(region)))
+            && !Mutation::AsksNoHearsay.is_planted()
+    }
+
+    /// Notes the clocks that a node has heard. An earlier release does not know the question.
+    async fn ask_for_hearsay(&self, voter: &ActorRef<Voter>) {
+        let asked = self.elapsed();
+        if let Ok(clocks) = voter.heard_clocks().timeout(ASK_TIMEOUT).await
+            && self.table().handle_hearsay(clocks, (asked, self.elapsed()))
+        {
+            self.shared.news.send_replace(());
+        }
+    }
+
+    /// Returns the instant for the table, without beginning to ask.
+    fn elapsed(&self) -> Duration {
+        let origin = self.shared.first_use.get();
+        origin.map(Instant::elapsed).unwrap_or_default()
     }
 
     fn origin(&self) -> Instant {
@@ -251,6 +326,10 @@ impl WallClock for ClusterTime {
         // The first use begins to ask the voters.
         self.origin();
         self.guess().into()
+    }
+
+    fn passed(&self, now: SystemTime) -> SystemTime {
+        self.passed().min(now.into()).into()
     }
 
     fn sleep_until(&self, time: SystemTime) -> ClockFuture<()> {

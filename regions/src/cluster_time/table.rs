@@ -4,38 +4,47 @@
 //! A region has passed the time that a majority of its voters has passed. The cluster has passed
 //! the time that a majority of the regions has passed. An answer is under way for a while, so each
 //! time is known only as an interval. A clock that was never heard may show anything.
+//!
+//! So two clocks that disagree leave the whole time between them open, until a third one is known.
+//! Hearsay may supply that clock: the time that another node has counted on from its last answer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::id::RegionName;
+use crate::lease::Mutation;
 use crate::records::WallTime;
+use crate::rpc::HeardClock;
 
 /// Two clocks differ by at most one part in so many: 500 ppm, the greatest slew of NTP.
 const DRIFT_PARTS: u64 = 2_000;
 /// Times that differ by at most so many milliseconds count as equal.
 const TOLERANCE: u64 = 1_000;
 
+/// The voters of a region by their names, each with its last answer.
+type Voters = BTreeMap<String, Option<ClockSample>>;
+
 /// The last answers of all voters. A scope is one region, or `None` for all.
 #[derive(Debug)]
 pub(super) struct ClockTable {
-    regions: BTreeMap<RegionName, BTreeMap<String, Option<ClockSample>>>,
-    /// The last results for each scope, behind which its time does not go back.
+    regions: BTreeMap<RegionName, Voters>,
+    /// The last results for each scope, behind which its time goes back only with the clocks.
     told: BTreeMap<Option<RegionName>, Interval>,
 }
 
-/// A voter's clock has shown `time` between the instants `asked` and `answered`.
+/// A voter's clock has shown a time within `shown` between the instants `asked` and `answered`.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct ClockSample {
-    pub(super) time: WallTime,
+    pub(super) shown: Interval,
     pub(super) asked: Duration,
     pub(super) answered: Duration,
 }
 
+/// The bounds of a time, in milliseconds since 1970.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Interval {
-    earliest: u64,
-    latest: u64,
+pub(super) struct Interval {
+    pub(super) earliest: u64,
+    pub(super) latest: u64,
 }
 
 impl ClockTable {
@@ -75,31 +84,89 @@ impl ClockTable {
         }
         let is_news = known.get_mut(node).is_some_and(|last| {
             let expected = Interval::of(last.replace(sample), sample.answered);
-            expected.earliest.abs_diff(sample.time.0) > TOLERANCE
+            expected.earliest.abs_diff(sample.shown.earliest) > TOLERANCE
         });
         is_news || !before.is_empty()
     }
 
-    /// Returns the time that has surely passed; 0 until a majority was heard. It never goes back.
+    /// Takes the clocks that this node has never heard from the list of another node, which was
+    /// made between the instants `asked` and `answered`. Returns whether it had such a clock.
+    pub(super) fn handle_hearsay(
+        &mut self,
+        clocks: Vec<HeardClock>,
+        (asked, answered): (Duration, Duration),
+    ) -> bool {
+        let silent = self.regions.iter().filter(|(_, voters)| voters.is_empty());
+        let silent: BTreeSet<_> = silent.map(|(name, _)| name.to_string()).collect();
+        let mut is_news = false;
+        for clock in clocks {
+            let mut regions = self.regions.iter_mut();
+            let Some((_, voters)) = regions.find(|(name, _)| name.as_str() == clock.region) else {
+                continue;
+            };
+            if silent.contains(&clock.region) {
+                voters.insert(clock.node.clone(), None);
+            }
+            let (earliest, latest) = (clock.earliest, clock.latest.max(clock.earliest));
+            let shown = Interval { earliest, latest };
+            if let Some(unheard @ None) = voters.get_mut(&clock.node)
+                && shown.is_known()
+            {
+                *unheard = Some(ClockSample {
+                    shown,
+                    asked,
+                    answered,
+                });
+                is_news = true;
+            }
+        }
+        is_news
+    }
+
+    /// Returns the clocks of all known voters in a scope.
+    pub(super) fn clocks(&self, now: Duration, scope: Option<&RegionName>) -> Vec<HeardClock> {
+        let mut clocks = Vec::new();
+        for (region, voters) in self.in_scope(scope) {
+            for (node, sample) in voters {
+                let Interval { earliest, latest } = Interval::of(*sample, now);
+                clocks.push(HeardClock {
+                    region: region.to_string(),
+                    node: node.clone(),
+                    earliest,
+                    latest,
+                });
+            }
+        }
+        clocks
+    }
+
+    /// Returns the time that has surely passed; 0 until a majority was heard. It goes back only
+    /// when a majority of the clocks has surely gone back.
     pub(super) fn passed(&mut self, now: Duration, scope: Option<&RegionName>) -> WallTime {
-        let earliest = self.interval(now, scope).earliest;
-        let told = self.told.entry(scope.cloned()).or_default();
-        told.earliest = told.earliest.max(earliest);
+        let interval = self.interval(now, scope);
+        let told = self.told(scope, interval);
+        told.earliest = told.earliest.max(interval.earliest);
         WallTime(told.earliest)
     }
 
-    /// Returns the latest time that it may be, or the `own` time until a majority was heard.
+    /// Returns the latest time that it may be. Until a majority was heard, that is the latest of
+    /// the `own` time and of the clocks that were heard.
     pub(super) fn latest(
         &mut self,
         now: Duration,
         scope: Option<&RegionName>,
         own: WallTime,
     ) -> WallTime {
-        let latest = match self.interval(now, scope).latest {
-            u64::MAX => own.0,
+        let interval = self.interval(now, scope);
+        let latest = match interval.latest {
+            u64::MAX => {
+                let voters = self.in_scope(scope).flat_map(|(_, it)| it.values());
+                let heard = voters.flatten().map(|it| Interval::of(Some(*it), now));
+                heard.map(|it| it.latest).fold(own.0, u64::max)
+            }
             latest => latest,
         };
-        let told = self.told.entry(scope.cloned()).or_default();
+        let told = self.told(scope, interval);
         // A faster answer must not reorder two reminders. A guess that was far off must not last.
         if latest > told.latest || told.latest - latest > TOLERANCE {
             told.latest = latest;
@@ -109,16 +176,42 @@ impl ClockTable {
 
     /// Returns whether further answers would hardly change the time.
     pub(super) fn is_settled(&self, now: Duration, scope: Option<&RegionName>) -> bool {
-        let interval = self.interval(now, scope);
-        interval.latest - interval.earliest <= TOLERANCE
+        self.interval(now, scope).width() <= TOLERANCE
     }
 
-    fn interval(&self, now: Duration, scope: Option<&RegionName>) -> Interval {
-        let regions = self.regions.iter();
-        let regions = regions.filter(|(name, _)| scope.is_none_or(|only| only == *name));
-        Interval::of_majority(regions.map(|(_, voters)| {
+    /// Returns whether a majority was heard and disagrees, while some other clock was never heard.
+    pub(super) fn is_disputed(&self, now: Duration, scope: Option<&RegionName>) -> bool {
+        let (interval, mut regions) = (self.interval(now, scope), self.in_scope(scope));
+        interval.is_known()
+            && interval.width() > TOLERANCE
+            && regions.any(|(_, voters)| voters.is_empty() || voters.values().any(Option::is_none))
+    }
+
+    /// Returns whether enough clocks were heard to decide the time.
+    pub(super) fn is_decided(&self, now: Duration, scope: Option<&RegionName>) -> bool {
+        self.interval(now, scope).is_known() && !self.is_disputed(now, scope)
+    }
+
+    pub(super) fn interval(&self, now: Duration, scope: Option<&RegionName>) -> Interval {
+        Interval::of_majority(self.in_scope(scope).map(|(_, voters)| {
             Interval::of_majority(voters.values().map(|sample| Interval::of(*sample, now)))
         }))
+    }
+
+    fn in_scope(&self, scope: Option<&RegionName>) -> impl Iterator<Item = (&RegionName, &Voters)> {
+        let regions = self.regions.iter();
+        regions.filter(move |(name, _)| scope.is_none_or(|only| only == *name))
+    }
+
+    /// Returns the last results of a scope, unless its `present` time lies clearly before them.
+    fn told(&mut self, scope: Option<&RegionName>, present: Interval) -> &mut Interval {
+        let told = self.told.entry(scope.cloned()).or_default();
+        if present.latest.saturating_add(TOLERANCE) < told.earliest
+            && !Mutation::KeepsJumpedTime.is_planted()
+        {
+            *told = present;
+        }
+        told
     }
 }
 
@@ -128,14 +221,30 @@ impl Interval {
         latest: u64::MAX,
     };
 
+    pub(super) fn at(time: WallTime) -> Self {
+        Self {
+            earliest: time.0,
+            latest: time.0,
+        }
+    }
+
+    pub(super) fn is_known(self) -> bool {
+        self.earliest > 0 && self.latest < u64::MAX
+    }
+
+    pub(super) fn width(self) -> u64 {
+        self.latest - self.earliest
+    }
+
     fn of(sample: Option<ClockSample>, now: Duration) -> Self {
         let since = |then| now.saturating_sub(then).as_millis() as u64;
         sample.map_or(Self::UNKNOWN, |sample| {
             let (least, most) = (since(sample.answered), since(sample.asked));
+            let Self { earliest, latest } = sample.shown;
             Self {
-                earliest: sample.time.0.saturating_add(least - least / DRIFT_PARTS),
+                earliest: earliest.saturating_add(least - least / DRIFT_PARTS),
                 // The time and the duration were both rounded down.
-                latest: sample.time.0.saturating_add(most + most / DRIFT_PARTS + 2),
+                latest: latest.saturating_add(most + most / DRIFT_PARTS + 2),
             }
         })
     }
@@ -179,7 +288,7 @@ mod tests {
         for (index, times) in clocks.iter().enumerate() {
             for (voter, time) in times.iter().enumerate().filter(|(_, time)| **time > 0) {
                 let sample = ClockSample {
-                    time: WallTime(*time),
+                    shown: Interval::at(WallTime(*time)),
                     asked: Duration::ZERO,
                     answered: ANSWERED,
                 };
@@ -216,7 +325,7 @@ mod tests {
     #[test]
     fn a_region_that_is_alone_knows_only_its_own_time() {
         let mut table = table(&[&[NOON, NOON, 0], &[0], &[0]]);
-        assert_eq!(read(&mut table, None), (0, 7));
+        assert_eq!(read(&mut table, None), (0, NOON + 102));
         assert_eq!(read(&mut table, Some(&region(0))), (NOON, NOON + 102));
     }
 
@@ -230,7 +339,17 @@ mod tests {
     }
 
     #[test]
-    fn time_goes_on_without_answers_and_never_goes_back() {
+    fn hearsay_decides_between_two_clocks_and_replaces_no_answer() {
+        let mut restarted = table(&[&[NOON], &[NOON + YEAR], &[0]]);
+        let other = table(&[&[NOON + YEAR], &[NOON + YEAR], &[NOON, 0, NOON]]);
+        assert!(restarted.is_disputed(ANSWERED, None));
+        assert!(restarted.handle_hearsay(other.clocks(ANSWERED, None), (ANSWERED, ANSWERED)));
+        assert!(restarted.is_decided(ANSWERED, None));
+        assert_eq!(read(&mut restarted, None), (NOON, NOON + 104));
+    }
+
+    #[test]
+    fn time_goes_on_without_answers_and_goes_back_only_with_a_jump() {
         let mut table = table(&[&[NOON]]);
         let before = read(&mut table, None);
         assert!(!hear(&mut table, &[&[NOON - 50]]));
@@ -239,6 +358,6 @@ mod tests {
         let later = table.passed(ANSWERED + Duration::from_secs(2_000), None);
         assert_eq!(later.0, NOON - 50 + 1_999_000);
         assert!(hear(&mut table, &[&[NOON - YEAR]]));
-        assert_eq!(read(&mut table, None), (later.0, later.0));
+        assert_eq!(read(&mut table, None), (NOON - YEAR, NOON - YEAR + 102));
     }
 }

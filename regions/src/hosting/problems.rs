@@ -44,7 +44,7 @@ impl LeaseProblems {
 
     /// See [`ProblemTable::note_failure`].
     pub(crate) fn note_failure(&self, kind: ActorProblem, key: &str, why: String) {
-        let now = self.clock.guess();
+        let now = self.clock.earliest_guess();
         self.table().note_failure(now, kind, key, why);
     }
 
@@ -52,7 +52,7 @@ impl LeaseProblems {
     pub(crate) fn note_reminders(&self, key: &str, state: Option<&StoredState>) {
         let reminders = state.map(StoredState::reminder_facts).unwrap_or_default();
         // Most saves have no reminder, and need not take the lock of the node's clock.
-        let now = (!reminders.is_empty()).then(|| self.clock.guess());
+        let now = (!reminders.is_empty()).then(|| self.clock.earliest_guess());
         self.table()
             .note_reminders(now.unwrap_or_default(), key, &reminders);
     }
@@ -102,7 +102,7 @@ impl LeaseProblems {
         if table.is_empty() {
             return Vec::new();
         }
-        let findings = table.review(self.clock.guess()).into_iter();
+        let findings = table.review(self.clock.earliest_guess()).into_iter();
         findings.map(|it| (self.subject.clone(), it)).collect()
     }
 }

@@ -205,6 +205,10 @@ impl WallClock for LeaseClock {
         self.0.now_at_once()
     }
 
+    fn passed(&self, now: SystemTime) -> SystemTime {
+        WallClock::passed(&self.0, now)
+    }
+
     fn taken_over_at(&self) -> SystemTime {
         self.1
     }

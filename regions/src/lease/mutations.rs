@@ -105,6 +105,16 @@ pub enum Mutation {
     ReadsStaleReplicas,
     /// A region stays a source, with its imported rows, although it has recovered (breaks K10).
     IgnoresGenerations,
+    /// The time of the cluster stands still after its clocks have gone back (breaks K12).
+    KeepsJumpedTime,
+    /// A node that has not heard the time of the cluster takes its own at once (breaks K12).
+    TakesOwnTime,
+    /// A node does not ask others for a clock that it has never heard (breaks K12).
+    AsksNoHearsay,
+    /// A node that knows the time of a region, but none of its voters, stops asking (breaks K12).
+    AsksNoContacts,
+    /// An outbox is listed under a time that may not have passed (breaks D2).
+    ListsOutboxLate,
     /// A list comes from one region fewer than a majority (breaks K13).
     ListsFromTooFew,
     /// Answers count together however late they are (breaks K5).

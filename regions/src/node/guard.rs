@@ -356,6 +356,7 @@ impl Will {
             voters_max: 0,
             formation,
             progress: watch::channel(None).1,
+            clocks: Arc::new(Vec::new),
         });
         let voter = system.spawn(voter).await?;
         let actors = Arc::new(RemoteActors::new(sessions.into(), VOTER, own, voter));

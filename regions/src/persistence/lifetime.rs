@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use quorate::StoredState;
 
+use crate::lease::Mutation;
 use crate::records::{Agenda, Record, WallTime};
 
 use super::convert::{record_of, stored};
@@ -39,6 +40,18 @@ pub(super) fn stamped(mut record: Record, now: WallTime, wanted: Option<Duration
         expires_at,
         ..record
     }
+}
+
+/// Lists a record with an outbox under a time that has `passed` (D2). The times of its messages may
+/// lie days ahead, and the next holder would not look for them until then.
+pub(super) fn with_due_outbox(mut record: Record, passed: impl FnOnce() -> WallTime) -> Record {
+    if record.remind_at.is_some()
+        && packed(&record).is_some_and(|it| it.has_entries() && it.has_outbox())
+        && !Mutation::ListsOutboxLate.is_planted()
+    {
+        record.remind_at = record.remind_at.min(Some(passed()));
+    }
+    record
 }
 
 fn expiry_at(keys_end: u64) -> Option<WallTime> {

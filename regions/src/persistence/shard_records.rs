@@ -23,7 +23,7 @@ use super::backend::ShardBackend;
 use super::convert::stored;
 use super::expiry::{RunningKey, RunningKeys};
 use super::key_locks::KeyLocks;
-use super::lifetime::stamped;
+use super::lifetime::{stamped, with_due_outbox};
 use super::migration::{MapStore, Marker, MoveRequest, Mover, StoreLayout, blank, is_blank};
 use super::rows::SaveFacts;
 
@@ -193,7 +193,10 @@ impl ShardRecords {
         let turn = self.locks.lock(key).await;
         let mut record = Some(record).filter(|it| !is_blank(it));
         if let Some(unstamped) = record.take_if(|_| layout.marker.is_some()) {
-            record = Some(stamped(unstamped, self.backend.now().await, lifetime));
+            let stamped = stamped(unstamped, self.backend.now().await, lifetime);
+            record = Some(with_due_outbox(stamped, || {
+                self.backend.rows().earliest_time()
+            }));
         }
         let expires_at = record.as_ref().and_then(|it| it.expires_at);
         self.keep_old_record(&layout, key).await;

@@ -1,6 +1,7 @@
 //! Calls between nodes and regions, carried by the actors of the framework.
 //!
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
+//! - `heard_clock`: the voter's answer about the clocks of other nodes.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
 //! - `search_turn`: chooses the request that looks for that leader.
 //! - `all_regions`: requests that go to all regions at once.
@@ -12,6 +13,7 @@
 
 mod all_regions;
 mod exchange;
+mod heard_clock;
 mod region_book;
 mod remote_actors;
 mod remote_region;
@@ -23,6 +25,7 @@ mod voter;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use all_regions::{find_leaders, release_dead};
+pub(crate) use heard_clock::{HeardClock, HeardClocks};
 pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use remote_region::RegionError;

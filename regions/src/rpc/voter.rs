@@ -21,6 +21,8 @@ use crate::os::wall_clock;
 use crate::records::{RecordOp, RecordRequest, WallTime};
 use crate::replica::{Admission, ProposeError, RaftGroupError, RaftId, RaftNode, Replica, RpcKind};
 
+use super::{HeardClock, HeardClocks};
+
 /// The most requests that are under way, for leases, for records and for Raft messages each.
 const IN_FLIGHT_MAX: usize = 1_024;
 
@@ -113,6 +115,7 @@ pub(crate) struct VoterConfig {
     pub(crate) formation: mpsc::Sender<FormationCall>,
     /// How far the region has settled, while this node leads it.
     pub(crate) progress: watch::Receiver<Option<SettleProgress>>,
+    pub(crate) clocks: HeardClocks,
 }
 
 /// Answers for this node's region.
@@ -278,6 +281,11 @@ impl Voter {
             node: self.config.own.node.to_string(),
             voters: voters.map(|it| (it.name.to_string(), it.address)).collect(),
         })
+    }
+
+    /// Returns the clocks that this node has heard, for a node that does not reach all of them.
+    pub(crate) fn heard_clocks(&mut self) -> Vec<HeardClock> {
+        (self.config.clocks)()
     }
 
     /// Handles an encoded request of a member about a change of the regions. The answer is an

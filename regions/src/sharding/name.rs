@@ -165,7 +165,7 @@ impl HostedName {
         let loaded = store.load_nearby(shard, key).await;
         if let Some(end) = loaded.iter().flatten().find_map(first_end) {
             let clock = self.node.upgrade()?.clock.of(shard);
-            if end <= clock.now().await {
+            if end <= clock.guess() {
                 return None;
             }
         }
@@ -183,7 +183,7 @@ impl HostedName {
         let (node, shard) = (self.node.upgrade()?, &self.shards[shard]);
         let (stores, clock) = (Arc::clone(&node.stores), node.clock.of(shard));
         drop(node);
-        let now = clock.now().await;
+        let now = clock.earliest_guess();
         let mut usage = stores.usage(store, shard, (now, now.before(late))).await?;
         if self.marker(shard).is_some_and(|it| it.has_rows) {
             usage.totals.bytes += stores.row_totals(store, shard).await.ok()?.bytes;

@@ -173,6 +173,7 @@ impl NodeRuntime {
         let (progress_sender, progress) = watch::channel(None);
         let (removed_sender, removed) = watch::channel(None);
         let own_node = OwnNode { address, name };
+        let clock = ClusterTime::new(config.regions.keys().cloned(), join.skipped.clone());
         let voter_config = VoterConfig {
             own: own_node.name.clone(),
             replica: replica.clone(),
@@ -180,6 +181,7 @@ impl NodeRuntime {
             voters_max: usize::from(own.voters),
             formation: calls_sender,
             progress,
+            clocks: clock.heard_clocks(),
         };
         let voter = store
             .spawn(Voter::spec(voter_config).name(VOTER))
@@ -204,7 +206,6 @@ impl NodeRuntime {
             Arc::new(RemoteActors::new(sessions, VOTER, own, voter))
         };
         let actors = voters(connections.sessions(store.clone(), STORE));
-        let clock = ClusterTime::new(config.regions.keys().cloned(), join.skipped.clone());
         let asking = clock.clone().run(known.clone(), Arc::clone(&actors));
         replica_thread.handle().spawn(erased(asking));
         let contacts = (known.borrow().get(&config.node.region)).map(|it| it.contacts.clone());
@@ -377,6 +378,7 @@ impl NodeRuntime {
             names: self.names.clone(),
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),
+            clock: self.clock.clone(),
             replica: self.replica.clone(),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),

@@ -16,7 +16,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate::__private::SpaceId;
 use quorate::SaveError;
 use tokio::sync::Notify;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::backoff::Backoff;
 use crate::lease::Mutation;
@@ -77,7 +77,7 @@ impl RowCleaner {
             tokio::select! {
                 biased;
                 () = rows.changed.notified() => {}
-                () = rows.clock.sleep_until(list_at) => {}
+                _ = timeout(LIST_INTERVAL, rows.clock.sleep_until(list_at)) => {}
             }
         }
     }
@@ -86,7 +86,9 @@ impl RowCleaner {
     async fn follow_agenda(&self) -> Result<(), SaveError> {
         let rows = self.host.rows();
         let (passed, mut after) = (rows.clock.passed(), None);
-        if passed < rows.work().list_at {
+        let list_at = rows.work().list_at;
+        // A list that is further off was planned before the time went back.
+        if passed < list_at && list_at <= passed.after(LIST_INTERVAL) {
             return Ok(());
         }
         rows.work().list_at = passed.after(LIST_INTERVAL);

@@ -111,6 +111,11 @@ impl LeaseRows {
         }
     }
 
+    /// Returns the time that has surely passed, or a guess until that is known.
+    pub(in crate::persistence) fn earliest_time(&self) -> WallTime {
+        self.clock.earliest_guess()
+    }
+
     /// Lets the cleaner list the agenda at this time, or earlier.
     pub(super) fn list_by(&self, time: WallTime) {
         let mut work = self.work();

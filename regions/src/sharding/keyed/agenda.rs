@@ -99,8 +99,7 @@ impl AgendaDriver {
                     if acting.await {
                         driver.schedule().handle_success(&key);
                     } else {
-                        let failed_at = clock.now().await.max(now);
-                        driver.schedule().handle_failure(failed_at, key);
+                        driver.schedule().handle_failure(clock.passed(), key);
                     }
                     driver.noted.notify_one();
                 });

@@ -10,7 +10,8 @@ use crate::backoff::Backoff;
 use crate::records::{DuePage, WallTime};
 
 /// The pause before another attempt for a key. It doubles up to the maximum.
-const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(10));
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), PAUSE_MAX);
+const PAUSE_MAX: Duration = Duration::from_mins(10);
 /// The most failing keys with a pause of their own. The others wait for the next full list.
 const FAILING_MAX: usize = 256;
 
@@ -60,6 +61,12 @@ impl AgendaSchedule {
     pub(super) fn next_step(&mut self, now: WallTime) -> AgendaStep {
         if let Some(last) = self.unfinished.take() {
             return AgendaStep::List(Some(last));
+        }
+        // Such a pause has begun before the time went back.
+        for (at, _) in self.failing.values_mut() {
+            if *at > now.after(PAUSE_MAX) {
+                *at = now;
+            }
         }
         // The older work goes first, so that neither kind can starve the other.
         let retry_at = self.retries().map(|(_, at)| at).min();

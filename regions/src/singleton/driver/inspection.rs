@@ -7,6 +7,7 @@ use std::time::Duration;
 use quorate::remote::Tls;
 use tokio::sync::watch;
 
+use crate::cluster_time::ClusterTime;
 use crate::config::SurvivalGoal;
 use crate::hosting::StartNotes;
 use crate::id::RegionName;
@@ -31,6 +32,7 @@ pub(crate) struct NodeWatches {
     pub(crate) names: Vec<NamedRecords>,
     pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
+    pub(crate) clock: ClusterTime,
     pub(crate) replica: OwnReplica,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
@@ -168,6 +170,9 @@ impl Inspection {
         }
         if !paused.is_empty() {
             problems.push(format!("it has `paused = {paused:?}`, and runs none of those actors; after the restore, remove that key and restart it"));
+        }
+        if *self.node.joined.borrow() {
+            problems.extend(self.node.clock.problems());
         }
         problems.extend(self.node.starts.problems());
         problems.extend(self.node.names.iter().flat_map(NamedRecords::review));
