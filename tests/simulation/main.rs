@@ -9,6 +9,7 @@
 //! - `handlers`: the same for methods that fail in each possible way.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
+//! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
 //! - `table_model`: the entries of one actor in an unreliable store, without a cluster.
 //! - `world`: the promises of `Simulation` itself.
 
@@ -17,6 +18,7 @@
 
 mod backups;
 mod bank;
+mod clocks;
 mod couriers;
 mod handlers;
 mod history;

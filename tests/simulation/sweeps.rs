@@ -34,6 +34,18 @@ fn promises_hold_while_regions_are_added_and_removed() {
     Simulation::new().seeds(2).run(changing_regions);
 }
 
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn promises_hold_while_a_wall_clock_jumps() {
+    Simulation::new().seeds(2).run(async || {
+        let sizes = one_of(&[&[3][..], &[1, 1, 1], &[1, 1, 1], &[3, 1, 1]]);
+        let program = one_of(&[Program::Singleton, Program::Keys, Program::Children]);
+        // Few other kinds leave room for jumps. Nodes that start again must ask for the time.
+        let kinds = || Faults::CLOCK_JUMPS | Faults::KILLS | (Faults::all() - some_faults());
+        disturbed(sizes, program, kinds).await
+    });
+}
+
 pub(crate) async fn faults() -> Outcome {
     let sizes = one_of(&[
         &[1][..],

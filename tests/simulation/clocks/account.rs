@@ -1,0 +1,100 @@
+//! An account with deposits, reminders and durable payments.
+
+use std::time::SystemTime;
+
+use quorate::testing::SimulationError;
+use quorate_regions::prelude::*;
+use tokio::time::{Instant, sleep};
+
+use super::SECOND;
+use crate::Outcome;
+
+pub(super) static ACCOUNT: Name<Account> = Name::new("account");
+pub(super) static CUSTOMERS: Name<Account> = Name::new("customers");
+
+const DELAY: Duration = Duration::from_secs(5);
+
+#[actor]
+pub(super) struct Account {
+    balance: u32,
+    rings: u32,
+}
+
+#[actor]
+impl Account {
+    #[init]
+    pub(super) fn open(#[saved] balance: Option<u32>) -> Self {
+        Self {
+            balance: balance.unwrap_or(0),
+            rings: 0,
+        }
+    }
+
+    pub(super) async fn deposit(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+        self.balance += 1;
+        cx.save_with_reply(&self.balance).await?;
+        Ok(self.balance)
+    }
+
+    pub(super) async fn pay(
+        &mut self,
+        to: ActorRef<Account>,
+        cx: &mut Context<Self>,
+    ) -> Result<(), SaveError> {
+        cx.save(&self.balance).send(to.deposit()).await
+    }
+
+    pub(super) async fn ring_once(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind("once", |me| me.ring(), DELAY).await
+    }
+
+    pub(super) async fn keep_ringing(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        cx.remind_every("again", DELAY, |me| me.ring()).await
+    }
+
+    pub(super) fn ring(&mut self) {
+        self.rings += 1;
+    }
+
+    /// Returns the number of reminders that this instance has handled.
+    pub(super) fn rings(&self) -> u32 {
+        self.rings
+    }
+
+    pub(super) fn balance(&self) -> u32 {
+        self.balance
+    }
+
+    pub(super) fn cluster_time(&mut self, cx: &mut Context<Self>) -> SystemTime {
+        cx.now()
+    }
+
+    pub(super) fn machine_time(&mut self) -> SystemTime {
+        SystemTime::now()
+    }
+}
+
+pub(super) fn singleton(node: ClusterBuilder) -> ClusterBuilder {
+    node.singleton(ACCOUNT, Account::spec())
+}
+
+pub(super) fn with_customers(node: ClusterBuilder) -> ClusterBuilder {
+    singleton(node).keyed(CUSTOMERS, |_| Account::spec())
+}
+
+/// Makes a deposit with an idempotency key, and returns the balance in its reply.
+pub(super) async fn deposit(account: &ActorRef<Account>, key: u32) -> Result<u32, SimulationError> {
+    Ok(account.deposit().once(key.to_string()).await??)
+}
+
+/// Sets a reminder, and checks that it comes on time.
+pub(super) async fn check_reminder(account: &ActorRef<Account>) -> Outcome {
+    let (before, began) = (account.rings().await?, Instant::now());
+    account.ring_once().await??;
+    while account.rings().await? == before {
+        assert!(began.elapsed() < 2 * DELAY, "the reminder is late");
+        sleep(SECOND / 10).await;
+    }
+    assert!(began.elapsed() >= DELAY, "the reminder is early");
+    Ok(())
+}
