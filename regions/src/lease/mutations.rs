@@ -33,6 +33,8 @@ pub enum Mutation {
     ScopeIsRewritten,
     /// A region that may have lost log entries goes on as if it had not (breaks L26).
     NeverRecovers,
+    /// The floor of a cluster's only region follows from its disk alone (breaks L26).
+    FloorIgnoresTime,
     /// A process may save without a grant (breaks L29).
     SavesWithoutGrant,
     /// An instance starts before its start state is saved under its own epoch (breaks L31).
@@ -61,6 +63,8 @@ pub enum Mutation {
     FollowsOlderHolder,
     /// A node spreads any number of shards at once (breaks M8).
     SpreadsAllAtOnce,
+    /// A node spreads shards and fails back while no quorum of regions grants (breaks M8).
+    MovesWhileRecovering,
     /// A shard that once was on its best node never looks for a better one (breaks M9).
     KeepsOldRanks,
     /// A shard that has given a move up tries again without a growing pause (breaks M10).

@@ -138,12 +138,14 @@ impl Failbacks {
     }
 
     /// Returns the leases that are due, each with the preferred regions that have been well.
+    /// A lease stays due until it may move.
     pub(super) fn due(
         &mut self,
         now: Time,
         around: &Surroundings,
         leases: &Leases,
         history: &History,
+        mut may_move: impl FnMut(&ResourceId) -> bool,
     ) -> Vec<((ResourceId, Epoch), Vec<RegionName>)> {
         let well = around.ranked_regions().map(|region| {
             let since = self.well_since.get(region).copied();
@@ -165,7 +167,7 @@ impl Failbacks {
             let own = &around.own().name.region;
             let preferred = homes.iter().take_while(|it| *it != own);
             let targets: Vec<_> = preferred.filter(is_well).cloned().collect();
-            if !targets.is_empty() {
+            if !targets.is_empty() && may_move(resource) {
                 since = now;
                 due.push((lease.clone(), targets));
             }

@@ -27,6 +27,7 @@ use crate::report::{History, NewHolder, metrics};
 use super::answers::{Absences, Answers};
 use super::context::ManagerContext;
 use super::failback::Failbacks;
+use super::granting::GrantingRegions;
 use super::handover::Handover;
 use super::leases::Leases;
 use super::membership::OwnMembership;
@@ -50,6 +51,7 @@ pub struct SingletonManager {
     saves: Saves,
     refs: Refs,
     handover: Handover,
+    granting: GrantingRegions,
     moving: Moving,
     failbacks: Failbacks,
     absences: Absences,
@@ -76,6 +78,7 @@ impl SingletonManager {
             saves: Saves::default(),
             refs: Refs::default(),
             handover: Handover::default(),
+            granting: GrantingRegions::default(),
             moving: Moving::default(),
             failbacks: Failbacks::default(),
             absences: Absences::default(),
@@ -257,6 +260,7 @@ impl SingletonManager {
                     self.handle_probe(region, &resources, &results);
                 }
             }
+            Requester::Granting => self.granting.handle_reply(now, region, &answer.reply),
             Requester::Members(asked) => {
                 if around.handle_members(cx, asked, region, answer) {
                     self.members_refreshed(region);

@@ -18,6 +18,7 @@
 //! saves         the saved states of those actors
 //! refs          the holder of each singleton, and this node's ref to it
 //! handover      passes one lease to a chosen node, and takes one
+//! granting      whether the regions would grant a lease that this node passes on
 //! failback      the singletons that are due to go back to a preferred region
 //! moving        hand-off, drain and spreading: chooses the singletons that move, and their nodes
 //! answers       the status, and the singletons that do not run
@@ -32,6 +33,7 @@ mod answers;
 mod context;
 mod driver;
 mod failback;
+mod granting;
 mod handover;
 mod leases;
 mod machines;

@@ -27,6 +27,7 @@ use crate::lease::{Mutation, Time};
 use crate::report::{HandOffError, HandOffTarget, MoveCause, ShardEvent};
 
 use super::context::ManagerContext;
+use super::granting::GrantingRegions;
 use super::handover::Handover;
 use super::leases::{ActorLease, Leases};
 use super::message::{HandOffResult, ManagerCommand, Responder, SearchId};
@@ -191,6 +192,7 @@ impl Moving {
         saves: &Saves,
         leases: &Leases,
         handover: &Handover,
+        granting: &mut GrantingRegions,
     ) {
         let (now, mut due) = (cx.now(), Vec::new());
 
@@ -212,7 +214,9 @@ impl Moving {
             let better = &nodes[..own.unwrap_or(0)];
             if better.is_empty() {
                 self.best_here.insert(shard.clone());
-            } else if !self.is_new(now, around, &better[0].0) {
+            } else if granting.would_grant(cx, around, shard)
+                && !self.is_new(now, around, &better[0].0)
+            {
                 self.spread_at
                     .insert(shard.clone(), now.after(SPREAD_PAUSE));
                 let lease = (shard.clone(), epoch);

@@ -48,6 +48,8 @@ pub(super) enum Requester {
     Candidate(ResourceId),
     /// The campaign, which asked about these resources.
     Campaign(Vec<ResourceId>),
+    /// The probe before a move that could also wait.
+    Granting,
     /// The member tables, which were requested at this time.
     Members(Time),
     Saver(ResourceId),

@@ -3,15 +3,18 @@
 use std::error::Error;
 use std::time::Duration;
 
+use quorate::ActorRef;
 use quorate::testing::Simulation;
+use quorate_regions::config::ConfigBuilder;
 use quorate_regions::lease::Mutation;
-use quorate_regions::testing::TestCluster;
+use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
-use super::SECOND;
-use super::scripted::{self, KEYS, STOP_TIME, Step, until_seen};
+use super::scripted::{self, KEYS, SINGLETON, STOP_TIME, Scripted, Step, until_seen};
+use super::{SECOND, hand_off, nodes};
 use crate::Outcome;
 use crate::planted::is_found;
+use crate::sweeps::REGIONS;
 
 /// The time for which a move waits for an actor that has no time limit.
 const STOP_PATIENCE: Duration = Duration::from_secs(20);
@@ -107,6 +110,100 @@ async fn abandoned_move() -> Outcome {
         "the shard has moved without its pause, {time:?} after the first attempt began"
     );
     Ok(())
+}
+
+#[test]
+fn shards_do_not_spread_while_the_other_regions_recover() {
+    Simulation::new().replays(0).run(spreading_in_a_recovery);
+}
+
+#[test]
+fn a_singleton_does_not_fail_back_while_the_other_regions_recover() {
+    Simulation::new().replays(0).run(fail_back_in_a_recovery);
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_shards_that_spread_in_a_recovery() {
+    is_found(
+        Mutation::MovesWhileRecovering,
+        spreading_in_a_recovery,
+        "has no holder",
+    );
+}
+
+#[test]
+#[ignore = "slow: .ci/run planted"]
+fn finds_a_fail_back_in_a_recovery() {
+    is_found(
+        Mutation::MovesWhileRecovering,
+        fail_back_in_a_recovery,
+        "has no holder",
+    );
+}
+
+/// M8: two regions recover after a loss of power, and one of them comes back with a better node.
+async fn spreading_in_a_recovery() -> Outcome {
+    let regions = REGIONS.map(|it| (it, 1));
+    // A recovery lasts this long, and must outlast the pause between two attempts to spread.
+    let configure = |config: ConfigBuilder| config.set("timings.lease_max", "20s");
+    let cluster = TestCluster::start_with(&regions, configure, |node| {
+        match node.config().node.region.as_str() {
+            "east" => scripted::keyed(node),
+            _ => node,
+        }
+    });
+    let cluster = cluster.await?;
+    let [east, south, west] = nodes(&cluster);
+    let keys: Vec<_> = (0..64)
+        .map(|it| east.keyed(KEYS).get(&it.to_string()))
+        .collect();
+    for key in &keys {
+        cluster.until(async || key.node().await.is_ok()).await?;
+    }
+    south.lose_power().await;
+    south.restart().await?;
+    sleep(2 * SECOND).await;
+    west.lose_power().await;
+    west.restart_with(scripted::keyed).await?;
+    answer_until_moved(&keys, west).await
+}
+
+/// M8: the same for a singleton that prefers the region which comes back.
+async fn fail_back_in_a_recovery() -> Outcome {
+    let configure = |config: ConfigBuilder| {
+        config
+            .set("singletons.scripted.home", ["west", "east"])
+            .set("singletons.scripted.failback", "auto")
+            .set("singletons.scripted.failback_after", "1s")
+    };
+    let regions = REGIONS.map(|it| (it, 1));
+    let cluster = TestCluster::start_with(&regions, configure, scripted::singleton).await?;
+    let [east, south, west] = nodes(&cluster);
+    cluster.settle().await?;
+    west.cluster().drain().await;
+    hand_off(east, "east").await?;
+    south.lose_power().await;
+    south.restart().await?;
+    sleep(2 * SECOND).await;
+    west.lose_power().await;
+    west.restart().await?;
+    answer_until_moved(&[east.singleton(SINGLETON)], west).await
+}
+
+/// Checks that all actors keep answering until one of them runs on `target`.
+async fn answer_until_moved(actors: &[ActorRef<Scripted>], target: &TestNode) -> Outcome {
+    let deadline = Instant::now() + 60 * SECOND;
+    while Instant::now() < deadline {
+        for actor in actors {
+            let node = actor.node().timeout(2 * SECOND).await;
+            if node.map_err(|it| format!("an actor has no holder: {it}"))? == target.name() {
+                return Ok(());
+            }
+        }
+        sleep(SECOND / 4).await;
+    }
+    Err("no actor moves after the recovery".into())
 }
 
 /// Starts a region of two nodes, and lets the second leave.

@@ -51,10 +51,22 @@ impl SingletonManager {
             && !around.is_draining()
             && !self.campaign.has_attempts()
         {
-            moving.spread(cx, around, saves, leases, &self.handover);
+            moving.spread(
+                cx,
+                around,
+                saves,
+                leases,
+                &self.handover,
+                &mut self.granting,
+            );
         }
         moving.drain_again(cx, around, saves, leases);
-        for (lease, regions) in self.failbacks.due(cx.now(), around, leases, &self.history) {
+        let now = cx.now();
+        let may_move = |it: &ResourceId| self.granting.would_grant(cx, around, it);
+        for (lease, regions) in self
+            .failbacks
+            .due(now, around, leases, &self.history, may_move)
+        {
             moving.fail_back(cx, around, saves, lease, &regions);
         }
     }

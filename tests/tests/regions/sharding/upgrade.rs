@@ -154,9 +154,6 @@ fn shards_of_a_new_node_spread_to_new_nodes_only() {
             let node = cluster.node(region, 0);
             node.leave().await.expect("it leaves");
             node.restart_with(program).await.expect("it joins");
-            // Without commit marks, a restarted region grants no lease for about 12 s. No hand-off
-            // can finish while two regions do so. This time is virtual.
-            tokio::time::sleep(std::time::Duration::from_secs(15)).await;
         }
         until("shards on the new node", async || has("south", 8).await).await;
         // The old node may win a lease when the target of a hand-off is slow.
