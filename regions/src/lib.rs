@@ -90,9 +90,9 @@
 //! placement    which node tries for a singleton, and when                             pure
 //! rpc          calls between nodes and regions, carried by actors
 //! certificates this node's certificates, and the check of the others' names
+//! cluster_time the time of day that a majority of the regions has passed
 //! controller   forms, recovers, settles and ends a region; `driver/` acts             pure
 //! report       status, problems, history, and what a loss would stop                  pure
-//! cluster_time the time of day that a majority of the regions has passed
 //! hosting      runs one actor under one lease
 //! persistence  the records of shards, in the regions or in PostgreSQL
 //! sharding     keyed actors and supervised children, and the refs to them

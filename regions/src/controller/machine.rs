@@ -21,6 +21,7 @@ mod pass;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::formation::{
     ClusterFormation, ClusterSettings, Command, DiskId, Formation, FormationSettings,
@@ -161,6 +162,11 @@ impl RegionController {
     pub(super) fn handle_regions(&mut self, regions: BTreeSet<RegionName>) {
         self.cluster.set_regions(regions.clone());
         self.settings.cluster.regions = regions;
+    }
+
+    /// Handles the time of the cluster since 1970. It must be fresh in each pass.
+    pub(super) fn handle_wall_time(&mut self, time: Duration) {
+        self.recovery.set_wall_time(time);
     }
 
     /// Handles a wake-up without an event.

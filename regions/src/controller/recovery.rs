@@ -149,6 +149,11 @@ impl RegionRecovery {
         self.import.is_complete(acceptor)
     }
 
+    /// See [`Recovery::set_wall_time`].
+    pub(super) fn set_wall_time(&mut self, time: Duration) {
+        self.leases.set_wall_time(time);
+    }
+
     /// Returns the progress of the import. `elapsed` is the time since the recovery began.
     pub(super) fn progress(&self, elapsed: Duration) -> Option<SettleProgress> {
         let (shards_copied, shards) = self.import.shards();

@@ -6,7 +6,7 @@
 //! 2. It waits until every lease has ended that the region may have forgotten.
 //! 3. Meanwhile it asks the other regions for the highest ballot that they know, chooses one far
 //!    above, and asks them to note it. So a second recovery from the same old copy chooses a higher
-//!    one.
+//!    one. The only region of a cluster has no others, and takes its floor from the time of day.
 //! 4. After the wait it copies the states that singletons have saved in the other regions (L34).
 //! 5. It proposes [`OpKind::EndRecovery`] with the chosen ballot as the floor. The controller holds
 //!    this step back until the [`VoteRecovery`](super::VoteRecovery) and the import of
@@ -18,14 +18,21 @@ use std::time::Duration;
 use crate::id::{Ballot, RegionName, ResourceId, StartId};
 
 use super::acceptor::Acceptor;
+use super::mutations::Mutation;
 use super::op::{OpIndex, OpKind};
 use super::region_set::{RegionSet, majority};
 use super::saved::SavedState;
 use super::time::Time;
 
 /// How far the ballots in lost entries may lie above all known ones. A version has numbers for
-/// 2^22 recoveries.
+/// 2^21 recoveries.
 pub(super) const LOST_BALLOTS_MAX: u64 = 1 << 18;
+/// The start of the time that has ballots, since 1970: 1 January 2025.
+const TIMED_FROM: Duration = Duration::from_hours(482_136);
+/// The ballots of one second. No lease gets so many attempts, each of which is a write.
+const BALLOTS_PER_SECOND: u128 = 256;
+/// The ballots that belong to times: half of those of a version, which last for 68 years.
+const TIMED_BALLOTS: u64 = 1 << 39;
 /// Time between two repetitions of a step.
 pub(super) const INTERVAL: Duration = Duration::from_millis(250);
 
@@ -43,6 +50,8 @@ pub struct Recovery {
     /// How far the states of each other region have been copied.
     copied: BTreeMap<RegionName, Copied>,
     next_step: Time,
+    /// The time of the cluster since 1970; zero if it is not known.
+    wall_time: Duration,
 }
 
 /// How far the saved states of one region have been copied.
@@ -109,7 +118,7 @@ impl Recovery {
             if complete.count() < enough {
                 return steps;
             }
-            let floor = self.ballot;
+            let floor = self.timed_floor(acceptor, config).unwrap_or(self.ballot);
             return vec![RecoveryCommand::Propose(OpKind::EndRecovery {
                 began,
                 floor,
@@ -119,6 +128,28 @@ impl Recovery {
         silent
             .map(|region| RecoveryCommand::Note(region.clone(), self.ballot))
             .collect()
+    }
+
+    /// Notes the time of the cluster since 1970.
+    pub(crate) fn set_wall_time(&mut self, time: Duration) {
+        self.wall_time = time;
+    }
+
+    /// Returns the floor that belongs to the present time, if the cluster has one region and the
+    /// time is plausible. The time is the only thing that such a region does not get from its disk.
+    ///
+    /// Ballots rise more slowly than these floors, so this one is above all that the region has
+    /// lost. [`LOST_BALLOTS_MAX`] is not added, because quick recoveries would outrun the time.
+    fn timed_floor(&self, acceptor: &Acceptor, config: &RegionSet) -> Option<Ballot> {
+        if config.regions.len() > 1 || acceptor.mutations().has(Mutation::FloorIgnoresTime) {
+            return None;
+        }
+        let ballots = |time: Duration| u64::try_from(time.as_millis() * BALLOTS_PER_SECOND / 1_000);
+        let timed = ballots(self.wall_time.checked_sub(TIMED_FROM)?).ok();
+        let floor = config.floor().0 + timed.filter(|it| *it < TIMED_BALLOTS)?;
+        // This recovery has taken a whole term, so a floor that is nearer comes from a wrong clock.
+        let margin = ballots(config.term_max / 2).ok()?;
+        (floor > acceptor.highest_ballot().0 + margin).then_some(Ballot(floor))
     }
 
     /// Returns the next step of copying the states of another region.

@@ -1,4 +1,4 @@
-//! Reads the wall clock of this host, as one vote on the time of the regions. No lease uses it.
+//! Reads the wall clock of this host, as one vote on the time of the regions. No lease ends by it.
 
 use std::time::SystemTime;
 

@@ -65,6 +65,10 @@ impl Account {
         self.balance
     }
 
+    pub(super) fn epoch(&mut self, cx: &mut Context<Self>) -> u64 {
+        cx.epoch().expect("it has a lease")
+    }
+
     pub(super) fn cluster_time(&mut self, cx: &mut Context<Self>) -> SystemTime {
         cx.now()
     }

@@ -5,8 +5,10 @@
 //! - `account`: the actor of all scenarios.
 //! - `one_wrong`: one clock of three is wrong, and another region is down.
 //! - `jumps`: the clocks of the whole cluster jump.
+//! - `epochs`: a cluster of one region takes its epochs from the time (L26).
 
 mod account;
+mod epochs;
 mod jumps;
 mod one_wrong;
 

@@ -20,6 +20,7 @@ use quorate::ReplyPort;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
+use crate::cluster_time::ClusterTime;
 use crate::discovery::Contacts;
 use crate::formation::ReplyTo;
 use crate::id::{ConfigVersion, RaftNode, RegionName};
@@ -59,6 +60,7 @@ pub(crate) struct ControllerParts {
     /// The time that a test has skipped.
     pub(crate) skipped: watch::Receiver<Duration>,
     pub(crate) clock: HostClock,
+    pub(crate) time: ClusterTime,
     pub(crate) dir_path: PathBuf,
     pub(crate) replica: watch::Sender<Option<Replica>>,
     pub(crate) progress: watch::Sender<Option<SettleProgress>>,
@@ -83,6 +85,7 @@ pub(crate) struct ControllerDriver {
     raft: RaftTiming,
     skipped: watch::Receiver<Duration>,
     clock: HostClock,
+    time: ClusterTime,
     dir_path: PathBuf,
     replica: watch::Sender<Option<Replica>>,
     progress: watch::Sender<Option<SettleProgress>>,
@@ -117,6 +120,7 @@ impl ControllerDriver {
             raft: parts.raft,
             skipped: parts.skipped,
             clock: parts.clock,
+            time: parts.time,
             dir_path: parts.dir_path,
             replica: parts.replica,
             progress: parts.progress,
@@ -184,6 +188,8 @@ impl ControllerDriver {
                 self.run_command(command).await?;
             }
         }
+        let wall_time = Duration::from_millis(self.time.guess().0);
+        self.controller.handle_wall_time(wall_time);
         let now = self.clock.now();
         let reading = self.replica().zip(view).map(|(replica, view)| {
             let controller = &mut self.controller;

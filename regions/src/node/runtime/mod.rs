@@ -213,6 +213,7 @@ impl NodeRuntime {
         let controller = ControllerDriver::new(ControllerParts {
             settings: controller_settings(config, own, &own_node, process, drift, join),
             clock: HostClock::start(ClockRole::Region, drift),
+            time: clock.clone(),
             dir,
             replica: replica_sender,
             contacts: contacts.ok_or(JoinError::Config(

@@ -37,10 +37,6 @@ async fn epoch(counter: &ActorRef<Counter>) -> u64 {
 }
 
 #[test]
-#[cfg_attr(
-    quorate_portable,
-    ignore = "two recoveries from one copy repeat an epoch"
-)]
 fn a_node_that_applied_what_its_region_has_lost_begins_anew_and_votes_again() {
     simulate(async || {
         let (log, _guard) = LogCapture::install(Level::INFO);
