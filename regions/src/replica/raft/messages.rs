@@ -104,7 +104,7 @@ impl VoteRequest {
     /// Returns the request for a voter that has the vote `own`.
     ///
     /// A transfer lets the voter ignore the lease of its leader. The request does not name the
-    /// leader that asked for it, so the term decides: a late request must not unseat a later leader.
+    /// leader that asked for it, so the term decides: a late request must not unseat a later one.
     pub(super) fn for_voter(self, own: Option<super::Vote>) -> raft::VoteRequest<Types> {
         let vote = super::Vote::from(self.vote);
         let has_asked = |own: &super::Vote| {
