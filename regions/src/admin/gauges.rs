@@ -23,6 +23,7 @@ const LEADS: &str = "quorate_replica_leads";
 const STOPPED: &str = "quorate_replica_stopped";
 const UNAPPLIED: &str = "quorate_replica_unapplied";
 const DISK: &str = "quorate_replica_disk_used_ratio";
+const SCRUB_AGE: &str = "quorate_replica_scrub_age_seconds";
 const PROBLEMS: &str = "quorate_problems";
 
 /// Updates the gauges as long as this is polled.
@@ -52,7 +53,14 @@ pub(crate) async fn update(node: AdminNode) {
         DISK,
         "The share of its room on disk that this node's replica has used."
     );
+    describe_gauge!(
+        SCRUB_AGE,
+        "Time since all pages of this node's replica were last found whole."
+    );
     loop {
+        if let Some(replica) = node.replica() {
+            gauge!(SCRUB_AGE).set(replica.unchecked_for());
+        }
         if let Some(disk) = node.disk() {
             gauge!(DISK).set(disk.percent as f64 / 100.0);
         }

@@ -4,7 +4,9 @@
 //! ```text
 //!  forming --> a proof, if the disk is doubted --> with a replica --> ended, after its removal
 //!     ^                                                  |
-//!     `------- the replica is replaced or contradicted --'
+//!     |------- the replica is replaced or contradicted --|
+//!     |                                                  |
+//!     `-- files set aside <-- a new id <-- damaged <-----'
 //! ```
 //!
 //! After each event, and at [`RegionController::next_deadline`], the driver makes one pass. It runs
@@ -27,7 +29,7 @@ use crate::formation::{
     ClusterFormation, ClusterSettings, Command, DiskId, Formation, FormationSettings,
     FormationState, FormedGroup, Identity, RegionReports, RegionView,
 };
-use crate::id::{RaftNode, RegionName};
+use crate::id::{RaftGroupId, RaftId, RaftNode, RegionName};
 use crate::lease::{Acceptor, RegionReport, Time};
 
 use super::message::{
@@ -35,6 +37,7 @@ use super::message::{
 };
 use super::recovery::RegionRecovery;
 use super::removal::completed_removal;
+use super::repair::{DamageFacts, PendingRepair, RepairObstacle};
 use super::settling::RegionSettling;
 
 /// The settings of a [`RegionController`].
@@ -60,6 +63,8 @@ pub(super) struct RegionController {
     cluster: ClusterFormation,
     recovery: RegionRecovery,
     settling: RegionSettling,
+    /// Exists while the data directory is damaged.
+    repair: Option<PendingRepair>,
     /// The Raft group whose replica can start, now that the request for a proof has ended.
     ready: Option<FormedGroup>,
     /// Whether the node may form its region only for a running cluster that lacks it.
@@ -84,6 +89,7 @@ impl RegionController {
             cluster: ClusterFormation::new(cluster.clone(), now),
             recovery: RegionRecovery::new(cluster.region.clone(), cluster.process),
             settling: RegionSettling::default(),
+            repair: None,
             ready: None,
             forms_if_lacking: !settings.formation.may_form,
             is_replaced: false,
@@ -112,7 +118,13 @@ impl RegionController {
                 Ok(status) => formation.handle_response(now, &contact, seq, status),
                 Err(reason) => formation.handle_no_response(now, &contact, seq, reason),
             },
-            ControllerEvent::Joined(raft_group, id) => formation.handle_joined(now, raft_group, id),
+            ControllerEvent::Joined(raft_group, id) => match &self.repair {
+                Some(repair) if repair.accepts(raft_group) => {
+                    return Some(ControllerCommand::Repair(raft_group, id));
+                }
+                Some(_) => {}
+                None => formation.handle_joined(now, raft_group, id),
+            },
             ControllerEvent::View(region, Err(reason)) => {
                 self.silent_regions.insert(region, reason);
             }
@@ -179,10 +191,50 @@ impl RegionController {
         self.formation = formation(now, &self.settings, start);
     }
 
+    /// Begins anew with a data directory that was closed and found whole. The contacts must be
+    /// passed again.
+    pub(super) fn handle_reopened(&mut self, now: Time, start: FormationStart) {
+        self.forget_replica(now);
+        self.formation = formation(now, &self.settings, start);
+    }
+
+    /// Begins a repair. `start` stands in for the damaged directory, so that the node can find its
+    /// region's leader. The contacts must be passed again.
+    pub(super) fn handle_damaged(&mut self, now: Time, damage: DamageFacts, start: FormationStart) {
+        self.handle_reopened(now, start);
+        let region = self.settings.cluster.region.clone();
+        self.repair = Some(PendingRepair::new(now, region, damage));
+    }
+
+    /// Handles the failure of [`ControllerCommand::Repair`].
+    pub(super) fn handle_repair_obstacle(&mut self, obstacle: RepairObstacle) {
+        if let Some(repair) = &mut self.repair {
+            repair.handle_obstacle(obstacle);
+        }
+    }
+
+    /// Handles the success of [`ControllerCommand::Repair`]. The contacts must be passed again.
+    pub(super) fn handle_repaired(
+        &mut self,
+        now: Time,
+        start: FormationStart,
+        raft_group: RaftGroupId,
+        id: RaftId,
+    ) {
+        self.repair = None;
+        self.formation = formation(now, &self.settings, start);
+        self.formation.handle_joined(now, raft_group, id);
+    }
+
     /// Returns the next command on the way to a running replica. `is_doubted` says whether the disk
     /// may have gone back in time (L26).
     pub(super) fn poll_formation(&mut self, is_doubted: bool) -> Option<ControllerCommand> {
+        let is_refused = |group| self.repair.as_ref().is_some_and(|it| !it.accepts(group));
         Some(match self.formation.poll_command() {
+            // Each request for an id costs the region a log entry.
+            Some(Command::Join { group, .. }) if is_refused(group) => {
+                return self.poll_formation(is_doubted);
+            }
             Some(Command::Start(formed)) if is_doubted => ControllerCommand::AskForProof(formed),
             Some(command) => ControllerCommand::Formation(command),
             None => ControllerCommand::Formation(Command::Start(self.ready.take()?)),
@@ -203,15 +255,7 @@ impl RegionController {
         } else {
             return Vec::new();
         };
-        // The Raft group exists, so this node must not form one alone, even if its file names no
-        // other voter.
-        self.settings.formation.may_form = false;
-        (self.is_replaced, self.forms_if_lacking) = (false, false);
-        self.settling.reset();
-        // A recovery is known by its position in the log, and the next log may repeat that.
-        let own = &self.settings.cluster;
-        self.recovery = RegionRecovery::new(own.region.clone(), own.process);
-        self.cluster = ClusterFormation::new(self.settings.cluster.clone(), now);
+        self.forget_replica(now);
         vec![
             ControllerCommand::Log(reason),
             ControllerCommand::ShowProgress(None),
@@ -229,6 +273,19 @@ impl RegionController {
     /// Returns whether each applied entry needs a pass, as it does until the cluster has formed.
     pub(super) fn watches_entries(&self) -> bool {
         !self.cluster.is_active()
+    }
+
+    /// Drops all that the controller knows of a replica which has ended.
+    fn forget_replica(&mut self, now: Time) {
+        // The Raft group exists, so this node must not form one alone, even if its file names no
+        // other voter.
+        self.settings.formation.may_form = false;
+        (self.is_replaced, self.forms_if_lacking) = (false, false);
+        self.settling.reset();
+        // A recovery is known by its position in the log, and the next log may repeat that.
+        let own = &self.settings.cluster;
+        self.recovery = RegionRecovery::new(own.region.clone(), own.process);
+        self.cluster = ClusterFormation::new(self.settings.cluster.clone(), now);
     }
 
     /// Lets the node form its region if a running cluster lacks it (L38).

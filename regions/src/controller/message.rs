@@ -99,6 +99,10 @@ pub enum ControllerCommand {
     Prove,
     /// Remove the replica from the disk, and tell the controller when that is done.
     Discard,
+    /// Set the damaged files aside, for a new replica with this id, and tell the controller.
+    Repair(RaftGroupId, RaftId),
+    /// Show operators this sentence about the damaged data directory, and log it.
+    ShowDamage(String),
     /// Propose this operation in the region's own log. A later pass sees the outcome.
     Propose(Op),
     /// Send this request to another region, and return the [`RecoveryAnswer`], if there is one.
@@ -157,6 +161,10 @@ pub enum ControllerNote {
     Replaced(RaftGroupId),
     /// The Raft group has lost entries that this replica has applied.
     Contradicted,
+    /// The replica has found this damage, and a check of its files has found them whole.
+    HarmlessDamage(String),
+    /// The damaged files are set aside.
+    RepairBegins,
     /// The leader proposes to begin a recovery.
     RecoveryBegins,
     /// The recovery cannot import records while the region writes format 1.

@@ -3,6 +3,7 @@
 //! - `machine`: the `RegionController`, which owns all state machines of these jobs.
 //! - `recovery`, `settling`, `removal`: the rules that say when each of the three may end. The
 //!   simulations of leases and of records run these parts.
+//! - `repair`: the rules that say whether a node with damaged files repairs itself.
 //! - `message`: the controller's inputs and commands.
 //! - `driver`: the task that carries the commands out. All other files are pure.
 
@@ -11,6 +12,7 @@ mod machine;
 mod message;
 mod recovery;
 mod removal;
+mod repair;
 mod settling;
 
 pub(crate) use driver::{

@@ -179,6 +179,16 @@ pub enum Mutation {
     DropsSpaceRowEarly,
     /// A replica confirms a write to its log without a sync (breaks L25).
     SkipsSync,
+    /// A replica reads the pages of its files without a check.
+    TrustsPages,
+    /// A replica finds damage only in the pages that it needs.
+    NeverScrubs,
+    /// A damaged node gives its files up before its group has committed an entry without it.
+    RepairsWithoutProof,
+    /// A node repairs a second damage within a day.
+    RepairsAgainAndAgain,
+    /// A node deletes its damaged files before it has a new copy.
+    DeletesDamagedFilesEarly,
     /// A read of many keys ignores the saves that were under way when it began (breaks K16).
     ReadsPastSaves,
     /// The own region answers a read of many keys although it is no source (breaks K16).

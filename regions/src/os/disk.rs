@@ -1,30 +1,87 @@
-//! The calls that make files durable. A simulation replaces them, to lose what was not synced.
+//! The calls that read files and make them durable. A simulation replaces them, for its faults.
 
 use std::fs::File;
 use std::io;
+use std::ops::{Deref, Range};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use redb::{Builder, Database, DatabaseError};
+use quorate::__private::{CheckedFile, is_simulated};
+use redb::backends::FileBackend;
+use redb::{Builder, Database, DatabaseError, StorageBackend};
 
-use super::platform::MEMORY_DIRECTORY;
+use super::platform::{self, MEMORY_DIRECTORY};
 #[cfg(feature = "test-util")]
 use super::simulated_disk::SimulatedDisk;
 
-/// Opens a database, or creates it.
-pub(crate) fn create_database(builder: &Builder, path: &Path) -> Result<Database, DatabaseError> {
-    #[cfg(feature = "test-util")]
-    if let Some(disk) = SimulatedDisk::current() {
-        return builder.create_with_backend(disk.open(path)?);
-    }
-    builder.create(path)
+/// A database whose reads return what was written, or fail.
+pub(crate) struct CheckedDatabase {
+    database: Database,
+    file: CheckedFile,
 }
 
-/// Opens a database that exists.
-pub(crate) fn open_database(builder: &Builder, path: &Path) -> Result<Database, DatabaseError> {
-    if quorate::__private::is_simulated() {
-        return create_database(builder, path);
+impl CheckedDatabase {
+    /// Opens and checks the database at `path`. Creates one if the file is missing or empty.
+    pub(crate) fn open(builder: Builder, path: &Path) -> Result<Self, DatabaseError> {
+        let mut options = File::options();
+        let options = options.read(true).write(true).create(true).truncate(false);
+        let file = options.open(path)?;
+        #[cfg(feature = "test-util")]
+        if let Some(disk) = SimulatedDisk::current() {
+            let storage = disk.open(file)?;
+            if crate::lease::Mutation::TrustsPages.is_planted() {
+                let (database, file) = (
+                    builder.create_with_backend(storage)?,
+                    CheckedFile::default(),
+                );
+                return Ok(Self { database, file });
+            }
+            return Self::on(builder, Arc::new(storage));
+        }
+        Self::on(builder, Arc::new(FileBackend::new(file)?))
     }
-    builder.open(path)
+
+    /// As [`open`](Self::open), for any storage.
+    pub(crate) fn on(
+        builder: Builder,
+        storage: Arc<dyn StorageBackend>,
+    ) -> Result<Self, DatabaseError> {
+        let file = CheckedFile::default();
+        let database = file.open(builder, storage)?;
+        Ok(Self { database, file })
+    }
+
+    /// Returns the checksums, for a scrub. They do not keep the database open.
+    pub(crate) fn checksums(&self) -> CheckedFile {
+        self.file.clone()
+    }
+}
+
+impl Deref for CheckedDatabase {
+    type Target = Database;
+
+    fn deref(&self) -> &Database {
+        &self.database
+    }
+}
+
+/// Lets the next read of these bytes reach the disk, instead of the kernel's cache.
+pub(crate) fn drop_cached(path: &Path, bytes: Range<u64>) {
+    if !is_simulated() {
+        platform::drop_cached(path, bytes);
+    }
+}
+
+/// Returns the size of the volume of `dir` and its free space, in bytes; 0 if they are not known.
+pub(crate) fn volume(dir: &Path) -> (u64, u64) {
+    #[cfg(feature = "test-util")]
+    if let Some(disk) = SimulatedDisk::current() {
+        return disk.volume();
+    }
+    rustix::fs::statvfs(dir).map_or((0, 0), |it| {
+        let bytes = |blocks: u64| blocks.saturating_mul(it.f_frsize);
+        (bytes(it.f_blocks), bytes(it.f_bavail))
+    })
 }
 
 /// Makes the names in a directory durable. Some network file systems have no such call.

@@ -1,5 +1,11 @@
 //! The clocks, process controls and files that only Linux has. `portable.rs` has the same items.
 
+use std::fs::File;
+use std::num::NonZeroU64;
+use std::ops::Range;
+use std::path::Path;
+
+use rustix::fs::{Advice, fadvise};
 pub(super) use rustix::process::{set_child_subreaper, set_parent_process_death_signal};
 use rustix::time::ClockId;
 
@@ -18,4 +24,12 @@ pub(super) fn monotonic() -> u64 {
 
 pub(super) fn monotonic_raw() -> u64 {
     nanos(ClockId::MonotonicRaw)
+}
+
+/// Drops these bytes of a file from the kernel's cache. After an error they only stay there.
+pub(super) fn drop_cached(path: &Path, bytes: Range<u64>) {
+    if let Ok(file) = File::open(path) {
+        let length = NonZeroU64::new(bytes.end - bytes.start);
+        fadvise(file, bytes.start, length, Advice::DontNeed).unwrap_or(());
+    }
 }

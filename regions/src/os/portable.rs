@@ -3,6 +3,8 @@
 //! On macOS, `CLOCK_MONOTONIC` counts the time in which the machine sleeps, and [`Instant`] does
 //! not. So a holder's lease still runs out during sleep, and a region still waits longer (L16).
 
+use std::ops::Range;
+use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Instant;
 
@@ -30,6 +32,9 @@ pub(super) fn monotonic() -> u64 {
 pub(super) fn monotonic_raw() -> u64 {
     monotonic()
 }
+
+/// macOS has no call that drops a part of a file from its cache.
+pub(super) fn drop_cached(_: &Path, _: Range<u64>) {}
 
 // The next two functions only let `child.rs` compile: `guard` returns before it would need them.
 pub(super) fn set_child_subreaper(_: Option<Pid>) -> Result<()> {

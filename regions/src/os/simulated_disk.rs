@@ -2,7 +2,8 @@
 //!
 //! Each sector that redb has written since the last sync of its file is kept or lost by chance. So
 //! are the growth of the file, and the names that have changed since the last sync of the
-//! directory. A sector is never torn, a truncation is never undone, and synced data never rots.
+//! directory. A sector is never torn, and a truncation is never undone. Synced data changes only by
+//! the [faults](super::disk_faults) that a test asks for.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,7 +15,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate::__private::world::{SimulatedHost, random_below};
 
+use super::disk_faults::{DiskDamage, DiskFailure, DiskFaults};
+
 const SECTOR_BYTES: usize = 512;
+/// The size of each disk. The room of the real one would differ between two runs of a seed.
+const DISK_BYTES: u64 = 1 << 40;
 
 thread_local! {
     static DISKS: RefCell<BTreeMap<SimulatedHost, SimulatedDisk>> = RefCell::default();
@@ -36,6 +41,7 @@ struct DiskState {
     is_failing: bool,
     /// The changes since the last sync of their files, the oldest first.
     unsynced: Vec<(u64, Arc<File>, Undo)>,
+    faults: DiskFaults,
 }
 
 #[derive(Debug)]
@@ -112,6 +118,26 @@ impl SimulatedDisk {
         make_empty(&self.memory_directory())
     }
 
+    /// Damages a random place of the files, and returns a text that names it.
+    pub(crate) fn damage(&self, damage: DiskDamage) -> io::Result<String> {
+        self.state().faults.damage(&self.dir, damage)
+    }
+
+    /// Sets the failure that the disk reports from now on.
+    pub(crate) fn set_failure(&self, failure: Option<DiskFailure>) {
+        self.state().faults.failure = failure;
+    }
+
+    /// Returns the size of the disk and its free space, in bytes.
+    pub(super) fn volume(&self) -> (u64, u64) {
+        let free = match self.state().faults.failure {
+            Some(DiskFailure::Full) => 0,
+            Some(DiskFailure::NearlyFull) => 768 << 20,
+            _ => DISK_BYTES,
+        };
+        (DISK_BYTES, free)
+    }
+
     /// Returns the name and the bytes of each file.
     pub(crate) fn files(&self) -> io::Result<Vec<(PathBuf, Vec<u8>)>> {
         let read = |entry: fs::DirEntry| Ok((entry.file_name().into(), fs::read(entry.path())?));
@@ -120,6 +146,7 @@ impl SimulatedDisk {
 
     /// Replaces all files, durably. No process runs.
     pub(crate) fn replace_files(&self, files: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
+        self.state().faults = DiskFaults::default();
         make_empty(&self.dir)?;
         for (name, bytes) in files {
             fs::write(self.dir.join(name), bytes)?;
@@ -127,14 +154,7 @@ impl SimulatedDisk {
         link_all(&self.dir, &self.durable_names())
     }
 
-    pub(super) fn open(self, path: &Path) -> io::Result<SimulatedFile> {
-        let mut options = File::options();
-        let file = options
-            .read(true)
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(path)?;
+    pub(super) fn open(self, file: File) -> io::Result<SimulatedFile> {
         let process = self.state().process;
         Ok(SimulatedFile {
             disk: self,
@@ -162,6 +182,7 @@ impl SimulatedDisk {
         if self.state().is_failing {
             self.host.turn_off();
         }
+        self.state().faults.check(DiskFailure::Syncs)?;
         self.host.is_running().then_some(()).ok_or_else(killed)
     }
 
@@ -191,6 +212,7 @@ impl redb::StorageBackend for SimulatedFile {
     }
 
     fn read(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
+        (self.disk.state().faults).check_read(self.inode, offset, bytes.len())?;
         self.file.read_exact_at(bytes, offset)
     }
 
@@ -198,6 +220,7 @@ impl redb::StorageBackend for SimulatedFile {
         self.check_process()?;
         let old_length = self.len()?;
         if length > old_length {
+            self.disk.state().faults.check(DiskFailure::Full)?;
             self.note(Undo::Growth { old_length });
         }
         self.file.set_len(length)
@@ -205,8 +228,11 @@ impl redb::StorageBackend for SimulatedFile {
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.check_process()?;
+        self.disk.state().faults.check(DiskFailure::Writes)?;
         let mut old = vec![0; bytes.len()];
-        self.file.read_exact_at(&mut old, offset)?;
+        // A file that was cut has fewer bytes here.
+        self.file.read_at(&mut old, offset)?;
+        (self.disk.state().faults).note_write((self.inode, &self.file), offset, &old);
         self.note(Undo::Write { offset, old });
         self.file.write_all_at(bytes, offset)
     }

@@ -94,7 +94,7 @@ impl fmt::Display for OpenError {
             ),
             Self::Damaged { path, what } => write!(
                 f,
-                "the data directory {} is damaged ({what}); move it away and start with an empty one: the node joins as a new one",
+                "the data directory {} is damaged ({what}); move it away and start with an empty one, and confirm the loss by `lost_group` if its region has no majority of voters without this node",
                 path.display()
             ),
         }
@@ -147,6 +147,8 @@ pub enum StopCause {
     Disk(Arc<str>),
     /// The replica panicked, which is a bug.
     Panicked,
+    /// A file of the replica is damaged, as this sentence says. Nothing wrong was read from it.
+    Damaged(Arc<str>),
 }
 
 impl fmt::Display for StopCause {
@@ -159,6 +161,7 @@ impl fmt::Display for StopCause {
                     "the store stopped because its disk failed ({what}); repair the disk and start the node again"
                 )
             }
+            Self::Damaged(text) => f.write_str(text),
             Self::Panicked => f.write_str(
                 "the store stopped because of a bug; start the node again and report it",
             ),

@@ -18,7 +18,7 @@ use crate::id::{ProcessId, RaftGroupId, RaftId, RaftNode, StartId};
 use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
 use super::admission;
-use super::disk::{DataDir, DataDirOwner, Writer};
+use super::disk::{Damage, DataDir, DataDirOwner, Writer};
 use super::doubts::{Doubts, KnownDoubts};
 use super::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
 use super::raft::compaction::Compaction;
@@ -27,6 +27,7 @@ use super::raft::learners::LearnerPace;
 use super::raft::log::Log;
 use super::raft::remote_replica::RpcNetwork;
 use super::raft::rpc_server::RpcServer;
+use super::raft::scrub::Scrub;
 use super::raft::state::StateMachine;
 use super::raft::{Freed, Raft, Types, Vote, quietly};
 use super::requests::{ProposalQueue, RecordQueue};
@@ -68,7 +69,7 @@ pub(super) struct ReplicaInner {
     path: PathBuf,
     owner: DataDirOwner,
     process: ProcessId,
-    /// Submits record requests, shortens the log, erases deleted keys and ends
+    /// Submits record requests, shortens the log, erases deleted keys, scrubs the files and ends
     /// changes of the voters. Ends when this is dropped.
     _tasks: JoinSet<()>,
 }
@@ -86,11 +87,32 @@ impl Replica {
         clock: ReplicaClock,
     ) -> Result<Self, StartError> {
         let (_, skipped) = watch::channel(Duration::ZERO);
-        Self::start_with(dir, timing, transport, clock, skipped).await
+        let started = Self::start_with(dir, timing, transport, clock, skipped).await;
+        started.map_err(|(error, _)| error)
     }
 
-    /// As [`start`](Self::start). The time that a test has `skipped` counts for erasures.
+    /// As [`start`](Self::start). The time that a test has `skipped` counts for erasures. An
+    /// error comes with the damage that has caused it.
     pub(crate) async fn start_with(
+        dir: DataDir,
+        timing: RaftTiming,
+        transport: Arc<dyn RaftTransport>,
+        clock: ReplicaClock,
+        skipped: watch::Receiver<Duration>,
+    ) -> Result<Self, (StartError, Option<Damage>)> {
+        let writer = dir.writer().clone();
+        let error = match Self::assemble(dir, timing, transport, clock, skipped).await {
+            Ok(replica) => return Ok(replica),
+            Err(error) => error,
+        };
+        writer.close().await;
+        Err(match writer.health().damage() {
+            Some(damage) => (StartError::Stopped(damage.stop_cause()), Some(damage)),
+            None => (error, None),
+        })
+    }
+
+    async fn assemble(
         dir: DataDir,
         timing: RaftTiming,
         transport: Arc<dyn RaftTransport>,
@@ -180,11 +202,16 @@ impl Replica {
             overdue,
             erased: erasure.purge.subscribe(),
         };
+        let scrub = Scrub {
+            raft: raft.clone(),
+            writer: writer.clone(),
+        };
+        tasks.spawn(erased(quietly(scrub.run())));
         tasks.spawn(erased(quietly(erasure.run())));
         tasks.spawn(erased(quietly(compaction.run())));
         let changes = admission::finish_changes(raft.clone(), timing.election_max);
         tasks.spawn(erased(quietly(changes)));
-        let status = status::follow(raft.server_metrics(), raft.metrics());
+        let status = status::follow(raft.server_metrics(), raft.metrics(), writer.clone());
         network.pace.follow(status.clone());
         let inner = ReplicaInner {
             group,
@@ -272,6 +299,21 @@ impl Replica {
             ..
         } = &*self.inner;
         DataDir::begin_anew(writer.clone(), path.clone(), owner.clone(), *process).await
+    }
+
+    /// Returns the damage for which this replica has stopped, or is about to.
+    pub(crate) fn damage(&self) -> Option<Damage> {
+        self.inner.writer.health().damage()
+    }
+
+    /// Returns a sentence for an operator while the erasure of deleted keys is overdue.
+    pub(crate) fn overdue_erasure(&self) -> Option<String> {
+        self.inner.writer.health().overdue_erasure()
+    }
+
+    /// Returns the time since the start or the scrub has last found all pages of the files whole.
+    pub fn unchecked_for(&self) -> Duration {
+        self.inner.writer.health().unchecked_for()
     }
 
     /// Returns the id of the group.

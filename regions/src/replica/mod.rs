@@ -25,6 +25,8 @@
 //!   log is purged. After a failed write the replica stops, and does not vote until it is started
 //!   again.
 //!
+//! A replica also stops when it finds damage in its files, before it uses a wrong byte.
+//!
 //! [`formation`](crate::formation) decides which nodes form a Raft group. A replica opens no
 //! connection; a [`RaftTransport`] carries its bytes.
 
@@ -46,7 +48,7 @@ mod voters;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use self::disk::private_file;
+pub(crate) use self::disk::{CheckedDir, Damage, DamagedDir, DirPlace, private_file};
 pub use self::disk::{DataDir, DataDirOwner};
 pub(crate) use self::doubts::KnownDoubts;
 pub use self::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 
 use crate::id::{RaftId, RaftNode};
 
+use super::disk::Writer;
 use super::error::StopCause;
 use super::handle::stop_cause;
 use super::raft::Types;
@@ -59,6 +60,7 @@ impl ReplicaStatus {
 pub(super) fn follow(
     mut server_metrics: WatchReceiverOf<Types, RaftServerMetrics<Types>>,
     metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,
+    writer: Writer,
 ) -> watch::Receiver<ReplicaStatus> {
     let (sender, receiver) = watch::channel(status(&server_metrics.borrow_watched()));
     let id = server_metrics.borrow_watched().id;
@@ -75,7 +77,8 @@ pub(super) fn follow(
             let over = !is_alive || matches!(now.role, Role::Stopped(_));
             if over {
                 let running = &metrics.borrow_watched().running_state;
-                let cause = running.as_ref().err().map(stop_cause);
+                let damage = writer.health().damage().map(|it| it.stop_cause());
+                let cause = damage.or_else(|| running.as_ref().err().map(stop_cause));
                 now.role = Role::Stopped(cause.unwrap_or(StopCause::ShutDown));
             }
             log_change(&sender.borrow(), &now, id);
@@ -106,8 +109,9 @@ fn log_change(old: &ReplicaStatus, new: &ReplicaStatus, id: RaftId) {
         let voters: Vec<_> = new.voters.values().map(|it| it.name.as_str()).collect();
         tracing::info!(?voters, "the voters of the region have changed");
     }
+    // The log gets its line about damage when it is known whether the node can repair it.
     if let Role::Stopped(cause) = &new.role
-        && *cause != StopCause::ShutDown
+        && !matches!(cause, StopCause::ShutDown | StopCause::Damaged(_))
     {
         tracing::error!("this node's replica of its region has stopped: {cause}");
     }

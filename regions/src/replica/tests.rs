@@ -22,6 +22,7 @@ use crate::id::{
 use crate::lease::{
     Binding, Drift, Op, OpKind, RegionSet, Request, RequestKind, SaveLabel, Seq, State, Time,
 };
+use crate::os::disk::CheckedDatabase;
 use crate::records::{MARKER_SHAPE, RecordOp, RecordRequest, ShardOp, format_proof};
 
 use super::disk::{DiskKey, Write};
@@ -92,9 +93,7 @@ fn owner() -> DataDirOwner {
 }
 
 fn dir_on(disk: FaultyDisk) -> DataDir {
-    let database = Database::builder()
-        .create_with_backend(disk)
-        .expect("an empty disk");
+    let database = CheckedDatabase::on(Database::builder(), Arc::new(disk)).expect("an empty disk");
     DataDir::open_database(Path::new("memory"), owner(), database, ProcessId(1))
         .expect("an empty disk opens")
 }

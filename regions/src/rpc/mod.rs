@@ -2,6 +2,7 @@
 //!
 //! - `voter`: the actor that answers for this node's region: leases, records, Raft, formation.
 //! - `heard_clock`: the voter's answer about the clocks of other nodes.
+//! - `own_disk`: the problems of this node's disk, and the actor that tells them.
 //! - `remote_region`: sends requests to the leader of a region. `exchange` has their kinds.
 //! - `search_turn`: chooses the request that looks for that leader.
 //! - `all_regions`: requests that go to all regions at once.
@@ -14,6 +15,7 @@
 mod all_regions;
 mod exchange;
 mod heard_clock;
+mod own_disk;
 mod region_book;
 mod remote_actors;
 mod remote_region;
@@ -26,6 +28,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use all_regions::{find_leaders, release_dead};
 pub(crate) use heard_clock::{HeardClock, HeardClocks};
+pub(crate) use own_disk::{DISK_REPORTER, DiskReporter, OwnDisk};
 pub(crate) use region_book::{KnownRegions, RegionBook, RegionList, RemoteRegions};
 pub(crate) use remote_actors::{OwnNode, RemoteActors};
 pub(crate) use remote_region::RegionError;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use crate::controller::message::ControllerCommand;
 use crate::format::{self, FormatVersion};
 use crate::formation::{Command, FormedGroup};
-use crate::replica::{OpenError, Replica, StartError, StopCause};
+use crate::replica::{Replica, StartError, StopCause};
 use crate::rpc::VoterTransport;
 
 use super::log::log;
 use super::removal::note_removal;
-use super::{ControllerDriver, ReplicaWatch, formation_start};
+use super::{ControllerDriver, ReplicaWatch, disk_failed, formation_start};
 
 impl ControllerDriver {
     pub(super) async fn run_command(
@@ -26,6 +26,12 @@ impl ControllerDriver {
                 }
             }
             ControllerCommand::Discard => self.discard().await?,
+            ControllerCommand::Repair(group, id) => self.repair(group, id).await,
+            ControllerCommand::ShowDamage(problem) => {
+                tracing::error!("{problem}");
+                let cause = StopCause::Damaged(problem.into());
+                self.damage.send_replace(Some(cause));
+            }
             ControllerCommand::Propose(op) => self.propose(op),
             ControllerCommand::Ask(region, request) => self.ask(region, request),
             ControllerCommand::AskForView(region) => self.ask_for_view(region),
@@ -37,7 +43,7 @@ impl ControllerDriver {
                 self.progress.send_replace(progress);
             }
             ControllerCommand::End(version) => {
-                note_removal(&self.dir_path, version);
+                note_removal(&self.place.path, version);
                 self.removed.send_replace(Some(version));
             }
             ControllerCommand::Log(note) => log(note),
@@ -60,10 +66,7 @@ impl ControllerDriver {
             }
             Command::Persist(state) => {
                 if let Some(dir) = &mut self.dir {
-                    let failed = |error: std::io::Error| {
-                        StartError::Stopped(StopCause::Disk(error.to_string().into()))
-                    };
-                    dir.save_formation(state).await.map_err(failed)?;
+                    dir.save_formation(state).await.map_err(disk_failed)?;
                 }
             }
             Command::Start(formed) => self.start(formed).await?,
@@ -85,7 +88,12 @@ impl ControllerDriver {
         let clock = self.clock.clone();
         let clock = Arc::new(move || clock.now());
         let (raft, skipped) = (self.raft, self.skipped.clone());
-        let replica = Replica::start_with(dir, raft, Arc::new(transport), clock, skipped).await?;
+        let started = Replica::start_with(dir, raft, Arc::new(transport), clock, skipped).await;
+        let replica = match started {
+            Ok(replica) => replica,
+            Err((_, Some(damage))) => return self.handle_damage(damage).await,
+            Err((error, None)) => return Err(error),
+        };
         tracing::info!(group = %formed.group, id = %formed.id, "this node has started its replica of the region");
         if let Some(voters) = formed.bootstrap_voters()
             && let Err(error) = replica.bootstrap(voters).await
@@ -107,10 +115,7 @@ impl ControllerDriver {
             return Ok(());
         };
         self.replica_watch = None;
-        let dir = replica.discard().await;
-        let failed =
-            |error: OpenError| StartError::Stopped(StopCause::Disk(error.to_string().into()));
-        let dir = dir.map_err(failed)?;
+        let dir = replica.discard().await.map_err(disk_failed)?;
         let start = formation_start(&dir);
         self.controller.handle_discarded(self.clock.now(), start);
         self.dir = Some(dir);

@@ -21,6 +21,16 @@ pub(super) fn log(note: ControllerNote) {
                 "the region has lost log entries that this node had applied, most likely because disks were restored from old copies; this node discards its replica and joins the region again"
             );
         }
+        ControllerNote::HarmlessDamage(what) => {
+            tracing::warn!(
+                "the disk of the data directory has failed ({what}), but all pages in use are whole, and the replica starts again; check the disk"
+            );
+        }
+        ControllerNote::RepairBegins => {
+            tracing::warn!(
+                "a majority of the region's voters runs without this node, so it has set its damaged files aside and copies the region's data anew; check the disk"
+            );
+        }
         ControllerNote::RecoveryBegins => {
             tracing::warn!(
                 "the voters of this region may have lost log entries, because too many of them were started again at once; the region grants no lease until every old one has ended"

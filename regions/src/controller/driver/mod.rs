@@ -3,6 +3,7 @@
 //!
 //! - `commands`: runs one command; starts and discards the replica.
 //! - `formation`: requests within the region; `calls`: to other regions, and to the own log.
+//! - `repair`: closes a replica that has found damage, and sets its files aside.
 //! - `log`: the lines for operators; `removal`: the file that a removed region leaves.
 
 mod calls;
@@ -10,9 +11,9 @@ mod commands;
 mod formation;
 mod log;
 mod removal;
+mod repair;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,7 +28,10 @@ use crate::id::{ConfigVersion, RaftNode, RegionName};
 use crate::lease::{RegionReport, SettleProgress};
 use crate::os::clock::HostClock;
 use crate::os::random;
-use crate::replica::{DataDir, KnownDoubts, RaftTiming, Replica, ReplicaStatus, StartError};
+use crate::replica::{
+    CheckedDir, DamagedDir, DataDir, DirPlace, KnownDoubts, RaftTiming, Replica, ReplicaStatus,
+    StartError, StopCause,
+};
 use crate::rpc::{FormationCall, RemoteActors, RemoteRegions, Voter};
 
 use super::machine::{ControllerSettings, FormationStart, RegionController};
@@ -55,13 +59,15 @@ pub(crate) enum ControllerInput {
 /// The parts that the driver is built from.
 pub(crate) struct ControllerParts {
     pub(crate) settings: ControllerSettings,
-    pub(crate) dir: DataDir,
+    pub(crate) dir: CheckedDir,
     pub(crate) raft: RaftTiming,
     /// The time that a test has skipped.
     pub(crate) skipped: watch::Receiver<Duration>,
     pub(crate) clock: HostClock,
     pub(crate) time: ClusterTime,
-    pub(crate) dir_path: PathBuf,
+    pub(crate) place: DirPlace,
+    /// The damage for which the node has no replica.
+    pub(crate) damage: watch::Sender<Option<StopCause>>,
     pub(crate) replica: watch::Sender<Option<Replica>>,
     pub(crate) progress: watch::Sender<Option<SettleProgress>>,
     /// The version that has removed this region, once the others need its data no more.
@@ -82,11 +88,14 @@ pub(crate) struct ControllerDriver {
     region: RegionName,
     /// The data directory, while no replica owns it.
     dir: Option<DataDir>,
+    /// The data directory, while it waits for its repair.
+    damaged_dir: Option<Arc<DamagedDir>>,
     raft: RaftTiming,
     skipped: watch::Receiver<Duration>,
     clock: HostClock,
     time: ClusterTime,
-    dir_path: PathBuf,
+    place: DirPlace,
+    damage: watch::Sender<Option<StopCause>>,
     replica: watch::Sender<Option<Replica>>,
     progress: watch::Sender<Option<SettleProgress>>,
     removed: watch::Sender<Option<ConfigVersion>>,
@@ -111,17 +120,26 @@ struct ReplicaWatch {
 
 impl ControllerDriver {
     pub(crate) fn new(parts: ControllerParts) -> Self {
-        let (now, start) = (parts.clock.now(), formation_start(&parts.dir));
-        Self {
+        let (dir, damaged) = match parts.dir {
+            CheckedDir::Whole(dir) => (Some(*dir), None),
+            CheckedDir::Damaged(dir) => (None, Some(dir)),
+        };
+        let now = parts.clock.now();
+        let start = dir
+            .as_ref()
+            .map_or_else(repair::unformed_start, formation_start);
+        let mut driver = Self {
             node: parts.settings.node.clone(),
             region: parts.settings.cluster.region.clone(),
             controller: RegionController::new(now, parts.settings, start),
-            dir: Some(parts.dir),
+            dir,
+            damaged_dir: None,
             raft: parts.raft,
             skipped: parts.skipped,
             clock: parts.clock,
             time: parts.time,
-            dir_path: parts.dir_path,
+            place: parts.place,
+            damage: parts.damage,
             replica: parts.replica,
             progress: parts.progress,
             removed: parts.removed,
@@ -134,7 +152,11 @@ impl ControllerDriver {
             waiting: BTreeMap::new(),
             next_reply: 0,
             replica_watch: None,
+        };
+        if let Some(dir) = damaged {
+            driver.begin_repair(dir);
         }
+        driver
     }
 
     /// Runs until the disk fails, the region is removed, or the task is dropped.
@@ -179,6 +201,9 @@ impl ControllerDriver {
     }
 
     async fn pass(&mut self) -> Result<(), StartError> {
+        if let Some(damage) = self.replica().and_then(|it| it.damage()) {
+            self.handle_damage(damage).await?;
+        }
         while let Some(command) = self.controller.poll_formation(self.is_disk_doubted()) {
             self.run_command(command).await?;
         }
@@ -188,8 +213,7 @@ impl ControllerDriver {
                 self.run_command(command).await?;
             }
         }
-        let wall_time = Duration::from_millis(self.time.guess().0);
-        self.controller.handle_wall_time(wall_time);
+        self.controller.handle_wall_time(self.wall_time());
         let now = self.clock.now();
         let reading = self.replica().zip(view).map(|(replica, view)| {
             let controller = &mut self.controller;
@@ -205,6 +229,8 @@ impl ControllerDriver {
         let (now, replica) = (self.clock.now(), self.replica());
         let controller = &mut self.controller;
         match input {
+            // The damaged files may have a promise or a group, which an answer would deny.
+            Some(ControllerInput::Call(_)) if self.damaged_dir.is_some() => None,
             Some(ControllerInput::Call(FormationCall { request, reply })) => {
                 self.next_reply += 1;
                 let to = ReplyTo(self.next_reply);
@@ -244,6 +270,11 @@ impl ControllerDriver {
         }
     }
 
+    /// Returns the time since 1970, as well as this node knows it.
+    fn wall_time(&self) -> Duration {
+        Duration::from_millis(self.time.guess().0)
+    }
+
     fn replica(&self) -> Option<Replica> {
         self.replica.borrow().clone()
     }
@@ -259,6 +290,10 @@ fn formation_start(dir: &DataDir) -> FormationStart {
         state: dir.formation_state().clone(),
         seed: random::u128(),
     }
+}
+
+fn disk_failed(error: impl std::fmt::Display) -> StartError {
+    StartError::Stopped(StopCause::Disk(error.to_string().into()))
 }
 
 fn view_of(replica: &Replica) -> ReplicaView {

@@ -18,6 +18,9 @@ impl RegionController {
         is_removed: bool,
         problem: Option<impl Display>,
     ) -> String {
+        if let Some(repair) = &self.repair {
+            return repair.problem();
+        }
         let region = &self.settings.cluster.region;
         let Some(replica) = replica.filter(|_| self.formation.formed().is_some()) else {
             let problem = problem.map_or(String::new(), |problem| format!("; {problem}"));

@@ -66,7 +66,11 @@ impl RegionController {
         self.next_leader_step = None;
         let Some(reading) = reading else {
             let due = self.due_regions(now, self.forms_if_lacking);
-            return due.into_iter().map(ControllerCommand::AskForView).collect();
+            let report = self.repair.as_mut().and_then(|it| it.poll_report(now));
+            let asks = due.into_iter().map(ControllerCommand::AskForView);
+            return asks
+                .chain(report.map(ControllerCommand::ShowDamage))
+                .collect();
         };
         let (replica, mut commands) = (reading.replica, reading.recovery);
         if let Some(own) = reading.own {

@@ -9,19 +9,32 @@ use tokio::time::Instant;
 use crate::config::Config;
 use crate::controller::REMOVED_FILE;
 use crate::hosting::StartNotes;
-use crate::id::{ConfigVersion, ProcessId};
+use crate::id::{ConfigVersion, ProcessId, RaftGroupId};
 use crate::node::error::JoinError;
-use crate::replica::{DataDir, DataDirOwner, OpenError};
+use crate::replica::{CheckedDir, DataDirOwner, DirPlace, OpenError};
 
 use super::options::JoinOptions;
 
 const PANICKED: JoinError = JoinError::Config("opening the data directory panicked");
 
+pub(super) fn place(config: &Config, process: ProcessId) -> DirPlace {
+    DirPlace {
+        path: config.node.data_dir.clone(),
+        owner: DataDirOwner {
+            cluster: config.cluster.name.to_string(),
+            region: config.node.region.clone(),
+            node: config.node.name.clone(),
+        },
+        process,
+    }
+}
+
+/// Opens and checks the directory. Damage is no error, because the region may repair it.
 pub(super) async fn open(
     config: &Config,
     process: ProcessId,
     options: &JoinOptions,
-) -> Result<DataDir, JoinError> {
+) -> Result<CheckedDir, JoinError> {
     let path = config.node.data_dir.join(REMOVED_FILE);
     let noted = spawn_disk_work(move || fs::read_to_string(path).ok()?.parse().ok());
     if let Ok(Some(version)) = noted.await {
@@ -30,13 +43,8 @@ pub(super) async fn open(
     }
     let deadline = Instant::now() + options.lock_timeout;
     loop {
-        let owner = DataDirOwner {
-            cluster: config.cluster.name.to_string(),
-            region: config.node.region.clone(),
-            node: config.node.name.clone(),
-        };
-        let path = config.node.data_dir.clone();
-        match spawn_disk_work(move || DataDir::open_as(process, path, owner)).await {
+        let place = place(config, process);
+        match spawn_disk_work(move || place.open()).await {
             Ok(Err(OpenError::InUse { .. })) if Instant::now() < deadline => {
                 tokio::time::sleep(options.poll_interval).await;
             }
@@ -44,6 +52,27 @@ pub(super) async fn open(
             Err(_) => return Err(PANICKED),
         }
     }
+}
+
+/// Gives up the replica if it belongs to the group whose loss the operator has confirmed.
+pub(super) async fn without_group(
+    dir: CheckedDir,
+    lost: Option<RaftGroupId>,
+) -> Result<CheckedDir, JoinError> {
+    let dir = match dir {
+        CheckedDir::Whole(dir) => dir.without_group(lost).await,
+        CheckedDir::Damaged(dir) if lost.is_some() && dir.group == lost => {
+            tracing::warn!(
+                "this node gives up its damaged replica of the group that lost_group names"
+            );
+            let opened = spawn_disk_work(move || dir.begin_anew(None)).await;
+            opened.map_err(|_| PANICKED)?
+        }
+        damaged @ CheckedDir::Damaged(_) => return Ok(damaged),
+    };
+    Ok(CheckedDir::Whole(Box::new(
+        dir.map_err(JoinError::DataDir)?,
+    )))
 }
 
 /// Reads the notes that the last process has left in a directory which this process has opened.

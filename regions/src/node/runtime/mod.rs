@@ -3,7 +3,7 @@
 //!
 //! - `settings` reads the configuration, and `options` has the settings that no file has.
 //! - `data_dir` opens the disk, `meaning` checks the names, and `admin` starts the HTTP server.
-//! - `known_regions` tells the parts of a change of the regions.
+//! - `known_regions` tells the parts of a change of the regions, and `own_replica` of other news.
 //! - `waiting` says what the node still waits for, and `warming` opens sessions for later moves.
 
 mod admin;
@@ -11,6 +11,7 @@ mod data_dir;
 mod known_regions;
 mod meaning;
 mod options;
+mod own_replica;
 mod settings;
 mod waiting;
 mod warming;
@@ -41,21 +42,23 @@ use crate::os::clock::HostClock;
 use crate::os::random;
 use crate::os::thread::Thread;
 use crate::persistence::{QuorumStore, Stores};
-use crate::replica::{Freed, StartError};
+use crate::replica::{CheckedDir, StartError};
 use crate::report::ClusterView;
 use crate::rpc::{
-    APP, AddressBook, FORMATION_CALLS_MAX, LEASE, OwnNode, OwnReplica, RegionBook, RemoteActors,
-    RemoteRegions, STORE, Sessions, VOTER, Voter, VoterConfig, release_dead,
+    APP, AddressBook, DISK_REPORTER, DiskReporter, FORMATION_CALLS_MAX, LEASE, OwnDisk, OwnNode,
+    OwnReplica, RegionBook, RemoteActors, RemoteRegions, STORE, Sessions, VOTER, Voter,
+    VoterConfig, release_dead,
 };
 use crate::sharding::NamedRecords;
 use crate::singleton::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, MANAGER_ENDPOINT,
-    ManagerDriver, ManagerEndpoint, ManagerInput, NodeCalls, NodeFacts, NodeWatches, Readiness,
+    ManagerDriver, ManagerEndpoint, NodeCalls, NodeFacts, NodeWatches, Readiness,
     RegisteredResource, SingletonManager,
 };
 
 use self::known_regions::follow_regions;
 use self::meaning::check_meaning;
+use self::own_replica::{config_of, report_freed};
 use self::settings::{controller_settings, raft_timing, timing};
 use self::warming::Warming;
 use super::connections::{ACCEPTED, Connections, IDLE_PAUSE, SESSIONS_FEW, load_credentials};
@@ -87,6 +90,7 @@ pub(crate) struct NodeRuntime {
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
     pub(crate) replica: OwnReplica,
+    disk: OwnDisk,
     controller_failed: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) controller: mpsc::Sender<ControllerInput>,
     /// The reason why certificates keep this node from its cluster.
@@ -122,10 +126,12 @@ impl NodeRuntime {
         };
         let process = ProcessId::new(&name, random::u64());
         let dir = data_dir::open(config, process, join).await?;
-        let dead_process = dir.dead_process();
+        let dead_process = match &dir {
+            CheckedDir::Whole(dir) => dir.dead_process(),
+            CheckedDir::Damaged(_) => None,
+        };
         let starts = data_dir::start_notes(config).await?;
-        let dir = dir.without_group(own.lost_group).await;
-        let dir = dir.map_err(JoinError::DataDir)?;
+        let dir = data_dir::without_group(dir, own.lost_group).await?;
         let id = NodeId {
             name: name.to_string().into(),
             incarnation: process.0 as u64 | 1,
@@ -168,6 +174,11 @@ impl NodeRuntime {
         }
 
         let (replica_sender, replica) = watch::channel(None);
+        let (damage_sender, damage) = watch::channel(None);
+        let disk = OwnDisk {
+            replica: replica.clone(),
+            damage,
+        };
         let (inputs_sender, inputs) = mpsc::channel(CONTROLLER_INPUTS_MAX);
         let (calls_sender, calls) = mpsc::channel(FORMATION_CALLS_MAX);
         let (progress_sender, progress) = watch::channel(None);
@@ -185,6 +196,9 @@ impl NodeRuntime {
         };
         let voter = store
             .spawn(Voter::spec(voter_config).name(VOTER))
+            .await
+            .map_err(JoinError::Control)?;
+        app.spawn(DiskReporter::spec(disk.clone()).name(DISK_REPORTER))
             .await
             .map_err(JoinError::Control)?;
         let serve = |label, system| {
@@ -222,7 +236,8 @@ impl NodeRuntime {
             regions: Arc::clone(&regions),
             raft: raft_timing(config),
             skipped: join.skipped.subscribe(),
-            dir_path: config.node.data_dir.clone(),
+            place: data_dir::place(config, process),
+            damage: damage_sender,
             progress: progress_sender,
             removed: removed_sender,
             actors,
@@ -265,6 +280,7 @@ impl NodeRuntime {
             regions,
             removed,
             replica,
+            disk,
             stores: Arc::new(Stores::new(config, records).map_err(JoinError::Postgres)?),
             names: Vec::new(),
             controller_failed,
@@ -380,7 +396,7 @@ impl NodeRuntime {
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),
             clock: self.clock.clone(),
-            replica: self.replica.clone(),
+            disk: self.disk.clone(),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),
             joined: joined_sender,
@@ -443,45 +459,5 @@ impl NodeRuntime {
         }
         drop(self.lease.shutdown().await);
         self.app.shutdown().await
-    }
-}
-
-/// Returns the set of regions that a replica knows, as soon as it has one. Waits for ever if the
-/// replica stops before.
-async fn config_of(mut replica: OwnReplica) -> RegionSet {
-    let found = match replica.wait_for(Option::is_some).await {
-        Ok(found) => found.clone(),
-        Err(_) => None,
-    };
-    let Some(found) = found else {
-        return std::future::pending().await;
-    };
-    let mut applied = found.watch_applied();
-    loop {
-        let config = found.read(|acceptor, _, _| acceptor.config().cloned());
-        if let Some(config) = config {
-            return config;
-        }
-        if applied.changed().await.is_err() {
-            return std::future::pending().await;
-        }
-    }
-}
-
-/// Tells the manager when this node's region has freed a grant, until the node stops.
-async fn report_freed(mut replica: OwnReplica, manager: mpsc::Sender<Event>) {
-    loop {
-        let found = replica.wait_for(Option::is_some).await;
-        let Ok(Some(current)) = found.map(|found| found.clone()) else {
-            return;
-        };
-        let mut freed = current.watch_freed();
-        while freed.changed().await.is_ok() {
-            let Freed { resources, dead } = current.take_freed();
-            let event = Event::Input(ManagerInput::Freed(resources, dead));
-            if manager.send(event).await.is_err() {
-                return;
-            }
-        }
     }
 }

@@ -1,8 +1,8 @@
-//! Opens the data file, or creates it.
+//! Opens and checks the data file, or creates it.
 //!
 //! redb creates a file in three steps: its length, its header, and the magic number at the start of
 //! the header. It refuses a file whose creator died before the last step. Such a file has no data,
-//! so it is created again.
+//! so it is created again. That does not hold in a directory which has had a group.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read};
@@ -10,9 +10,10 @@ use std::path::Path;
 
 use redb::{Database, DatabaseError, StorageError};
 
-use crate::os::disk::{create_database, sync_dir};
+use crate::os::disk::{CheckedDatabase, sync_dir};
 
 use super::super::error::OpenError;
+use super::{group_note, io_error};
 
 /// The name of the file in the data directory.
 pub(in super::super) const FILE: &str = "quorate.redb";
@@ -26,7 +27,7 @@ const HEADER_BYTES: usize = 320;
 const USED_BYTES_MIN: usize = 2 * 1024 * 1024;
 
 /// Opens the data file in the directory `path`. Creates both if they do not exist.
-pub(super) fn open(path: &Path) -> Result<Database, OpenError> {
+pub(super) fn open(path: &Path) -> Result<CheckedDatabase, OpenError> {
     let dir = fs::create_dir_all(path).and_then(|()| File::open(path));
     let dir = dir.map_err(|source| OpenError::NotUsable {
         path: path.into(),
@@ -45,10 +46,16 @@ pub(super) fn open(path: &Path) -> Result<Database, OpenError> {
     opened
 }
 
-fn open_file(path: &Path) -> Result<Database, OpenError> {
+fn open_file(path: &Path) -> Result<CheckedDatabase, OpenError> {
     let file = path.join(FILE);
+    if group_note::exists(path) && (!file.exists() || is_unfinished(&file)) {
+        return Err(OpenError::Damaged {
+            path: path.into(),
+            what: format!("{FILE} is missing or blank"),
+        });
+    }
     let open = || {
-        let opened = create_database(&builder(), &file);
+        let opened = CheckedDatabase::open(builder(), &file);
         opened.map_err(|error| open_error(path, error))
     };
     match open() {
@@ -92,7 +99,7 @@ fn open_error(path: &Path, error: DatabaseError) -> OpenError {
         }
         other => OpenError::Damaged {
             path,
-            what: other.to_string(),
+            what: format!("{FILE}: {}", io_error(other)),
         },
     }
 }

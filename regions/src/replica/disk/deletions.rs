@@ -5,7 +5,8 @@ use std::io;
 use tokio::sync::{Mutex, watch};
 
 use super::tables::DiskKey;
-use super::writer::{Write, Writer};
+use super::write::Write;
+use super::writer::Writer;
 
 /// The deletes that are not erased yet.
 pub(in super::super) struct Deletions {

@@ -6,43 +6,57 @@
 //! thread (`writer`), in order, and a write is on disk before it is confirmed
 //! ([L25](crate::docs::lease_protocol)). `deletions` notes that the files have the bytes of deleted
 //! keys, and `rewrite` replaces `quorate.redb` by a copy without them.
+//!
+//! Each read of a page is checked. `health` collects the findings, `damaged` is a directory that
+//! has failed its check, and `group_note` says to which group such a directory has belonged.
 
 mod commit_mark;
+#[cfg(test)]
+mod damage_tests;
+mod damaged;
 mod database;
 mod deletions;
+mod group_note;
+mod health;
 mod new_file;
 pub(crate) mod private_file;
 mod rewrite;
 mod rows;
 mod tables;
+mod write;
 mod writer;
 
 #[cfg(test)]
 pub(super) use self::rows::CheckpointHeader;
 pub use self::rows::DiskRoom;
 pub(super) use self::rows::{
-    Checkpoint, Fullness, NewRecordsFile, RecordsFile, ReplacedFile, Row, RowChanges, RowView,
-    StoredRows,
+    Checkpoint, Fullness, NewRecordsFile, RECORDS_FILE, RecordsFile, ReplacedFile, Row, RowChanges,
+    RowView, StoredRows,
 };
+pub(crate) use damaged::{CheckedDir, DamagedDir, DirPlace};
+pub(super) use damaged::{delete_set_aside, has_set_aside};
 pub(super) use database::FILE;
 pub(super) use deletions::Deletions;
+pub(crate) use health::Damage;
 pub(super) use new_file::TemporaryPath;
 pub(super) use tables::{DiskKey, StoredRaftState};
-pub(super) use writer::{Write, Writer, closed, io_error};
+pub(super) use write::Write;
+pub(super) use writer::{Writer, closed, io_error};
 
 use std::io;
 use std::path::{Path, PathBuf};
 
 use quorate::__private::spawn_disk_work;
-use redb::Database;
 use serde::{Deserialize, Serialize};
 
 use crate::format::{self, FormatVersion};
 use crate::formation::{DiskId, FormationState, FormedGroup};
 use crate::id::{NodeName, ProcessId, RaftGroupId, RegionName, StartId};
+use crate::os::disk::CheckedDatabase;
 
 use super::error::OpenError;
 use commit_mark::CommitMark;
+use writer::invalid;
 
 /// The node to which a data directory belongs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +86,7 @@ pub struct DataDir {
 
 impl DataDir {
     /// Opens the directory at `path` for `owner`, and creates it if it does not exist. This call
-    /// blocks on the disk.
+    /// blocks on the disk, and reads all used pages of the files.
     ///
     /// # Errors
     ///
@@ -102,7 +116,7 @@ impl DataDir {
     pub(super) fn open_database(
         path: &Path,
         owner: DataDirOwner,
-        database: Database,
+        database: CheckedDatabase,
         process: ProcessId,
     ) -> Result<Self, OpenError> {
         let (disk, formation, mut stored) = tables::load(path, &owner, &database)?;
@@ -112,6 +126,7 @@ impl DataDir {
             path: path.into(),
             what: what.into(),
         })?;
+        group_note::update(path, &formation);
         let unwritable = |source| OpenError::NotUsable {
             path: path.into(),
             source,
@@ -148,6 +163,10 @@ impl DataDir {
             dead_process,
             process,
         })
+    }
+
+    pub(super) fn writer(&self) -> &Writer {
+        &self.writer
     }
 
     /// Returns the process that has this directory.
@@ -274,6 +293,7 @@ impl DataDir {
         self.writer
             .write(vec![self.writer.put(DiskKey::FormationState, &formation)?])
             .await?;
+        group_note::update(&self.path, &formation);
         self.formation = formation;
         Ok(())
     }

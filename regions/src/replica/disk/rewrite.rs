@@ -9,21 +9,22 @@ use std::path::Path;
 
 use redb::{Database, ReadableDatabase as _, ReadableTable as _};
 
-use crate::os::disk::create_database;
+use crate::os::disk::CheckedDatabase;
 
 use super::database::{FILE, builder};
 use super::new_file::TemporaryPath;
 use super::tables::{DiskKey, LOG, VALUES};
-use super::writer::{io_error, put_snapshot};
+use super::write::put_snapshot;
+use super::writer::io_error;
 
 /// The name of a copy that is not complete.
 pub(super) const NEW_FILE: &str = "quorate.redb.new";
 
 /// Copies `database`, and gives the copy its name. After an error nothing has changed. After a
 /// success the caller must sync the directory, and write only to the copy.
-pub(super) fn replace_by_copy(dir: &Path, database: &Database) -> io::Result<Database> {
+pub(super) fn replace_by_copy(dir: &Path, database: &Database) -> io::Result<CheckedDatabase> {
     let (path, _file) = TemporaryPath::create(dir, NEW_FILE)?;
-    let copy = create_database(&builder(), &path.0).map_err(io_error)?;
+    let copy = CheckedDatabase::open(builder(), &path.0).map_err(io_error)?;
     fill(&copy, database).map_err(io_error)?;
     // A process that opens the directory has this lock. Without it, that process could open the old
     // file now, lock it after its close, and take the directory for its own.

@@ -6,61 +6,32 @@
 
 use std::io;
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
-use quorate::__private::spawn_disk_work;
-use redb::{Database, Table, WriteTransaction};
+use quorate::__private::{CheckedFile, spawn_disk_work};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::format::{self, FormatVersion};
 use crate::lease::Mutation;
-use crate::os::disk::sync_dir;
+use crate::os::disk::{CheckedDatabase, sync_dir};
 
 use super::super::formats::Formats;
 use super::super::raft::{LogEntry, encoded};
 use super::commit_mark::CommitMark;
+use super::database::FILE;
+use super::health::DiskHealth;
 use super::rewrite::replace_by_copy;
 use super::rows::RecordsFile;
-use super::tables::{DiskKey, LOG, VALUES, open_log};
+use super::tables::{DiskKey, open_log};
+use super::write::{Write, apply};
 
 /// The most jobs that wait for the disk. When the queue is full, callers wait.
 const JOBS_MAX: usize = 1_024;
 /// The most jobs that are synced together.
 const JOBS_TOGETHER_MAX: usize = 64;
-/// The size of a page in redb.
-const PAGE_BYTES: usize = 4_096;
-
-/// A change of the data file.
-pub(in super::super) enum Write {
-    /// Sets a single value.
-    Put(DiskKey, Vec<u8>),
-    /// Removes a single value.
-    Remove(DiskKey),
-    /// Adds an entry to the log.
-    Entry(u64, Vec<u8>),
-    /// Removes all log entries from this index on.
-    TruncateFrom(u64),
-    /// Removes all log entries up to this index.
-    PurgeUpTo(u64),
-    /// Removes the whole Raft state.
-    RemoveRaftState,
-}
-
-impl Write {
-    /// Returns the size of the value or entry.
-    pub(in super::super) fn bytes(&self) -> usize {
-        match self {
-            Self::Put(_, bytes) | Self::Entry(_, bytes) => bytes.len(),
-            Self::Remove(_)
-            | Self::TruncateFrom(_)
-            | Self::PurgeUpTo(_)
-            | Self::RemoveRaftState => 0,
-        }
-    }
-}
 
 /// Called with the result when the writes are on disk or have failed.
 type OnWritten = Box<dyn FnOnce(io::Result<()>) + Send>;
@@ -72,7 +43,7 @@ enum Job {
         oneshot::Sender<io::Result<Vec<LogEntry>>>,
     ),
     /// Replaces the file by a copy. The answer is the old file, whose close would delay writes.
-    Rewrite(oneshot::Sender<io::Result<Database>>),
+    Rewrite(oneshot::Sender<io::Result<CheckedDatabase>>),
     Close(oneshot::Sender<()>),
 }
 
@@ -83,28 +54,40 @@ pub(in super::super) struct Writer {
     jobs: mpsc::Sender<Job>,
     formats: Arc<Formats>,
     records: Arc<RecordsFile>,
-    is_proved: Arc<AtomicBool>,
+    shared: Arc<Shared>,
+}
+
+/// The values that the thread shares with its callers.
+struct Shared {
+    is_proved: AtomicBool,
+    health: DiskHealth,
+    /// The checksums of the present file.
+    checksums: Mutex<CheckedFile>,
 }
 
 impl Writer {
     /// Starts the thread. `on_disk` is the newest version of the values in the file, which has had
     /// `commits` commits.
     pub(super) fn start(
-        database: Database,
+        database: CheckedDatabase,
         records: RecordsFile,
         on_disk: FormatVersion,
         commits: u64,
         mark: CommitMark,
     ) -> io::Result<Self> {
         let (jobs, waiting) = mpsc::channel(JOBS_MAX);
-        let is_proved = Arc::new(AtomicBool::new(false));
+        let shared = Arc::new(Shared {
+            is_proved: AtomicBool::new(false),
+            health: DiskHealth::new(),
+            checksums: Mutex::new(database.checksums()),
+        });
         let records = Arc::new(records);
         let file = DataFile {
             records: Arc::clone(&records),
             database,
             commits,
             mark,
-            is_proved: Arc::clone(&is_proved),
+            shared: Arc::clone(&shared),
             failure: None,
         };
         spawn(file, waiting)?;
@@ -112,14 +95,14 @@ impl Writer {
             jobs,
             formats: Arc::new(Formats::new(on_disk)),
             records,
-            is_proved,
+            shared,
         })
     }
 
     /// Records that the file has all that this replica ever confirmed, or that the region has begun
     /// a recovery. From now on each commit sets the mark of the file.
     pub(in super::super) fn prove(&self) {
-        self.is_proved.store(true, Ordering::Relaxed);
+        self.shared.is_proved.store(true, Ordering::Relaxed);
     }
 
     /// Returns the versions of this replica.
@@ -130,6 +113,17 @@ impl Writer {
     /// Returns the other file of the directory. The thread closes it too.
     pub(in super::super) fn records(&self) -> &Arc<RecordsFile> {
         &self.records
+    }
+
+    /// Returns the findings about both files.
+    pub(in super::super) fn health(&self) -> &DiskHealth {
+        &self.shared.health
+    }
+
+    /// Returns the checksums of the file, for a scrub.
+    pub(in super::super) fn checksums(&self) -> CheckedFile {
+        let checksums = self.shared.checksums.lock();
+        checksums.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Reads log entries, after all writes that are queued.
@@ -203,13 +197,18 @@ pub(in super::super) fn closed() -> io::Error {
     io::Error::new(io::ErrorKind::BrokenPipe, "the data directory is closed")
 }
 
+/// Returns the error of a file that is damaged.
+pub(super) fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
 /// The data file, as the writing thread has it.
 struct DataFile {
     records: Arc<RecordsFile>,
-    database: Database,
+    database: CheckedDatabase,
     commits: u64,
     mark: CommitMark,
-    is_proved: Arc<AtomicBool>,
+    shared: Arc<Shared>,
     /// The kind and the text of the first failure.
     failure: Option<(io::ErrorKind, String)>,
 }
@@ -279,8 +278,9 @@ fn run_jobs(
         && !dones.is_empty()
         && let Err(error) = file.commit(writes)
     {
-        file.failure = Some(report(&error));
+        file.fail(&error);
     }
+    let review = |error: &_| file.shared.health.review(FILE, error);
     let result = || match &file.failure {
         Some((kind, what)) => Err(io::Error::new(*kind, what.clone())),
         None => Ok(()),
@@ -289,19 +289,21 @@ fn run_jobs(
         done(result());
     }
     if let Some((indexes, done)) = reading {
-        drop(done.send(result().and_then(|()| file.read(indexes))));
+        let read = result().and_then(|()| file.read(indexes));
+        drop(done.send(read.inspect_err(review)));
     }
     if let Some(done) = rewriting {
         let dir = file.records.dir();
         let copy = result().and_then(|()| replace_by_copy(dir, &file.database));
+        let copy = copy.inspect_err(review);
         // Until the new name is durable, a crash may bring the old file back without the next
         // writes.
         if copy.is_ok()
             && let Err(error) = sync_dir(dir)
         {
-            file.failure = Some(report(&error));
+            file.fail(&error);
         }
-        drop(done.send(copy.map(|it| std::mem::replace(&mut file.database, it))));
+        drop(done.send(copy.map(|it| file.replace(it))));
     }
     if closing.is_none() && !is_abandoned {
         return Some(file);
@@ -314,13 +316,24 @@ fn run_jobs(
     None
 }
 
-/// Logs a failure after which nothing is written any more, and returns its kind and its text.
-fn report(error: &io::Error) -> (io::ErrorKind, String) {
-    tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
-    (error.kind(), error.to_string())
-}
-
 impl DataFile {
+    /// Notes a failure after which nothing is written any more.
+    fn fail(&mut self, error: &io::Error) {
+        self.shared.health.review(FILE, error);
+        // The log gets its line about damage when it is known whether the node can repair it.
+        if self.shared.health.damage().is_none() {
+            tracing::error!(%error, "a write to the data directory failed and this replica stops; repair the disk and start the node again");
+        }
+        self.failure = Some((error.kind(), error.to_string()));
+    }
+
+    /// Changes to a copy of the file, and returns the old one.
+    fn replace(&mut self, copy: CheckedDatabase) -> CheckedDatabase {
+        let checksums = self.shared.checksums.lock();
+        *checksums.unwrap_or_else(PoisonError::into_inner) = copy.checksums();
+        std::mem::replace(&mut self.database, copy)
+    }
+
     fn commit(&mut self, mut writes: Vec<Write>) -> io::Result<()> {
         self.commits += 1;
         let commits = format::encode(FormatVersion::OLDEST, &self.commits);
@@ -338,9 +351,9 @@ impl DataFile {
         apply(&transaction, writes).map_err(io_error)?;
         transaction.commit().map_err(io_error)?;
         if discards {
-            self.is_proved.store(false, Ordering::Relaxed);
+            self.shared.is_proved.store(false, Ordering::Relaxed);
             self.mark.remove();
-        } else if self.is_proved.load(Ordering::Relaxed) {
+        } else if self.shared.is_proved.load(Ordering::Relaxed) {
             self.mark.set(self.commits);
         }
         Ok(())
@@ -350,7 +363,7 @@ impl DataFile {
         let log = open_log(&self.database).map_err(io_error)?;
         let entries = log.range(indexes).map_err(io_error)?.map(|row| {
             let entry = format::decode::<encoded::Entry>(row.map_err(io_error)?.1.value());
-            Ok(entry.map_err(io::Error::other)?.1.into())
+            Ok(entry.map_err(invalid)?.1.into())
         });
         entries.collect()
     }
@@ -358,90 +371,21 @@ impl DataFile {
     fn close(mut self) {
         // The lock of this file guards the whole directory, so the other file closes first.
         self.records.close();
-        if self.is_proved.load(Ordering::Relaxed) {
+        if self.shared.is_proved.load(Ordering::Relaxed) {
             self.mark.close(self.commits);
         }
     }
-}
-
-fn apply(transaction: &WriteTransaction, writes: Vec<Write>) -> Result<(), redb::Error> {
-    let mut values = transaction.open_table(VALUES)?;
-    let mut log = transaction.open_table(LOG)?;
-    for write in writes {
-        match write {
-            Write::Put(DiskKey::Snapshot, value) => put_snapshot(&mut values, &value)?,
-            Write::Put(key, value) => drop(values.insert(key.name(), value.as_slice())?),
-            Write::Remove(key) => drop(values.remove(key.name())?),
-            Write::Entry(index, entry) => drop(log.insert(index, entry.as_slice())?),
-            Write::TruncateFrom(first) => log.retain_in(first.., |_, _| false)?,
-            Write::PurgeUpTo(last) => log.retain_in(..=last, |_, _| false)?,
-            Write::RemoveRaftState => {
-                for key in [
-                    DiskKey::Vote,
-                    DiskKey::Committed,
-                    DiskKey::Purged,
-                    DiskKey::Snapshot,
-                ] {
-                    drop(values.remove(key.name())?);
-                }
-                log.retain(|_, _| false)?;
-            }
-        }
-    }
-    Ok(())
-}
-
-/// Stores a snapshot in a leaf of its own.
-///
-/// redb copies a whole leaf to change one value. Beside a large snapshot, small values would delay
-/// renewals by seconds. redb adds nothing to a leaf with a single large value, so the table is
-/// built again around a placeholder, which is cheaper to pass than the snapshot.
-pub(super) fn put_snapshot(
-    values: &mut Table<'_, &str, &[u8]>,
-    snapshot: &[u8],
-) -> Result<(), redb::Error> {
-    let name = DiskKey::Snapshot.name();
-    values.remove(name)?;
-    let mut others = Vec::new();
-    while let Some((key, value)) = values.pop_first()? {
-        others.push((key.value().to_owned(), value.value().to_vec()));
-    }
-    values.insert(name, [0; 2 * PAGE_BYTES].as_slice())?;
-    for (key, value) in &others {
-        values.insert(key.as_str(), value.as_slice())?;
-    }
-    values.insert(name, snapshot)?;
-    Ok(())
 }
 
 pub(in super::super) fn io_error(error: impl Into<redb::Error>) -> io::Error {
     match error.into() {
         redb::Error::Io(error) => error,
         redb::Error::DatabaseClosed => closed(),
+        // A changed bit in the header can name an older version of redb's format.
+        redb::Error::Corrupted(_) | redb::Error::UpgradeRequired(_) => {
+            invalid("the check of its pages fails")
+        }
+        error @ redb::Error::TableDoesNotExist(_) => invalid(error),
         other => io::Error::other(other),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use redb::ReadableTableMetadata;
-
-    use super::*;
-
-    #[test]
-    fn a_large_snapshot_shares_its_leaf_with_no_other_value() {
-        let dir = tempfile::tempdir().unwrap();
-        let database = Database::create(dir.path().join("file")).unwrap();
-        let transaction = database.begin_write().unwrap();
-        let sizes = [
-            (DiskKey::Commits, 8),
-            (DiskKey::Vote, 8),
-            (DiskKey::Snapshot, 1 << 20),
-        ];
-        let writes = sizes.map(|(key, bytes)| Write::Put(key, vec![7; bytes]));
-        apply(&transaction, writes.into()).unwrap();
-        let values = transaction.open_table(VALUES).unwrap();
-        assert_eq!(values.len().unwrap(), 3);
-        assert_eq!(values.stats().unwrap().leaf_pages(), 3);
     }
 }

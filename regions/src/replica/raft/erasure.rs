@@ -43,20 +43,42 @@ impl Erasure {
     pub(in super::super) async fn run(mut self) {
         // A node that restarts more often than its pause lasts must come to a round too.
         let mut is_overdue = self.state.deletions().last().is_some();
-        let mut has_reported = false;
         loop {
             self.state.deletions().wait().await;
             let gib = self.writer.records().bytes() as f64 / f64::from(1 << 30);
-            let further = (!std::mem::take(&mut is_overdue)).then(|| PAUSE_PER_GIB.mul_f64(gib));
-            self.pause(PAUSE_MIN + further.unwrap_or_default()).await;
-            match self.erase().await {
-                Ok(()) => has_reported = false,
-                Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return,
-                Err(error) if !std::mem::replace(&mut has_reported, true) => {
-                    tracing::warn!(%error, "the data directory still has the bytes of deleted keys, and this node tries again later to erase them; check that its disk has room for a second records.redb");
-                }
-                Err(_) => {}
+            let pause = PAUSE_MIN + PAUSE_PER_GIB.mul_f64(gib);
+            let was_overdue = std::mem::take(&mut is_overdue);
+            self.pause(if was_overdue { PAUSE_MIN } else { pause })
+                .await;
+            let erased = self.erase_within(pause).await;
+            let health = self.writer.health();
+            match erased {
+                Ok(()) => drop(health.set_overdue_erasure(None)),
+                Err(_) if health.damage().is_some() => return,
+                Err(error) => match error.kind() {
+                    io::ErrorKind::BrokenPipe => return,
+                    io::ErrorKind::StorageFull => self.report(
+                        "the disk has no room for a second records.redb; enlarge the volume",
+                    ),
+                    _ => self.report(&format!(
+                        "{error}; the node tries again, so check its disk if this stays"
+                    )),
+                },
             }
+        }
+    }
+
+    /// Shows in the status why the erasure is overdue, and logs each new reason once.
+    fn report(&self, why: &str) {
+        let problem = format!(
+            "the erasure of deleted keys from the data directory is overdue, because {why}"
+        );
+        let known = self
+            .writer
+            .health()
+            .set_overdue_erasure(Some(problem.clone()));
+        if known.as_ref() != Some(&problem) {
+            tracing::warn!("{problem}");
         }
     }
 
@@ -66,6 +88,16 @@ impl Erasure {
             () = sleep(time) => {}
             Ok(_) = self.skipped.wait_for(|skipped| *skipped >= end) => {}
         }
+    }
+
+    /// Runs a round to its end, and reports it as overdue once it has taken `time`.
+    async fn erase_within(&self, time: Duration) -> io::Result<()> {
+        let mut round = std::pin::pin!(self.erase());
+        if let Ok(erased) = timeout(time, &mut round).await {
+            return erased;
+        }
+        self.report("it takes too long; check the region's other nodes, and the speed of the disk");
+        round.await
     }
 
     async fn erase(&self) -> io::Result<()> {

@@ -3,6 +3,7 @@
 //! - `batch`, `log`, `compaction`: the entries, their storage, and the bounds of the log.
 //! - `encoded`, `messages`: the forms in which the engine's values are stored and sent.
 //! - `erasure`: removes the bytes of deleted keys from the files.
+//! - `scrub`: looks for damage in the files.
 //! - `state`: applies the entries, and writes checkpoints.
 //! - `remote_replica`, `rpc_server`: the two ends of a call between replicas.
 //! - `incoming`, `followers`: a snapshot on its way, and the leader's news of the other replicas.
@@ -24,6 +25,7 @@ mod quiet;
 pub(super) mod remote_replica;
 pub(super) mod rpc_server;
 mod runtime;
+pub(super) mod scrub;
 pub(super) mod state;
 #[cfg(test)]
 mod suite;

@@ -13,11 +13,11 @@ use crate::hosting::StartNotes;
 use crate::id::RegionName;
 use crate::lease::{RegionSet, Time, Timing};
 use crate::persistence::QuorumStore;
-use crate::replica::{Replica, Role};
+use crate::replica::Replica;
 use crate::report::{
     ClusterView, Lateness, Status, Trust, UnregisteredNames, catching_up, unheld_names,
 };
-use crate::rpc::{KnownRegions, OwnReplica};
+use crate::rpc::{KnownRegions, OwnDisk};
 use crate::sharding::NamedRecords;
 use crate::singleton::answers::Answers;
 
@@ -33,7 +33,7 @@ pub(crate) struct NodeWatches {
     pub(crate) records: QuorumStore,
     pub(crate) starts: Arc<StartNotes>,
     pub(crate) clock: ClusterTime,
-    pub(crate) replica: OwnReplica,
+    pub(crate) disk: OwnDisk,
     pub(crate) regions: KnownRegions,
     pub(crate) tls: Option<Tls>,
     /// True while this node is a member, and its region belongs to the cluster.
@@ -76,7 +76,7 @@ impl Inspection {
 
     /// Returns the newest set of regions that this node's own replica knows.
     pub(super) fn region_set(&self) -> Option<RegionSet> {
-        let replica = self.node.replica.borrow().clone()?;
+        let replica = self.node.disk.replica.borrow().clone()?;
         replica.read(|acceptor, _, _| acceptor.config().cloned())
     }
 
@@ -87,9 +87,10 @@ impl Inspection {
     }
 
     pub(super) fn status(&self, answers: &Answers<'_>) -> Status {
-        let replica = self.node.replica.borrow();
+        let role = self.node.disk.role();
+        let replica = self.node.disk.replica.borrow();
         Status {
-            role: replica.as_ref().map(|replica| replica.status().role),
+            role,
             unapplied: replica.as_ref().map_or(0, Replica::unapplied),
             format: replica.as_ref().map(Replica::format_version),
             survive: self.survive,
@@ -130,19 +131,13 @@ impl Inspection {
         answers: &Answers<'_>,
         calls: &NodeCalls,
     ) -> Vec<String> {
-        let mut problems = Vec::new();
-        if let Some(replica) = &*self.node.replica.borrow()
-            && let Role::Stopped(cause) = replica.status().role
-        {
-            problems.push(cause.to_string());
-        }
-        let warning = (self.node.replica.borrow().as_ref()).and_then(|it| it.room().warning());
+        let mut problems = self.node.disk.problems();
+        let warning = self.node.disk.room_warning();
         if std::mem::replace(&mut self.disk_warning, warning) != warning
             && let Some(warning) = warning
         {
             tracing::warn!("this node needs room: {warning}");
         }
-        problems.extend(warning.map(str::to_owned));
         if self.lateness.is_starved(now) {
             let starved =
                 "it gets too little processor time; give it more, or set a longer timings.lease";
@@ -182,7 +177,7 @@ impl Inspection {
 
     /// Names the stored data that no node runs. Without a majority, no name can have a lease.
     pub(super) fn unregistered(&mut self, now: Time, answers: &Answers<'_>) -> Option<String> {
-        let replica = self.node.replica.borrow().clone();
+        let replica = self.node.disk.replica.borrow().clone();
         let unheld = replica.filter(|_| answers.hears_majority()).map(|replica| {
             replica.read(|acceptor, times, now| {
                 unheld_names((acceptor, times, now), |it| answers.is_registered(it))

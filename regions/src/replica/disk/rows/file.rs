@@ -2,26 +2,26 @@
 //!
 //! The file always has one complete checkpoint. A later checkpoint is one transaction. The first
 //! checkpoint, a snapshot from the leader and a copy are written under another name, and renamed.
-//! Each commit saves redb's allocator, so a start after a crash does not read the rows.
+//! Each commit has two phases, so redb never takes a damaged one for an unfinished one.
 //!
 //! Opening, writing and closing block on the disk.
 
 use std::fs::{self, File};
 use std::io;
-use std::panic::catch_unwind;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use quorate::__private::CheckedFile;
 use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::format::{self, DecodeError, FormatVersion};
 use crate::formation::DiskId;
-use crate::os::disk::{create_database, open_database, sync_dir};
-use crate::replica::disk::{TemporaryPath, closed, io_error};
+use crate::os::disk::{CheckedDatabase, sync_dir};
+use crate::replica::disk::{TemporaryPath, closed, invalid, io_error};
 use crate::replica::error::OpenError;
 use crate::replica::raft::{SnapshotMeta, encoded};
 
@@ -31,7 +31,7 @@ use super::stored::{Row, StoredRows, with_checksum};
 use super::view::{ChangedRow, RowView};
 
 /// The name of the file in the data directory.
-pub(super) const FILE: &str = "records.redb";
+pub(in crate::replica) const FILE: &str = "records.redb";
 /// The start of the name of a file that is not complete.
 const NEW_FILE: &str = "records.redb.new-";
 /// The size of redb's page cache. It holds the inner pages of a million records, and the operating
@@ -111,10 +111,7 @@ impl RecordsFile {
         let (path, failed) = (dir.join(FILE), |error| open_error(dir, error));
         let (mut state, mut sizes, mut checkpoint) = (FileState::Absent, RowSizes::default(), None);
         if path.try_exists().map_err(failed)? {
-            // redb panics at some kinds of damage.
-            let opened = catch_unwind(|| RowDatabase::open(&path));
-            let opened = opened.unwrap_or_else(|_| Err(invalid("its pages cannot be read")));
-            let (database, owner, found) = opened.map_err(failed)?;
+            let (database, owner, found) = RowDatabase::open(&path).map_err(failed)?;
             if owner == disk {
                 (sizes, checkpoint) = (database.sizes, Some(found));
                 state = FileState::Open(database, None);
@@ -148,6 +145,14 @@ impl RecordsFile {
     /// Returns the size of the last checkpoint; 0 without a file.
     pub(in crate::replica) fn bytes(&self) -> u64 {
         lock(&self.sizes).bytes
+    }
+
+    /// Returns the checksums of the file, if it is open. Waits for a write that is under way.
+    pub(in crate::replica) fn checksums(&self) -> Option<CheckedFile> {
+        match &*lock(&self.state) {
+            FileState::Open(file, _) => Some(file.database.checksums()),
+            FileState::Absent | FileState::Closed => None,
+        }
     }
 
     /// Returns how full the disk is. Waits for no write.
@@ -199,7 +204,7 @@ impl RecordsFile {
         let name = format!("{NEW_FILE}{:x}", getrandom::u64()?);
         let (path, file) = TemporaryPath::create(&self.dir, &name)?;
         let database = RowDatabase::new(
-            create_database(&builder(), &path.0).map_err(io_error)?,
+            CheckedDatabase::open(builder(), &path.0).map_err(io_error)?,
             file,
         );
         Ok(NewRecordsFile { database, path })
@@ -302,7 +307,7 @@ impl NewRecordsFile {
 
 /// An open file.
 pub(super) struct RowDatabase {
-    database: Database,
+    database: CheckedDatabase,
     /// A second handle, for syncs within a transaction.
     file: File,
     sizes: RowSizes,
@@ -311,7 +316,7 @@ pub(super) struct RowDatabase {
 }
 
 impl RowDatabase {
-    fn new(database: Database, file: File) -> Self {
+    fn new(database: CheckedDatabase, file: File) -> Self {
         Self {
             database,
             file,
@@ -321,7 +326,10 @@ impl RowDatabase {
     }
 
     fn open(path: &Path) -> io::Result<(Self, DiskId, Checkpoint)> {
-        let database = open_database(&builder(), path).map_err(io_error)?;
+        if path.metadata()?.len() == 0 {
+            return Err(invalid("it is empty"));
+        }
+        let database = CheckedDatabase::open(builder(), path).map_err(io_error)?;
         let mut database = Self::new(database, File::options().write(true).open(path)?);
         let values = database.read(VALUES)?;
         let value = |key| {
@@ -350,7 +358,7 @@ impl RowDatabase {
 
     fn begin(&self) -> io::Result<WriteTransaction> {
         let mut transaction = self.database.begin_write().map_err(io_error)?;
-        transaction.set_quick_repair(true);
+        transaction.set_two_phase_commit(true);
         Ok(transaction)
     }
 
@@ -388,10 +396,6 @@ fn builder() -> redb::Builder {
     builder
 }
 
-fn invalid(what: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, what)
-}
-
 fn open_error(dir: &Path, source: io::Error) -> OpenError {
     let path = dir.into();
     match source.get_ref().and_then(|inner| inner.downcast_ref()) {
@@ -400,7 +404,8 @@ fn open_error(dir: &Path, source: io::Error) -> OpenError {
             found,
             newest: FormatVersion::newest(),
         },
-        _ if source.raw_os_error().is_some() => OpenError::NotUsable { path, source },
+        // The check of the file commits, so a disk that fails or is full ends here too.
+        _ if source.kind() != io::ErrorKind::InvalidData => OpenError::NotUsable { path, source },
         _ => OpenError::Damaged {
             path,
             what: format!("{FILE}: {source}"),

@@ -18,7 +18,7 @@ mod view;
 pub(in crate::replica) use copy::ReplacedFile;
 #[cfg(test)]
 pub(in crate::replica) use file::CheckpointHeader;
-pub(in crate::replica) use file::{Checkpoint, NewRecordsFile, RecordsFile};
+pub(in crate::replica) use file::{Checkpoint, FILE as RECORDS_FILE, NewRecordsFile, RecordsFile};
 pub use room::DiskRoom;
 pub(in crate::replica) use room::Fullness;
 pub(in crate::replica) use stored::{Row, StoredRows};

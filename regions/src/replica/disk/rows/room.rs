@@ -9,6 +9,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::file::{FILE, RowSizes};
+use crate::os::disk::volume;
 use crate::replica::disk;
 
 /// The largest reserve. A small volume reserves a quarter of its size.
@@ -46,15 +47,18 @@ pub(in crate::replica) enum Fullness {
 impl DiskRoom {
     pub(super) fn measure(dir: &Path, rows: RowSizes) -> Self {
         if quorate::__private::is_simulated() {
-            // The room of the real disk would differ between two runs of a seed.
-            return Self::new((1 << 40, 1 << 40), 0, rows.bytes, rows);
+            // The blocks of the real files would differ between two runs of a seed.
+            return Self::new(volume(dir), 0, rows.bytes, rows);
         }
         // The files are sparse, so their lengths say too much.
         let taken = |file| dir.join(file).metadata().map_or(0, |it| it.blocks() * 512);
-        let [total, free] = rustix::fs::statvfs(dir).map_or([0; 2], |it| {
-            [it.f_blocks, it.f_bavail].map(|blocks| blocks.saturating_mul(it.f_frsize))
-        });
-        Self::new((total, free), taken(disk::FILE), taken(FILE), rows)
+        Self::new(volume(dir), taken(disk::FILE), taken(FILE), rows)
+    }
+
+    /// Returns whether a second copy of the files in `dir` leaves the reserve alone.
+    pub(in super::super) fn fits_second_copy(dir: &Path) -> bool {
+        let room = Self::measure(dir, RowSizes::default());
+        room.has_free(room.used)
     }
 
     fn new((total, free): (u64, u64), log: u64, records: u64, rows: RowSizes) -> Self {

@@ -1,7 +1,7 @@
 //! The rows of one checkpoint: a read transaction of `records.redb`.
 //!
-//! Each value ends with a checksum, because redb checks its own only during a repair. Without it,
-//! a damaged record would reach its actor, and through a snapshot the other replicas.
+//! Each value ends with a checksum. It finds damage that an earlier release has copied into a new
+//! page, where the checksum of the page would vouch for it.
 
 use std::io;
 use std::ops::Bound;

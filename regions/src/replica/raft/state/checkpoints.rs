@@ -93,7 +93,7 @@ impl StateMachine {
 
     async fn checkpoint(&self, _saving: OwnedMutexGuard<()>) {
         if let Err(error) = self.write_checkpoint().await {
-            self.fail(format!("a checkpoint cannot be written: {error}"));
+            self.fail("a checkpoint cannot be written", &error);
         }
     }
 
@@ -174,7 +174,7 @@ impl StateMachine {
         while self.has_stored_rows() {
             let file = Arc::clone(self.writer.records());
             let is_complete = self.checkpoint_thread.run(move || file.copy_page());
-            if is_complete.await??
+            if is_complete.await?.inspect_err(|error| self.review(error))?
                 && let Some(replaced) = self.finish_copy().await?
             {
                 replaced.unused().await;
@@ -195,7 +195,7 @@ impl StateMachine {
         let (file, same) = (Arc::clone(self.writer.records()), last.clone());
         let finished = self.checkpoint_thread.run(move || file.finish_copy(&same));
         let finished = finished.await.unwrap_or_else(|error| Err(error.into()));
-        let failed = |error: &_| self.fail(format!("records.redb cannot be replaced: {error}"));
+        let failed = |error: &_| self.fail("records.redb cannot be replaced", error);
         let Some((rows, replaced)) = finished.inspect_err(failed)? else {
             return Ok(None);
         };

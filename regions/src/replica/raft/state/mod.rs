@@ -28,7 +28,7 @@ use crate::replica::disk::{Checkpoint, RowChanges, RowView};
 use crate::replica::handle::ReplicaClock;
 
 use self::row_threads::RowThreads;
-use super::super::disk::{Deletions, Writer};
+use super::super::disk::{Deletions, RECORDS_FILE, Writer};
 use super::super::doubts::Doubts;
 use super::super::region_state::RegionState;
 use super::{Batch, LogId, Outcomes, SnapshotMeta, StoredMembership, Types};
@@ -185,8 +185,14 @@ impl StateMachine {
         }
     }
 
-    fn fail(&self, what: String) {
-        self.failure.get_or_init(|| what);
+    fn fail(&self, what: &str, error: &io::Error) {
+        self.review(error);
+        self.failure.get_or_init(|| format!("{what}: {error}"));
+    }
+
+    /// Stops the replica if this error of `records.redb` shows damage.
+    fn review(&self, error: &io::Error) {
+        self.writer.health().review(RECORDS_FILE, error);
     }
 
     /// Fails if the disk has failed before.
@@ -272,7 +278,8 @@ impl RaftStateMachine<Types> for StateMachine {
         if snapshot.rows.is_some() && self.last_applied().is_some() {
             self.deletions.note(index).await?;
         }
-        self.install(meta.clone(), snapshot).await?;
+        let installed = self.install(meta.clone(), snapshot).await;
+        installed.inspect_err(|error| self.review(error))?;
         self.index.send_replace(index);
         Ok(())
     }

@@ -60,7 +60,6 @@ impl StateMachine {
     /// Awaits a read. A failure of the file stops the replica at its next entry.
     async fn checked<T>(&self, read: JoinHandle<io::Result<T>>) -> io::Result<T> {
         let result = match read.await {
-            // redb panics at some kinds of damage.
             Err(error) if error.is_panic() => Err(error.into()),
             result => result?,
         };
@@ -68,10 +67,7 @@ impl StateMachine {
         if let Err(error) = &result
             && error.kind() != io::ErrorKind::BrokenPipe
         {
-            self.fail(format!(
-                "records.redb cannot be read: {error}; if it is damaged, move the data directory \
-                 away, and the node joins as a new one"
-            ));
+            self.fail("records.redb cannot be read", error);
         }
         self.check().and(result)
     }

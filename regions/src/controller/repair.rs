@@ -1,0 +1,107 @@
+//! Decides whether a node with damaged files repairs itself, and says why it does not.
+//!
+//! A repair gives up the node's replica, so it needs a proof that the Raft group can do without
+//! that replica. The proof is a new replica id, which the leader assigns by a committed entry.
+
+use std::time::Duration;
+
+use crate::id::{RaftGroupId, RegionName};
+use crate::lease::{Mutation, Time};
+
+/// The time after a repair in which further damage is not repaired. Such a disk is failing, and
+/// each repair would cost the region another copy of all its records.
+const REPAIR_INTERVAL_MIN: Duration = Duration::from_hours(24);
+/// The time without a proof after which the operator is told what else mends the node.
+const PATIENCE: Duration = Duration::from_secs(10);
+
+/// The facts about a damaged data directory.
+pub(super) struct DamageFacts {
+    /// The part that is damaged.
+    pub(super) what: String,
+    /// The group of the damaged replica, if that is known.
+    pub(super) group: Option<RaftGroupId>,
+    /// The time since the last repair of this directory.
+    pub(super) since_repair: Option<Duration>,
+}
+
+/// Reasons why a repair does not begin.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum RepairObstacle {
+    NoMajority,
+    SecondDamage,
+    NoRoom,
+    /// The files cannot be set aside or created, for this reason.
+    Disk(String),
+}
+
+/// The repair of this node, from the damage until the files are set aside.
+pub(super) struct PendingRepair {
+    damage: DamageFacts,
+    region: RegionName,
+    found_at: Time,
+    obstacle: Option<RepairObstacle>,
+    is_reported: bool,
+}
+
+impl PendingRepair {
+    pub(super) fn new(now: Time, region: RegionName, damage: DamageFacts) -> Self {
+        let is_second = damage
+            .since_repair
+            .is_some_and(|it| it < REPAIR_INTERVAL_MIN)
+            && !Mutation::RepairsAgainAndAgain.is_planted();
+        Self {
+            damage,
+            region,
+            found_at: now,
+            obstacle: is_second.then_some(RepairObstacle::SecondDamage),
+            is_reported: false,
+        }
+    }
+
+    /// Returns whether a replica id of this group starts the repair. Another group than the node's
+    /// own may lack all that the damaged files have.
+    pub(super) fn accepts(&self, group: RaftGroupId) -> bool {
+        self.obstacle != Some(RepairObstacle::SecondDamage)
+            && self.damage.group.is_none_or(|own| own == group)
+    }
+
+    pub(super) fn handle_obstacle(&mut self, obstacle: RepairObstacle) {
+        let obstacle = Some(obstacle);
+        self.is_reported &= self.obstacle == obstacle;
+        self.obstacle = obstacle;
+    }
+
+    /// Returns the [`problem`](Self::problem) once after each change.
+    pub(super) fn poll_report(&mut self, now: Time) -> Option<String> {
+        if self.obstacle.is_none() && now.since(self.found_at) >= PATIENCE {
+            self.handle_obstacle(RepairObstacle::NoMajority);
+        }
+        (!std::mem::replace(&mut self.is_reported, true)).then(|| self.problem())
+    }
+
+    /// Returns the cause and the step that mends it, for the log and the status.
+    pub(super) fn problem(&self) -> String {
+        let step = match &self.obstacle {
+            None => "the node tries to repair itself from the other voters".to_owned(),
+            Some(RepairObstacle::NoMajority) => format!(
+                "the node repairs itself once a majority of its region's voters runs without it. If it is the only voter, or most disks are lost, {}",
+                self.confirmation()
+            ),
+            Some(RepairObstacle::SecondDamage) => "this is the second damage within a day, so replace the disk, and start the node with an empty data directory".to_owned(),
+            Some(RepairObstacle::NoRoom) => "the repair needs room for a second copy of the files, so enlarge the volume, or start the node with an empty data directory".to_owned(),
+            Some(RepairObstacle::Disk(why)) => format!("the repair fails: {why}"),
+        };
+        let what = &self.damage.what;
+        format!("the data directory is damaged ({what}), and the replica has stopped; {step}")
+    }
+
+    fn confirmation(&self) -> String {
+        let region = &self.region;
+        match self.damage.group {
+            Some(group) => {
+                format!("set `lost_group = \"{group}\"` in [regions.{region}] and restart it")
+            }
+            None => "restart it with an empty data directory, and set the `lost_group` that its log then names".to_owned(),
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! [`DiskHealth`]: the findings about a replica's files that an operator or a repair needs.
+
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use quorate::__private::DamagedPage;
+use tokio::sync::watch;
+
+use super::super::error::StopCause;
+
+/// Damage that a running replica has found in one of its files.
+#[derive(Debug, Clone)]
+pub(crate) struct Damage {
+    /// The file, and the part of it that is damaged.
+    pub(crate) what: Arc<str>,
+    /// Whether the damage is in a page. A check of the closed files tells whether such a page is in
+    /// use. That check would not find a value which was damaged before its page was written.
+    pub(crate) is_in_page: bool,
+}
+
+impl Damage {
+    /// Returns the damage as the cause of its replica's stop.
+    pub(crate) fn stop_cause(&self) -> StopCause {
+        StopCause::Damaged(format!("the data directory is damaged ({})", self.what).into())
+    }
+}
+
+/// Shared by all that read or write the files of one open data directory.
+pub(in super::super) struct DiskHealth {
+    /// The first damage. The replica stops at it.
+    damage: watch::Sender<Option<Damage>>,
+    /// The reason why the bytes of deleted keys are not erased in time.
+    overdue_erasure: Mutex<Option<String>>,
+    /// The end of the last check of all pages.
+    checked_at: Mutex<Instant>,
+}
+
+impl DiskHealth {
+    /// Creates the health of files that were checked just now.
+    pub(super) fn new() -> Self {
+        Self {
+            damage: watch::Sender::default(),
+            overdue_erasure: Mutex::default(),
+            checked_at: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Notes the error of an access to `file` if it shows damage.
+    pub(in super::super) fn review(&self, file: &str, error: &io::Error) {
+        if error.kind() != io::ErrorKind::InvalidData {
+            return;
+        }
+        self.damage.send_modify(|first| {
+            first.get_or_insert_with(|| Damage {
+                what: format!("{file}: {error}").into(),
+                is_in_page: DamagedPage::has_caused(error),
+            });
+        });
+    }
+
+    pub(in super::super) fn damage(&self) -> Option<Damage> {
+        self.damage.borrow().clone()
+    }
+
+    /// Waits until damage is found.
+    pub(in super::super) async fn damaged(&self) {
+        drop(self.damage.subscribe().wait_for(Option::is_some).await);
+    }
+
+    pub(in super::super) fn overdue_erasure(&self) -> Option<String> {
+        lock(&self.overdue_erasure).clone()
+    }
+
+    /// Sets or clears the problem of the erasure. Returns the earlier one.
+    pub(in super::super) fn set_overdue_erasure(&self, problem: Option<String>) -> Option<String> {
+        std::mem::replace(&mut lock(&self.overdue_erasure), problem)
+    }
+
+    /// Returns the time since all pages were last found whole.
+    pub(in super::super) fn unchecked_for(&self) -> Duration {
+        lock(&self.checked_at).elapsed()
+    }
+
+    pub(in super::super) fn note_checked(&self) {
+        *lock(&self.checked_at) = Instant::now();
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

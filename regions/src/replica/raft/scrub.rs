@@ -1,0 +1,116 @@
+//! Reads a replica's files slowly and again and again, to find damage in pages that nobody reads.
+//!
+//! Such damage would otherwise wait until a second disk fails. The first pass after a repair also
+//! verifies the new copy, and then deletes the files that the repair has set aside.
+
+use std::io;
+use std::time::Duration;
+
+use openraft::async_runtime::WatchReceiver as _;
+use quorate::__private::{CheckedFile, spawn_disk_work};
+use tokio::time::sleep;
+
+use crate::lease::Mutation;
+use crate::os::disk::drop_cached;
+
+use super::super::disk::{FILE, RECORDS_FILE, Writer, delete_set_aside, has_set_aside};
+use super::Raft;
+
+/// The bytes that one step reads.
+const STEP_BYTES: u64 = 256 << 10;
+/// The pause after a step. A pass reads 1 MiB a second, or 84 GiB a day.
+const STEP_PAUSE: Duration = Duration::from_millis(250);
+/// The pause between two passes.
+const PASS_PAUSE: Duration = Duration::from_mins(1);
+
+/// The task that scrubs the files of one replica.
+pub(in super::super) struct Scrub {
+    pub(in super::super) raft: Raft,
+    pub(in super::super) writer: Writer,
+}
+
+impl Scrub {
+    /// Runs until the scrub or any other read finds damage, and then stops the engine.
+    pub(in super::super) async fn run(self) {
+        tokio::select! {
+            () = self.writer.health().damaged() => {}
+            () = self.passes() => {}
+        }
+        drop(self.raft.shutdown().await);
+    }
+
+    async fn passes(&self) {
+        self.complete_repair().await;
+        loop {
+            sleep(PASS_PAUSE).await;
+            if !Mutation::NeverScrubs.is_planted() {
+                self.pass(STEP_PAUSE).await;
+            }
+        }
+    }
+
+    /// Deletes the files that were set aside, once this replica has a verified copy.
+    async fn complete_repair(&self) {
+        let dir = || self.writer.records().dir().to_owned();
+        if !has_set_aside(&dir()) {
+            return;
+        }
+        if !Mutation::DeletesDamagedFilesEarly.is_planted() {
+            while !(self.has_caught_up() && self.pass(Duration::ZERO).await) {
+                sleep(STEP_PAUSE).await;
+            }
+        }
+        let dir = dir();
+        match spawn_disk_work(move || delete_set_aside(&dir)).await {
+            Ok(Ok(())) => tracing::info!(
+                "this node has a verified copy of its region again, and has deleted its damaged files"
+            ),
+            Ok(Err(error)) => {
+                tracing::warn!(%error, "this node has a verified copy of its region again, but cannot delete its files *.damaged; delete them, because they may have deleted keys");
+            }
+            // The runtime shuts down.
+            Err(_) => {}
+        }
+    }
+
+    /// Returns whether this replica has applied the entry that has made it a member. That entry is
+    /// later than all that the damaged replica had.
+    fn has_caught_up(&self) -> bool {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let members = &metrics.membership_config;
+        members.membership().get_node(&metrics.id).is_some()
+            && metrics.last_applied >= *members.log_id()
+    }
+
+    /// Reads both files. Returns whether they are whole, and were not replaced or closed meanwhile.
+    async fn pass(&self, pause: Duration) -> bool {
+        let records = self.writer.records().clone();
+        let passed = async {
+            self.read(FILE, self.writer.checksums(), pause).await?;
+            match spawn_disk_work(move || records.checksums()).await? {
+                Some(file) => self.read(RECORDS_FILE, file, pause).await,
+                None => Ok(()),
+            }
+        };
+        let is_whole = passed.await.is_ok();
+        if is_whole {
+            self.writer.health().note_checked();
+        }
+        is_whole
+    }
+
+    async fn read(&self, name: &str, file: CheckedFile, pause: Duration) -> io::Result<()> {
+        for start in (0..file.end()).step_by(STEP_BYTES as usize) {
+            let (file, path) = (file.clone(), self.writer.records().dir().join(name));
+            let read = spawn_disk_work(move || {
+                drop_cached(&path, start..start + STEP_BYTES);
+                file.scrub(start..start + STEP_BYTES)
+            });
+            let review = |error: &_| self.writer.health().review(name, error);
+            read.await?.inspect_err(review)?;
+            sleep(pause).await;
+        }
+        Ok(())
+    }
+}

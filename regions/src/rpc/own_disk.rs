@@ -1,0 +1,64 @@
+//! [`OwnDisk`]: the problems of this node's disk, which are known also while it has no replica.
+
+use quorate::prelude::*;
+use tokio::sync::watch;
+
+use crate::replica::{Replica, Role, StopCause};
+
+use super::voter::OwnReplica;
+
+/// The name under which each node registers its [`DiskReporter`], before it has joined.
+pub(crate) static DISK_REPORTER: Name<DiskReporter> = Name::new("quorate.disk");
+
+/// The state of this node's replica, and of its data directory.
+#[derive(Clone)]
+pub(crate) struct OwnDisk {
+    pub(crate) replica: OwnReplica,
+    /// The damage for which the node has no replica, with the step that mends it.
+    pub(crate) damage: watch::Receiver<Option<StopCause>>,
+}
+
+impl OwnDisk {
+    /// Returns the role of the replica; `None` until it has started.
+    pub(crate) fn role(&self) -> Option<Role> {
+        let damage = self.damage.borrow().clone().map(Role::Stopped);
+        damage.or_else(|| Some(self.replica()?.status().role))
+    }
+
+    /// Returns the warning about a disk that is full, or will be soon.
+    pub(crate) fn room_warning(&self) -> Option<&'static str> {
+        self.replica()?.room().warning()
+    }
+
+    /// Returns a sentence for each problem, the worst first.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        let mut problems = Vec::new();
+        if let Some(Role::Stopped(cause)) = self.role() {
+            problems.push(cause.to_string());
+        }
+        problems.extend(self.room_warning().map(str::to_owned));
+        problems.extend(self.replica().and_then(|it| it.overdue_erasure()));
+        problems
+    }
+
+    fn replica(&self) -> Option<Replica> {
+        self.replica.borrow().clone()
+    }
+}
+
+/// Tells the command `quorate` of the disk of a node that cannot publish its problems.
+#[actor]
+pub(crate) struct DiskReporter(OwnDisk);
+
+#[actor(name = "quorate-regions::DiskReporter")]
+impl DiskReporter {
+    #[init]
+    fn new(disk: OwnDisk) -> Self {
+        Self(disk)
+    }
+
+    /// Returns a sentence for each problem, the worst first.
+    pub(crate) fn problems(&self) -> Vec<String> {
+        self.0.problems()
+    }
+}
