@@ -11,7 +11,7 @@ use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::messages::MessageChoice;
 use super::print::Printer;
-use super::{Exit, keys, move_records, records, regions};
+use super::{Exit, disks, keys, move_records, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
     AdminReply, ChangeOrder, INSPECTOR, Inspector, JsonRecords, NOT_FOUND, StateRequest, drain,
@@ -34,12 +34,18 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 type Overview = (JsonStatus, Option<JsonRecords>);
 
 pub(super) async fn ask(config: Config, question: Question, printer: &mut Printer<'_>) -> Exit {
-    let client = match connect(&config, printer).await {
-        Ok(client) => client,
-        Err(exit) => return exit,
+    let is_status = matches!(question, Question::Status { .. });
+    let failed = match connect(&config, printer).await {
+        Ok(client) => match answer(&client, &config, question, printer).await {
+            Ok(exit) => return exit,
+            Err(reason) => printer.fail(reason),
+        },
+        Err(exit) => exit,
     };
-    let answered = answer(&client, &config, question, printer).await;
-    answered.unwrap_or_else(|reason| printer.fail(reason))
+    if is_status {
+        disks::print_all(&config, printer).await;
+    }
+    failed
 }
 
 /// Connects to the cluster, or prints why that fails.
@@ -66,8 +72,15 @@ async fn answer(
         Question::Status { watch: true, .. } => watch(client, region, printer).await,
         Question::Status { json: true, .. } => {
             let answer = text(any_inspector(client, region).await?.status().await)?;
-            let found: JsonStatus = read(&answer)?;
-            printer.line(answer);
+            let mut found: JsonStatus = read(&answer)?;
+            if disks::complete(client.explorer(), &mut found).await {
+                // A node of a later release may have fields that this command does not know.
+                let mut whole: serde_json::Value = read(&answer)?;
+                whole["problems"] = found.problems.clone().into();
+                printer.line(whole);
+            } else {
+                printer.line(answer);
+            }
             Exit::of(&found.problems)
         }
         Question::Status { .. } => show_overview(printer, &ask_overview(client, region).await?),
@@ -297,10 +310,9 @@ async fn change_regions(
 async fn ask_overview(client: &Client, region: &str) -> Result<Overview, String> {
     let node = any_inspector(client, region).await?;
     let (status, records) = tokio::join!(node.status(), node.records());
-    Ok((
-        read(&text(status)?)?,
-        text(records).and_then(|it| read(&it)).ok(),
-    ))
+    let mut status = read(&text(status)?)?;
+    disks::complete(client.explorer(), &mut status).await;
+    Ok((status, text(records).and_then(|it| read(&it)).ok()))
 }
 
 fn show_overview(printer: &mut Printer<'_>, (found, records): &Overview) -> Exit {

@@ -7,6 +7,7 @@
 //! - `arguments`: the command line.
 //! - `check` reads a file; `discover` looks its nodes up, and tries each. Neither needs a cluster.
 //! - `cluster`: asks the nodes; `answers` prints what they say.
+//! - `disks`: asks the nodes that are no members about their disks.
 //! - `records`: prints amounts, keys and states; `move_records` follows a move to another store.
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
 //! - `regions`: follows the addition and the removal of regions.
@@ -19,6 +20,7 @@ mod backup;
 mod check;
 mod cluster;
 mod discover;
+mod disks;
 mod keys;
 mod messages;
 mod move_records;

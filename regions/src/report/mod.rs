@@ -41,6 +41,8 @@ pub(crate) use note::{MemberNote, other_settings};
 #[cfg(feature = "admin")]
 pub(crate) use problem_report::printable;
 pub(crate) use problem_report::{ProblemReport, Subject};
+#[cfg(feature = "cli")]
+pub(crate) use problems::CHECK_NETWORK;
 pub(crate) use problems::catching_up;
 pub(crate) use regions::{RegionTable, RegionTables};
 pub(crate) use shard_log::{ShardEvent, ShardLog};

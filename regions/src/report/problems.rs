@@ -9,6 +9,8 @@ use crate::lease::majority;
 use super::regions::WARN_PERCENT;
 use super::status::{RegionStatus, Status};
 
+/// The advice for a region that is silent for an unknown reason.
+pub(crate) const CHECK_NETWORK: &str = "check its nodes, and the network to it";
 /// The most nodes that a sentence names.
 const NAMED_MAX: usize = 3;
 /// The fewest records for which a repair is reported. A shorter repair ends within moments.
@@ -137,7 +139,7 @@ fn region_problems(region: &RegionStatus) -> Vec<String> {
             None => "since this node has started".to_owned(),
         };
         problems.push(format!(
-            "the region {name} has not answered {since}; check its nodes, and the network to it"
+            "the region {name} has not answered {since}; {CHECK_NETWORK}"
         ));
     }
     let silent = region.voters.iter().filter(|voter| !voter.answers);

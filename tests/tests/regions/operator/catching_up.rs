@@ -8,7 +8,7 @@ use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::cli::Exit;
 use quorate_regions::testing::{TestCluster, TestNode};
-use tests::{PATIENCE, simulate};
+use tests::{PATIENCE, simulate, until};
 
 use super::{ask, until_it_says};
 
@@ -48,6 +48,16 @@ async fn write(node: &TestNode, files: u32, bytes: u32) {
         assert_eq!(file.write(bytes).timeout(PATIENCE).await, Ok(Ok(())));
     };
     stream::iter(0..files).for_each_concurrent(200, write).await;
+}
+
+async fn until_west_is_silent_for(node: &TestNode, seconds: u64) {
+    until("the silence of west", async || {
+        let (_, status) = ask(node, "status").await;
+        let (_, rest) = status.split_once("west has not answered for ")?;
+        let silent: u64 = rest.split(' ').next()?.parse().ok()?;
+        (silent >= seconds).then_some(())
+    })
+    .await;
 }
 
 #[test]
@@ -91,9 +101,9 @@ fn the_status_shows_a_region_that_catches_up_until_it_is_whole() {
         let backup = cluster.node("west", 0).copy_disk();
         cluster.cut("west");
         // A cut only delays the bytes of a session, so the sessions must have ended.
-        until_it_says(east, "status", "west has not answered for 15 s").await;
+        until_west_is_silent_for(east, 15).await;
         write(east, 2_000, 10).await;
-        until_it_says(east, "status", "west has not answered for 25 s").await;
+        until_west_is_silent_for(east, 25).await;
         cluster.heal();
         until_it_says(east, "status", "the region west is catching up: about").await;
         write(east, 100, 20).await;
