@@ -72,6 +72,7 @@ pub use self::error::TestClusterError;
 pub use self::faults::Faults;
 pub use self::node::{DiskCopy, TestNode};
 pub use self::schema_check::schema_check;
+pub use crate::os::disk_faults::{DiskDamage, DiskFailure};
 
 /// Time limit for a node to join, and for a cluster to settle. It is long, for busy machines.
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_mins(1);

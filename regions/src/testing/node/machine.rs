@@ -6,6 +6,7 @@ use std::{fmt, io};
 
 use quorate::__private::world::{SimulatedHost, is_simulated};
 
+use crate::os::disk_faults::{DiskDamage, DiskFailure};
 use crate::os::simulated_disk::SimulatedDisk;
 use crate::testing::network::Network;
 use crate::testing::runtime::AppRuntime;
@@ -105,6 +106,26 @@ impl TestNode {
     /// Kills the node, and gives it an empty disk.
     pub async fn lose_disk(&self) {
         self.replace_disk("loses its disk", &[]).await;
+    }
+
+    /// Damages a random place of the node's files. The node may run meanwhile, and then finds the
+    /// damage at its next read of that place, or by its scrub within about a minute.
+    pub fn damage_disk(&self, damage: DiskDamage) {
+        let place = self.machine().disk.damage(damage).expect(USABLE);
+        self.note(format_args!("gets the damage {damage:?} in {place}"));
+    }
+
+    /// Lets the node's disk fail, until [`mend_disk`](Self::mend_disk). A replica whose write has
+    /// failed stays stopped until its node is [restarted](Self::restart).
+    pub fn fail_disk(&self, failure: DiskFailure) {
+        self.machine().disk.set_failure(Some(failure));
+        self.note(format_args!("has a disk with the failure {failure:?}"));
+    }
+
+    /// Ends the failure of the node's disk. Damage stays.
+    pub fn mend_disk(&self) {
+        self.machine().disk.set_failure(None);
+        self.note("has a disk that works again");
     }
 
     /// Returns a snapshot of the node's disk. The node may run meanwhile.
