@@ -7,6 +7,7 @@
 //! - `bank`: the same for tables and durable sends.
 //! - `backups`: the same for backups and restores.
 //! - `handlers`: the same for methods that fail in each possible way.
+//! - `disks`: damaged and failing disks, and the repair of a node.
 //! - `live`: streams, pipes and subscriptions, under faults and in planned moves.
 //! - `moves`, `settling`, `couriers`: directed scenarios for moves, new regions and old messages.
 //! - `clocks`: directed scenarios for wall clocks that are wrong or jump.
@@ -20,6 +21,7 @@ mod backups;
 mod bank;
 mod clocks;
 mod couriers;
+mod disks;
 mod handlers;
 mod history;
 mod journal;
