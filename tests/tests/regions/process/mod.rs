@@ -1,5 +1,6 @@
-//! Nodes as processes: signals, the guard, aborts, upgrades, and a lack of processor time.
+//! Nodes as processes: signals, the guard, aborts, upgrades, damage, and a lack of processor time.
 
+mod damage;
 mod fatal_work;
 pub mod guard;
 pub mod overrun;

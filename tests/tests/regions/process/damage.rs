@@ -1,0 +1,135 @@
+//! A voter whose real files are damaged repairs itself, while a client calls with `once`.
+
+use std::cell::Cell;
+use std::fs::{self, File};
+use std::net::SocketAddr;
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+
+use quorate::prelude::*;
+use quorate_regions::cli::{self, Exit};
+use quorate_regions::{Client, Cluster, Config};
+use tests::ports::free_address;
+use tests::test_process::TestProcess;
+use tests::{PATIENCE, until};
+
+const CONFIG_VAR: &str = "TEST_DAMAGE_CONFIG";
+const PAGE_BYTES: usize = 4_096;
+const KEYS: u64 = 8;
+
+static TILLS: Name<Till> = Name::new("tills");
+
+#[actor]
+struct Till(#[saved] u64);
+
+#[actor]
+impl Till {
+    pub async fn ring(&mut self, cx: &mut Context<Self>) -> Result<u64, SaveError> {
+        self.0 += 1;
+        cx.save_with_reply(&self.0).await?;
+        Ok(self.0)
+    }
+}
+
+/// A node, when the parent test starts this program again. Does nothing otherwise.
+#[test]
+fn node_process() {
+    let Ok(file) = std::env::var(CONFIG_VAR) else {
+        return;
+    };
+    let runtime = tokio::runtime::Runtime::new().expect("a runtime");
+    runtime.block_on(async {
+        let config = Config::load(file).expect("the configuration is good");
+        let builder = Cluster::builder(config).keyed(TILLS, |_| Till::spec());
+        let cluster = builder.join().await.expect("it joins");
+        println!("\njoined");
+        cluster.run().await.expect("the node leaves");
+    });
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run scenarios"]
+async fn each_of_three_voters_is_whole_again_without_an_operator_and_no_call_fails() {
+    let home = tempfile::tempdir().expect("a directory");
+    let addresses = [(); 3].map(|()| free_address());
+    let files = [0, 1, 2].map(|node| write_config(home.path(), node, &addresses));
+    let start = |node: usize| TestProcess::start(node_process, &[(CONFIG_VAR, &files[node])]);
+    let [mut running, mut killed, mut left] = [0, 1, 2].map(start);
+    for node in [&mut running, &mut killed, &mut left] {
+        while node.next_line().await != "joined" {}
+    }
+    let client = Client::connect(Config::load(&files[0]).expect("a configuration")).await;
+    let (tills, is_over) = (
+        client.as_ref().expect("a node").keyed(TILLS),
+        Cell::new(false),
+    );
+
+    let calls = async {
+        for number in (0..).take_while(|_| !is_over.get()) {
+            let till = tills.get(&(number % KEYS).to_string());
+            let reply = till.ring().timeout(PATIENCE).once(number.to_string()).await;
+            assert_eq!(reply, Ok(Ok(number / KEYS + 1)), "call {number}");
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    let damages = async {
+        let dir = |node: usize| home.path().join(format!("n{node}"));
+        until_well(&files[0]).await;
+        damage(&dir(0));
+        until_repaired(&dir(0), &files[0]).await;
+
+        killed.kill().await;
+        damage(&dir(1));
+        let killed = start(1);
+        until_repaired(&dir(1), &files[0]).await;
+
+        left.terminate().await;
+        damage(&dir(2));
+        let left = start(2);
+        until_repaired(&dir(2), &files[0]).await;
+        is_over.set(true);
+        (killed, left)
+    };
+    tokio::join!(calls, damages);
+}
+
+/// Changes one bit in each page of the data file but the first.
+fn damage(dir: &Path) {
+    let path = dir.join("quorate.redb");
+    let bytes = fs::read(&path).expect("the data file");
+    let file = File::options().write(true).open(path).expect("it opens");
+    for offset in (PAGE_BYTES + 8..bytes.len()).step_by(PAGE_BYTES) {
+        let written = file.write_all_at(&[bytes[offset] ^ 8], offset as u64);
+        written.expect("it is written");
+    }
+}
+
+async fn until_repaired(dir: &Path, file: &str) {
+    let is_repaired =
+        || dir.join("repaired").exists() && !dir.join("quorate.redb.damaged").exists();
+    until("the repair", async || is_repaired().then_some(())).await;
+    until_well(file).await;
+}
+
+/// Waits until the status has no problem, such as a voter that does not answer.
+async fn until_well(file: &str) {
+    until("a status without problems", async || {
+        let command = ["quorate", "--config", file, "status"].map(Into::into);
+        (cli::run(command, &mut std::io::sink(), false).await == Exit::Well).then_some(())
+    })
+    .await;
+}
+
+/// Returns the path of the node's file.
+fn write_config(dir: &Path, node: usize, addresses: &[SocketAddr; 3]) -> String {
+    let data = dir.join(format!("n{node}"));
+    let config = Config::builder("damage")
+        .node("solo", &format!("n{node}"))
+        .set("node.listen", addresses[node])
+        .set("node.data_dir", data.clone())
+        .region("solo", 3, addresses.to_vec())
+        .set("regions.solo.initial_voters", vec!["n0", "n1", "n2"]);
+    let file = data.with_extension("toml");
+    fs::write(&file, config.to_string()).expect("a file");
+    file.to_str().expect("a name in Unicode").to_owned()
+}
