@@ -46,6 +46,18 @@ fn promises_hold_while_a_wall_clock_jumps() {
     });
 }
 
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn promises_hold_while_disks_are_damaged_and_fail() {
+    Simulation::new().seeds(2).run(async || {
+        let sizes = one_of(&[&[3][..], &[3], &[4], &[3, 1, 1], &[3, 3, 3]]);
+        let program = one_of(&[Program::Singleton, Program::Keys, Program::Children]);
+        let kinds =
+            || Faults::DISK_DAMAGE | Faults::DISK_FAILURES | (Faults::all() - some_faults());
+        disturbed(sizes, program, kinds).await
+    });
+}
+
 pub(crate) async fn faults() -> Outcome {
     let sizes = one_of(&[
         &[1][..],

@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::node::JoinError;
+use crate::os::disk_faults::{DiskDamage, DiskFailure};
 
 use super::cluster::TestCluster;
 use super::error::TestClusterError;
@@ -50,7 +51,7 @@ struct Targets {
     regions: Vec<Vec<Target>>,
     network: Arc<Network>,
     clock: Option<JumpingClock>,
-    /// The regions that have lost a disk. A second loss could take their majority.
+    /// The regions with a lost or damaged disk. A second one could take their majority.
     weakened: Mutex<BTreeSet<String>>,
     /// The numbers of cuts and of times of jitter that go on. Those that overlap end together.
     cuts: AtomicUsize,
@@ -83,7 +84,7 @@ impl TestCluster {
         let faults = if can_lose_disks {
             faults
         } else {
-            faults - Faults::LOST_DISKS
+            faults - Faults::LOST_DISKS - Faults::DISK_DAMAGE
         };
         let has_jumps = faults - Faults::CLOCK_JUMPS != faults;
         let clock = has_jumps.then(|| JumpingClock::of(self)).flatten();
@@ -93,7 +94,7 @@ impl TestCluster {
         };
         assert!(
             !faults.kinds().is_empty(),
-            "no fault can happen; `LOST_DISKS` needs a region of three nodes, and `CLOCK_JUMPS` three clocks that vote"
+            "no fault can happen; `LOST_DISKS` and `DISK_DAMAGE` need a region of three nodes, and `CLOCK_JUMPS` three clocks that vote"
         );
         let target = |node: &Arc<TestNode>| Target {
             node: Arc::clone(node),
@@ -178,8 +179,10 @@ impl Targets {
             Faults::KILLS | Faults::POWER_LOSSES => {
                 try_join_all(some.iter().map(|it| it.restart_after(kind, length))).await?;
             }
-            Faults::PLANNED_STOPS => one.restart_after(kind, length).await?,
-            Faults::LOST_DISKS
+            Faults::PLANNED_STOPS | Faults::DISK_FAILURES => {
+                one.restart_after(kind, length).await?;
+            }
+            Faults::LOST_DISKS | Faults::DISK_DAMAGE
                 if region.len() >= 3 && one.node.is_running() && self.weaken(one.region()) =>
             {
                 one.restart_after(kind, length).await?;
@@ -243,7 +246,7 @@ impl Target {
         self.node.name().split('/').next().unwrap_or_default()
     }
 
-    /// Ends the node by a fault of this kind, and starts it after `pause`.
+    /// Gives the node a fault of this kind, and starts the node again after `pause`.
     async fn restart_after(&self, kind: Faults, pause: Duration) -> Result<(), TestClusterError> {
         let node = &self.node;
         let Some(_restarting) = self
@@ -258,6 +261,13 @@ impl Target {
             Faults::KILLS => node.kill().await,
             Faults::POWER_LOSSES => node.lose_power().await,
             Faults::LOST_DISKS => node.lose_disk().await,
+            Faults::DISK_DAMAGE => {
+                if random_below(2) == 0 {
+                    node.kill().await;
+                }
+                node.damage_disk(*one_of(DiskDamage::ALL));
+            }
+            Faults::DISK_FAILURES => node.fail_disk(*one_of(DiskFailure::ALL)),
             _ if node.is_borrowed() => {
                 node.note("cannot leave, because the test has its `cluster()`");
                 return Ok(());
@@ -266,6 +276,9 @@ impl Target {
             _ => drop(node.leave().await),
         }
         sleep(pause).await;
+        if kind == Faults::DISK_FAILURES {
+            node.mend_disk();
+        }
         if kind == Faults::KILLS
             && random_below(4) == 0
             && timeout(random_time(LENGTHS_MAX[0]), node.restart())

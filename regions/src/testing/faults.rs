@@ -36,6 +36,13 @@ impl Faults {
     /// This kind is not in [`all`](Self::all), because it also reaches your own code that reads
     /// `SystemTime`.
     pub const CLOCK_JUMPS: Self = Self(1 << 8);
+    /// The files of a node are [damaged](super::TestNode::damage_disk), while it runs or while it
+    /// is down. This happens only in regions of three nodes or more. A region gets at most one
+    /// damaged or [lost](Self::LOST_DISKS) disk.
+    pub const DISK_DAMAGE: Self = Self(1 << 9);
+    /// The disk of a node [fails](super::TestNode::fail_disk) or is full. Then the disk works
+    /// again, and the node is restarted.
+    pub const DISK_FAILURES: Self = Self(1 << 10);
 
     /// Returns the kinds from [`KILLS`](Self::KILLS) to [`CLOCK_RATES`](Self::CLOCK_RATES). Add the
     /// others with `|`.
