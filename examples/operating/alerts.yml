@@ -71,6 +71,16 @@ groups:
         annotations:
           summary: The replica on {{ $labels.instance }} has stopped, and the node does not vote.
           action: Repair its disk, and start the node again. `quorate status` has the reason.
+      - alert: QuorateDiskDamaged
+        expr: time() - quorate_replica_damage_time_seconds < 86400
+        annotations:
+          summary: The disk of {{ $labels.instance }} has returned damaged data within the last day.
+          action: Check or replace the disk. `quorate status` says if the node has not repaired itself.
+      - alert: QuorateScrubOverdue
+        expr: quorate_replica_scrub_age_seconds > 7 * 86400
+        annotations:
+          summary: The files of {{ $labels.instance }} have not been checked for damage for a week.
+          action: Check the speed of its disk. A restart of the node checks the files at once.
       - alert: QuorateDiskFills
         expr: quorate_replica_disk_used_ratio >= 0.8
         annotations:

@@ -230,3 +230,31 @@ tests:
             exp_annotations:
               summary: There has been no backup of global/jobs for 26 hours.
               action: Read the log of the nightly job, and run `quorate backup`.
+  - interval: 1m
+    input_series:
+      # The damage is found after an hour, and the scrub passes a week after 30 min.
+      - series: quorate_replica_damage_time_seconds{instance="a"}
+        values: _x60 3600x1500
+      - series: quorate_replica_scrub_age_seconds{instance="b"}
+        values: 603000+60x60
+    alert_rule_test:
+      - eval_time: 59m
+        alertname: QuorateDiskDamaged
+      - eval_time: 61m
+        alertname: QuorateDiskDamaged
+        exp_alerts:
+          - exp_labels: { instance: a }
+            exp_annotations:
+              summary: The disk of a has returned damaged data within the last day.
+              action: Check or replace the disk. `quorate status` says if the node has not repaired itself.
+      - eval_time: 25h1m
+        alertname: QuorateDiskDamaged
+      - eval_time: 30m
+        alertname: QuorateScrubOverdue
+      - eval_time: 31m
+        alertname: QuorateScrubOverdue
+        exp_alerts:
+          - exp_labels: { instance: b }
+            exp_annotations:
+              summary: The files of b have not been checked for damage for a week.
+              action: Check the speed of its disk. A restart of the node checks the files at once.
