@@ -59,7 +59,7 @@ impl ReplicaStatus {
 /// find out why it stopped: they change with each entry and each heartbeat.
 pub(super) fn follow(
     mut server_metrics: WatchReceiverOf<Types, RaftServerMetrics<Types>>,
-    metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,
+    mut metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,
     writer: Writer,
 ) -> watch::Receiver<ReplicaStatus> {
     let (sender, receiver) = watch::channel(status(&server_metrics.borrow_watched()));
@@ -76,6 +76,12 @@ pub(super) fn follow(
             let mut now = status(&server_metrics.borrow_watched());
             let over = !is_alive || matches!(now.role, Role::Stopped(_));
             if over {
+                // The engine publishes the cause of its end after the end itself.
+                while metrics.borrow_watched().running_state.is_ok() {
+                    if metrics.changed().await.is_err() {
+                        break;
+                    }
+                }
                 let running = &metrics.borrow_watched().running_state;
                 let damage = writer.health().damage().map(|it| it.stop_cause());
                 let cause = damage.or_else(|| running.as_ref().err().map(stop_cause));
