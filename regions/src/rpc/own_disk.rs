@@ -1,5 +1,7 @@
 //! [`OwnDisk`]: the problems of this node's disk, which are known also while it has no replica.
 
+use std::sync::Weak;
+
 use quorate::prelude::*;
 use tokio::sync::watch;
 
@@ -47,18 +49,21 @@ impl OwnDisk {
 }
 
 /// Tells the command `quorate` of the disk of a node that cannot publish its problems.
+///
+/// The program's system may outlive its node. A strong reference would then keep the replica, and
+/// with it the lock of the data directory.
 #[actor]
-pub(crate) struct DiskReporter(OwnDisk);
+pub(crate) struct DiskReporter(Weak<OwnDisk>);
 
 #[actor(name = "quorate-regions::DiskReporter")]
 impl DiskReporter {
     #[init]
-    fn new(disk: OwnDisk) -> Self {
+    fn new(disk: Weak<OwnDisk>) -> Self {
         Self(disk)
     }
 
     /// Returns a sentence for each problem, the worst first.
     pub(crate) fn problems(&self) -> Vec<String> {
-        self.0.problems()
+        self.0.upgrade().map_or_else(Vec::new, |it| it.problems())
     }
 }

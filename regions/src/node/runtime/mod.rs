@@ -90,7 +90,7 @@ pub(crate) struct NodeRuntime {
     /// The names of keyed actors and cluster supervisors that the program has registered.
     pub(super) names: Vec<NamedRecords>,
     pub(crate) replica: OwnReplica,
-    disk: OwnDisk,
+    disk: Arc<OwnDisk>,
     controller_failed: watch::Receiver<Option<Arc<StartError>>>,
     pub(super) controller: mpsc::Sender<ControllerInput>,
     /// The reason why certificates keep this node from its cluster.
@@ -175,10 +175,10 @@ impl NodeRuntime {
 
         let (replica_sender, replica) = watch::channel(None);
         let (damage_sender, damage) = watch::channel(None);
-        let disk = OwnDisk {
+        let disk = Arc::new(OwnDisk {
             replica: replica.clone(),
             damage,
-        };
+        });
         let (inputs_sender, inputs) = mpsc::channel(CONTROLLER_INPUTS_MAX);
         let (calls_sender, calls) = mpsc::channel(FORMATION_CALLS_MAX);
         let (progress_sender, progress) = watch::channel(None);
@@ -198,7 +198,7 @@ impl NodeRuntime {
             .spawn(Voter::spec(voter_config).name(VOTER))
             .await
             .map_err(JoinError::Control)?;
-        app.spawn(DiskReporter::spec(disk.clone()).name(DISK_REPORTER))
+        app.spawn(DiskReporter::spec(Arc::downgrade(&disk)).name(DISK_REPORTER))
             .await
             .map_err(JoinError::Control)?;
         let serve = |label, system| {
@@ -396,7 +396,7 @@ impl NodeRuntime {
             records: self.stores.regions.clone(),
             starts: Arc::clone(&self.starts),
             clock: self.clock.clone(),
-            disk: self.disk.clone(),
+            disk: OwnDisk::clone(&self.disk),
             regions: regions.clone(),
             tls: self.connections.credentials.tls(),
             joined: joined_sender,
