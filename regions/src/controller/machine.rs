@@ -46,6 +46,8 @@ pub(crate) struct ControllerSettings {
     pub(crate) formation: FormationSettings,
     /// See [`Formation::set_dual_stack`].
     pub(crate) is_dual_stack: bool,
+    /// The longest election timeout of the region's Raft group.
+    pub(crate) election_max: Duration,
     pub(crate) cluster: ClusterSettings,
 }
 
@@ -118,11 +120,9 @@ impl RegionController {
                 Ok(status) => formation.handle_response(now, &contact, seq, status),
                 Err(reason) => formation.handle_no_response(now, &contact, seq, reason),
             },
-            ControllerEvent::Joined(raft_group, id) => match &self.repair {
-                Some(repair) if repair.accepts(raft_group) => {
-                    return Some(ControllerCommand::Repair(raft_group, id));
-                }
-                Some(_) => {}
+            ControllerEvent::Joined(raft_group, id) => match &mut self.repair {
+                // The leader refuses a node's second replica while the first has answered lately.
+                Some(it) => it.handle_id(now.after(self.settings.election_max), raft_group, id),
                 None => formation.handle_joined(now, raft_group, id),
             },
             ControllerEvent::View(region, Err(reason)) => {
@@ -228,12 +228,19 @@ impl RegionController {
 
     /// Returns the next command on the way to a running replica. `is_doubted` says whether the disk
     /// may have gone back in time (L26).
-    pub(super) fn poll_formation(&mut self, is_doubted: bool) -> Option<ControllerCommand> {
+    pub(super) fn poll_formation(
+        &mut self,
+        now: Time,
+        is_doubted: bool,
+    ) -> Option<ControllerCommand> {
+        if let Some((group, id)) = self.repair.as_mut().and_then(|it| it.poll_start(now)) {
+            return Some(ControllerCommand::Repair(group, id));
+        }
         let is_refused = |group| self.repair.as_ref().is_some_and(|it| !it.accepts(group));
         Some(match self.formation.poll_command() {
             // Each request for an id costs the region a log entry.
             Some(Command::Join { group, .. }) if is_refused(group) => {
-                return self.poll_formation(is_doubted);
+                return self.poll_formation(now, is_doubted);
             }
             Some(Command::Start(formed)) if is_doubted => ControllerCommand::AskForProof(formed),
             Some(command) => ControllerCommand::Formation(command),
@@ -266,7 +273,10 @@ impl RegionController {
     /// Returns when [`Self::handle_timeout`] and the next pass are due.
     pub(super) fn next_deadline(&self) -> Time {
         let change = self.settling.next_deadline().or(self.next_poll);
-        let others = self.next_leader_step.into_iter().chain(change);
+        let repair = self.repair.as_ref().and_then(PendingRepair::next_deadline);
+        let others = [self.next_leader_step, change, repair]
+            .into_iter()
+            .flatten();
         others.fold(self.formation.next_deadline(), Time::min)
     }
 

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::id::{RaftGroupId, RegionName};
+use crate::id::{RaftGroupId, RaftId, RegionName};
 use crate::lease::{Mutation, Time};
 
 /// The time after a repair in which further damage is not repaired. Such a disk is failing, and
@@ -41,6 +41,8 @@ pub(super) struct PendingRepair {
     found_at: Time,
     obstacle: Option<RepairObstacle>,
     is_reported: bool,
+    /// The new replica id, and the time at which the files are set aside for it.
+    proof: Option<(Time, RaftGroupId, RaftId)>,
 }
 
 impl PendingRepair {
@@ -55,14 +57,33 @@ impl PendingRepair {
             found_at: now,
             obstacle: is_second.then_some(RepairObstacle::SecondDamage),
             is_reported: false,
+            proof: None,
         }
     }
 
     /// Returns whether a replica id of this group starts the repair. Another group than the node's
     /// own may lack all that the damaged files have.
     pub(super) fn accepts(&self, group: RaftGroupId) -> bool {
-        self.obstacle != Some(RepairObstacle::SecondDamage)
+        self.proof.is_none()
+            && self.obstacle != Some(RepairObstacle::SecondDamage)
             && self.damage.group.is_none_or(|own| own == group)
+    }
+
+    /// Handles a new replica id. The repair begins at `start`.
+    pub(super) fn handle_id(&mut self, start: Time, group: RaftGroupId, id: RaftId) {
+        if self.accepts(group) {
+            self.proof = Some((start, group, id));
+        }
+    }
+
+    /// Returns the new replica id once, when the files must be set aside.
+    pub(super) fn poll_start(&mut self, now: Time) -> Option<(RaftGroupId, RaftId)> {
+        let (_, group, id) = self.proof.take_if(|(start, ..)| *start <= now)?;
+        Some((group, id))
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Time> {
+        self.proof.map(|(start, ..)| start)
     }
 
     pub(super) fn handle_obstacle(&mut self, obstacle: RepairObstacle) {
@@ -73,7 +94,8 @@ impl PendingRepair {
 
     /// Returns the [`problem`](Self::problem) once after each change.
     pub(super) fn poll_report(&mut self, now: Time) -> Option<String> {
-        if self.obstacle.is_none() && now.since(self.found_at) >= PATIENCE {
+        let is_waiting = self.obstacle.is_none() && self.proof.is_none();
+        if is_waiting && now.since(self.found_at) >= PATIENCE {
             self.handle_obstacle(RepairObstacle::NoMajority);
         }
         (!std::mem::replace(&mut self.is_reported, true)).then(|| self.problem())

@@ -204,7 +204,7 @@ impl ControllerDriver {
         if let Some(damage) = self.replica().and_then(|it| it.damage()) {
             self.handle_damage(damage).await?;
         }
-        while let Some(command) = self.controller.poll_formation(self.is_disk_doubted()) {
+        while let Some(command) = self.poll_formation() {
             self.run_command(command).await?;
         }
         let view = self.replica().as_ref().map(view_of);
@@ -279,8 +279,9 @@ impl ControllerDriver {
         self.replica.borrow().clone()
     }
 
-    fn is_disk_doubted(&self) -> bool {
-        self.dir.as_ref().and_then(DataDir::doubted_start).is_some()
+    fn poll_formation(&mut self) -> Option<ControllerCommand> {
+        let is_doubted = self.dir.as_ref().and_then(DataDir::doubted_start).is_some();
+        self.controller.poll_formation(self.clock.now(), is_doubted)
     }
 }
 

@@ -28,20 +28,8 @@ impl ControllerDriver {
         if let Some(replica) = self.replica.send_replace(None) {
             replica.shutdown().await;
         }
-        let (place, what) = (self.place.clone(), damage.what.to_string());
-        let checked = spawn_disk_work(move || {
-            if damage.is_in_page {
-                return place.open();
-            }
-            place.damaged(what).map(CheckedDir::Damaged)
-        });
-        match checked.await.map_err(disk_failed)?.map_err(disk_failed)? {
-            // redb takes damage in the last commit for a crash, and undoes that commit.
-            CheckedDir::Whole(dir) if dir.doubted_start().is_some() => {
-                dir.close().await;
-                let dir = self.place.clone().damaged(damage.what.to_string());
-                self.begin_repair(dir.map_err(disk_failed)?);
-            }
+        let checked = self.place.check_again(&damage).await;
+        match checked.map_err(disk_failed)? {
             CheckedDir::Whole(dir) => {
                 log(ControllerNote::HarmlessDamage(damage.what.to_string()));
                 self.show_damage_time();
@@ -78,8 +66,6 @@ impl ControllerDriver {
         let Some(damaged) = self.damaged_dir.clone() else {
             return;
         };
-        // The leader refuses a second replica of a node while the first one has answered lately.
-        tokio::time::sleep(self.raft.election_max).await;
         let now = self.wall_time();
         let opened = spawn_disk_work(move || {
             if !damaged.has_room() {

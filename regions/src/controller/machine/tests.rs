@@ -19,6 +19,7 @@ fn controller() -> RegionController {
         },
         formation: FormationSettings::automatic(1),
         is_dual_stack: false,
+        election_max: TERM,
         cluster: ClusterSettings {
             process: ProcessId(1),
             region: "east".parse().unwrap(),

@@ -48,6 +48,7 @@ pub(in crate::node) fn controller_settings(
         },
         formation,
         is_dual_stack: own.discovery.iter().all(is_dns_a),
+        election_max: config.timings.election_max,
         cluster: ClusterSettings {
             process,
             region: config.node.region.clone(),

@@ -2,19 +2,21 @@
 //! aside for a repair.
 //!
 //! A crash at any step of [`DamagedDir::begin_anew`] leaves a directory that is damaged as before,
-//! or a new one. All calls block on the disk.
+//! or a new one. All calls that are not `async` block on the disk.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate::__private::spawn_disk_work;
+
 use crate::formation::FormationState;
 use crate::id::{ProcessId, RaftGroupId};
 use crate::os::disk::sync_dir;
 
 use super::super::error::OpenError;
-use super::{DataDir, DataDirOwner, DiskRoom, FILE, RECORDS_FILE, group_note};
+use super::{Damage, DataDir, DataDirOwner, DiskRoom, FILE, RECORDS_FILE, group_note};
 
 /// The extension of a file that is set aside.
 const SET_ASIDE: &str = "damaged";
@@ -57,8 +59,26 @@ impl DirPlace {
         }
     }
 
+    /// Finds out whether the damage that a replica has met is in use. Its files must be closed.
+    pub(crate) async fn check_again(&self, damage: &Damage) -> Result<CheckedDir, OpenError> {
+        if damage.is_in_page {
+            let place = self.clone();
+            let opened = spawn_disk_work(move || place.open()).await;
+            match opened.map_err(|error| self.not_usable(error.into()))?? {
+                // redb takes damage in the last commit for a crash, and undoes that commit.
+                CheckedDir::Whole(dir) if dir.doubted_start().is_some() => dir.close().await,
+                checked => return Ok(checked),
+            }
+        }
+        let (place, what) = (self.clone(), damage.what.to_string());
+        let damaged = spawn_disk_work(move || place.damaged(what).map(CheckedDir::Damaged));
+        damaged
+            .await
+            .map_err(|error| self.not_usable(error.into()))?
+    }
+
     /// Takes the directory for a damaged one. Its files must be closed.
-    pub(crate) fn damaged(self, what: String) -> Result<DamagedDir, OpenError> {
+    fn damaged(self, what: String) -> Result<DamagedDir, OpenError> {
         let lock = File::open(&self.path).map_err(|error| self.not_usable(error))?;
         // Some network file systems cannot lock a directory, so other errors are ignored.
         if let Err(TryLockError::WouldBlock) = lock.try_lock() {
