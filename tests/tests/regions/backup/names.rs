@@ -100,15 +100,7 @@ fn a_regional_name_leaves_its_region_only_by_an_option_and_its_messages_follow_i
 #[test]
 fn a_place_is_taken_alone_and_restored_as_another() {
     simulate(async || {
-        let world = World::start(
-            &[("east", 1)],
-            |it| {
-                it.set("singletons.carts.places.eu", ["east"])
-                    .set("singletons.carts.places.us", ["east"])
-            },
-            till_and_carts,
-        )
-        .await;
+        let world = World::with_places(till_and_carts).await;
         let cart = |place, key| world.node().keyed(CARTS).at(place).get(key);
         add(&world.till(), 0).await;
         add(&cart("eu", "ann"), 1).await;

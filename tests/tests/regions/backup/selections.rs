@@ -12,15 +12,7 @@ use crate::cluster::config_file;
 #[test]
 fn a_key_of_several_places_is_replaced_only_in_a_named_place() {
     simulate(async || {
-        let world = World::start(
-            &[("east", 1)],
-            |it| {
-                it.set("singletons.carts.places.eu", ["east"])
-                    .set("singletons.carts.places.us", ["east"])
-            },
-            only_carts,
-        )
-        .await;
+        let world = World::with_places(only_carts).await;
         let cart = |place, key| world.node().keyed(CARTS).at(place).get(key);
         for (place, key) in [("eu", "ann"), ("us", "ann"), ("us", "bob"), ("us", "eve")] {
             add(&cart(place, key), 1).await;

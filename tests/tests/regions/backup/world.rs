@@ -94,6 +94,15 @@ impl World {
         Self::start(&[("east", 1)], |it| it, program).await
     }
 
+    /// Starts one node, whose carts have the places `eu` and `us`.
+    pub(super) async fn with_places(program: Program) -> Self {
+        let places = |it: ConfigBuilder| {
+            it.set("singletons.carts.places.eu", ["east"])
+                .set("singletons.carts.places.us", ["east"])
+        };
+        Self::start(&[("east", 1)], places, program).await
+    }
+
     pub(super) async fn start(
         regions: &[(&str, usize)],
         configure: impl FnOnce(ConfigBuilder) -> ConfigBuilder,
