@@ -2,11 +2,15 @@
 //!
 //! `.ci/upgrade` builds the node with that version and with the present crates, and runs the tests.
 
+#[allow(dead_code, reason = "these tests need only the time limit")]
+mod common;
+#[path = "common/leader.rs"]
+mod leader;
+
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::time::Duration;
 
 use quorate_regions::cli::{self, Exit};
 use rustix::process::{Pid, Signal, kill_process};
@@ -14,8 +18,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 use tokio::sync::watch;
 
-/// Far longer than any step takes.
-const PATIENCE: Duration = Duration::from_mins(5);
+use crate::common::PATIENCE;
+use crate::leader::{ELECTIONS_MAX, leader};
 
 #[tokio::test]
 #[ignore = "needs a node of 0.1.0: .ci/run upgrade"]
@@ -46,14 +50,13 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     let start =
         |(node, file): (_, &PathBuf)| Node::start(&old, file, folder.is_none() && node == 0, 0);
     let mut nodes: Vec<_> = files.iter().enumerate().map(start).collect();
-    for node in &mut nodes {
-        node.goes_on().await;
-    }
+    all_go_on(&mut nodes).await;
     for (index, file) in files.iter().enumerate() {
         let items = nodes[index].terminate().await;
         nodes[index] = Node::start(&new, file, false, items);
-        for node in &mut nodes {
-            node.goes_on().await;
+        all_go_on(&mut nodes).await;
+        if folder.is_none() && index < 2 {
+            work_under_leader(&mut nodes, &files, [0, 2][index]).await;
         }
     }
     // The command ends when no shard has a map any more.
@@ -63,9 +66,7 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
             .await
             .expect("the maps are imported");
     }
-    for node in &mut nodes {
-        node.goes_on().await;
-    }
+    all_go_on(&mut nodes).await;
     let mut items = Vec::new();
     for node in &mut nodes {
         items.push(node.kill().await);
@@ -80,13 +81,39 @@ async fn upgrade(folder: Option<&str>, regions: &[usize]) {
     let restarted = files.iter().zip(items);
     let restarted = restarted.map(|(file, items)| Node::start(&new, file, false, items));
     let mut nodes: Vec<_> = restarted.collect();
-    for node in &mut nodes {
-        node.goes_on().await;
-    }
+    all_go_on(&mut nodes).await;
     // The next cluster has the same addresses, so these processes must have ended.
     for node in &mut nodes {
         node.kill().await;
     }
+}
+
+async fn all_go_on(nodes: &mut [Node]) {
+    for node in nodes {
+        node.goes_on().await;
+    }
+}
+
+/// Lets all voters work while `odd` leads, which is the only one of its version. Each commit then
+/// needs both versions.
+async fn work_under_leader(nodes: &mut [Node], files: &[PathBuf], odd: usize) {
+    for _ in 0..ELECTIONS_MAX {
+        let first = leader(&files[odd], None).await;
+        if first != odd {
+            let follower = nodes.len() - odd - first;
+            nodes[follower].kill().await;
+            nodes[odd].goes_on().await;
+            nodes[first].kill().await;
+            nodes[follower].start_again(&files[follower]);
+            leader(&files[odd], Some(first)).await;
+            nodes[first].start_again(&files[first]);
+        }
+        all_go_on(nodes).await;
+        if first == odd && leader(&files[odd], None).await == odd {
+            return;
+        }
+    }
+    panic!("n{odd} does not lead nodes of the other version");
 }
 
 async fn has_records(file: &Path, name: &str) -> bool {
@@ -139,6 +166,7 @@ fn prepare(dir: &Path, folder: Option<&str>, regions: &[usize], node: usize) -> 
 }
 
 struct Node {
+    program: String,
     child: Child,
     /// The last confirmed number of items in the node's own cart.
     items: watch::Receiver<u64>,
@@ -160,7 +188,17 @@ impl Node {
                 sender.send_replace(items);
             }
         });
-        Self { child, items }
+        let program = program.to_owned();
+        Self {
+            program,
+            child,
+            items,
+        }
+    }
+
+    fn start_again(&mut self, file: &Path) {
+        let items = *self.items.borrow();
+        *self = Self::start(&self.program, file, false, items);
     }
 
     /// Waits until the node has checked all actors twice more.

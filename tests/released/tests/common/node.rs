@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 
 use crate::common::PATIENCE;
+use crate::leader::{ELECTIONS_MAX, leader};
 
 pub(crate) const NODES: usize = 3;
 /// The rounds of each node after each step. The last one sees the delayed effects of the step.
@@ -22,7 +23,6 @@ const ROUNDS: usize = 3;
 /// A node, across its processes.
 pub(crate) struct Node {
     number: usize,
-    #[allow(dead_code, reason = "not every test runs the command `quorate`")]
     pub(crate) config: ConfigBuilder,
     file: PathBuf,
     process: Process,
@@ -89,8 +89,42 @@ impl Node {
     }
 }
 
+/// Waits until each node has finished further rounds, in which all nodes have taken part.
+pub(crate) async fn all_work([n0, n1, n2]: &mut [Node; NODES]) {
+    tokio::join!(n0.work(NODES), n1.work(NODES), n2.work(NODES));
+}
+
+/// If one of the three voters of a region has another program than the two others, lets all work
+/// while that one leads. Each commit then needs both programs.
+pub(crate) async fn work_under_odd_leader(nodes: &mut [Node; NODES]) {
+    let programs = nodes.each_ref().map(|it| it.process.program.clone());
+    let is_odd = |program| programs.iter().filter(|it| *it == program).count() == 1;
+    let Some(odd) = programs.iter().position(is_odd) else {
+        return;
+    };
+    let file = nodes[odd].file.clone();
+    for _ in 0..ELECTIONS_MAX {
+        let first = leader(&file, None).await;
+        if first != odd {
+            let follower = NODES - odd - first;
+            nodes[follower].end(Signal::KILL).await;
+            nodes[odd].work(NODES - 1).await;
+            nodes[first].end(Signal::KILL).await;
+            nodes[follower].start(&programs[follower]);
+            leader(&file, Some(first)).await;
+            nodes[first].start(&programs[first]);
+        }
+        all_work(nodes).await;
+        if first == odd && leader(&file, None).await == odd {
+            return;
+        }
+    }
+    panic!("n{odd} does not lead nodes of the other version");
+}
+
 /// One process of a node.
 struct Process {
+    program: String,
     child: Child,
     rounds: watch::Receiver<Round>,
 }
@@ -121,6 +155,11 @@ impl Process {
                 sender.send_replace(Round { number, answers });
             }
         });
-        Self { child, rounds }
+        let program = program.to_owned();
+        Self {
+            program,
+            child,
+            rounds,
+        }
     }
 }

@@ -9,6 +9,8 @@ mod common;
 mod data;
 #[path = "../common/files.rs"]
 mod files;
+#[path = "../common/leader.rs"]
+mod leader;
 #[path = "../common/node.rs"]
 mod node;
 mod operating;

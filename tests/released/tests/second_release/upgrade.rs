@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::common::becomes;
-use crate::node::{NODES, Node};
+use crate::node::{NODES, Node, all_work, work_under_odd_leader};
 use crate::{lock, quorate};
 
 #[tokio::test]
@@ -42,6 +42,9 @@ async fn upgrade(regions: [&str; NODES]) {
         }
         nodes[number].start(&new);
         go_on(&mut nodes).await;
+        if regions[0] == regions[1] {
+            work_under_odd_leader(&mut nodes).await;
+        }
     }
 
     // Everything is on the disks, too.
@@ -60,10 +63,9 @@ async fn upgrade(regions: [&str; NODES]) {
 
 /// Waits until each node has worked with all nodes, and the present command `quorate` finds them.
 async fn go_on(nodes: &mut [Node; NODES]) {
-    let [n0, n1, n2] = nodes;
-    tokio::join!(n0.work(NODES), n1.work(NODES), n2.work(NODES));
+    all_work(nodes).await;
     becomes(NODES, async || {
-        let (_, status) = quorate(&n0.config, "status --json").await;
+        let (_, status) = quorate(&nodes[0].config, "status --json").await;
         let status: Value = serde_json::from_str(&status).ok()?;
         Some(status["members"].as_array()?.len())
     })

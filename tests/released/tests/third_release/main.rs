@@ -9,8 +9,11 @@ mod common;
 mod data;
 #[path = "../common/files.rs"]
 mod files;
+#[path = "../common/leader.rs"]
+mod leader;
 #[path = "../common/node.rs"]
 mod node;
+mod restores;
 /// The program that stored the data of format 4. Its actors read them here.
 #[allow(warnings, clippy::all, clippy::pedantic)]
 #[path = "../../data/format_4.rs"]

@@ -6,7 +6,7 @@
 use rustix::process::Signal;
 
 use crate::files::lock;
-use crate::node::{NODES, Node};
+use crate::node::{NODES, Node, all_work, work_under_odd_leader};
 
 #[tokio::test]
 #[ignore = "needs a node of 0.1.2: .ci/run upgrade"]
@@ -26,7 +26,7 @@ async fn upgrade_and_go_back(regions: [&str; NODES]) {
     let [old, new] = ["RELEASED_LEDGER", "PRESENT_LEDGER"].map(|it| std::env::var(it).expect(it));
     let dir = tempfile::tempdir().expect("a directory");
     let mut nodes = [0, 1, 2].map(|number| Node::new(dir.path(), regions, number, &old));
-    go_on(&mut nodes).await;
+    all_work(&mut nodes).await;
 
     let (leave, crash) = (Signal::TERM, Signal::KILL);
     for program in [&new, &old] {
@@ -37,16 +37,14 @@ async fn upgrade_and_go_back(regions: [&str; NODES]) {
                 nodes[0].work(NODES - 1).await;
             }
             nodes[number].start(program);
-            go_on(&mut nodes).await;
+            all_work(&mut nodes).await;
+            if regions[0] == regions[1] {
+                work_under_odd_leader(&mut nodes).await;
+            }
         }
     }
     // The next cluster has the same addresses, so these processes must have ended.
     for node in &mut nodes {
         node.end(crash).await;
     }
-}
-
-/// Waits until each node has finished further rounds, in which all nodes held shards or singletons.
-async fn go_on([n0, n1, n2]: &mut [Node; NODES]) {
-    tokio::join!(n0.work(NODES), n1.work(NODES), n2.work(NODES));
 }
