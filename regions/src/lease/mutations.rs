@@ -221,6 +221,8 @@ pub enum Mutation {
     SavesNoHold,
     /// A holder takes the writes of a restore whose hold has ended (breaks B16).
     RestoresWithoutHold,
+    /// An exact backup takes a part that is half restored (breaks B4).
+    CutsHeldParts,
 }
 
 #[cfg(any(test, feature = "mutations"))]

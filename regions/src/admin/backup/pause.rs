@@ -148,6 +148,12 @@ impl Pause {
     fn keep_cuts(&mut self) -> Result<(), BackupError> {
         let mut cuts = Vec::new();
         for PausedPart { part, data, cut } in &mut self.parts {
+            if data.state.hold.actors.is_held() && !Mutation::CutsHeldParts.is_planted() {
+                return Err(BackupError::Refused(format!(
+                    "an unfinished restore holds {}, so its actors may be of two moments; finish that restore, or use `quorate restore --abandon`",
+                    part.name
+                )));
+            }
             let cut = cut
                 .take()
                 .filter(|_| data.state.cell.is_valid())

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::holders::{AskedNode, Holders};
-use crate::admin::backup::protocol::{BackupRequest, BusyActor, Part, PauseStep};
+use crate::admin::backup::protocol::{BackupError, BackupRequest, BusyActor, Part, PauseStep};
 use crate::cli::print::Printer;
 use crate::os::random;
 
@@ -64,8 +64,9 @@ pub(super) async fn mark(
         let marked = attempt.mark(&mut busy).await;
         failure = match (marked.and(attempt.step(PauseStep::Resume).await), busy) {
             (Ok(_), _) => return Ok((attempt.number, began.elapsed())),
+            (Err(BackupError::Refused(why)), _) => return Err(why),
             (Err(why), Some(busy)) => format!("{why}; {busy} was still busy"),
-            (Err(why), None) => why,
+            (Err(why), None) => why.to_string(),
         };
     }
     Err(format!(
@@ -75,7 +76,7 @@ pub(super) async fn mark(
 
 impl Attempt {
     /// Returns when all nodes have marked their cuts in the same step. Their limit ends the loop.
-    async fn mark(&self, busy: &mut BusyActor) -> Result<(), String> {
+    async fn mark(&self, busy: &mut BusyActor) -> Result<(), BackupError> {
         *busy = self
             .ask_all(|parts| BackupRequest::Pause(self.number, parts.to_vec(), self.limit))
             .await?;
@@ -93,7 +94,7 @@ impl Attempt {
         }
     }
 
-    async fn step(&self, step: PauseStep) -> Result<BusyActor, String> {
+    async fn step(&self, step: PauseStep) -> Result<BusyActor, BackupError> {
         self.ask_all(|_| BackupRequest::Step(self.number, step))
             .await
     }
@@ -101,7 +102,7 @@ impl Attempt {
     async fn ask_all(
         &self,
         request: impl Fn(&[Part]) -> BackupRequest,
-    ) -> Result<BusyActor, String> {
+    ) -> Result<BusyActor, BackupError> {
         let asked = self
             .nodes
             .values()
@@ -110,10 +111,16 @@ impl Attempt {
         Ok(answers?.into_iter().flatten().next())
     }
 
-    async fn ask(&self, node: &AskedNode, request: BackupRequest) -> Result<BusyActor, String> {
-        match timeout(self.limit + ANSWER_TIME, node.ask(&request)).await {
-            Ok(answer) => answer.map_err(|error| format!("On {}: {error}", node.name)),
-            Err(_) => Err(format!("{} does not answer", node.name)),
-        }
+    async fn ask(
+        &self,
+        node: &AskedNode,
+        request: BackupRequest,
+    ) -> Result<BusyActor, BackupError> {
+        let why = match timeout(self.limit + ANSWER_TIME, node.ask(&request)).await {
+            Ok(answer @ (Ok(_) | Err(BackupError::Refused(_)))) => return answer,
+            Ok(Err(error)) => format!("On {}: {error}", node.name),
+            Err(_) => format!("{} does not answer", node.name),
+        };
+        Err(BackupError::Transient(why))
     }
 }

@@ -97,6 +97,25 @@ fn the_hold_of_children_outlasts_its_command_and_its_holder_until_it_is_abandone
     simulate(async || interrupted_restore(2).await);
 }
 
+async fn exact_backup_during_a_restore() {
+    let world = World::alone(only_carts).await;
+    add(&world.cart("ann"), 1).await;
+    world.run("backup a.jsonl --exact").await.unwrap();
+    drop(world.begin_backup(&format!("{TOTAL} u.jsonl")).await);
+
+    let printed = world.run("backup b.jsonl --exact").await;
+    let refusal = printed.expect_err("a half restored cluster has passed for one moment");
+    assert!(refusal.contains("restore holds global/carts"), "{refusal}");
+    world.run("backup b.jsonl").await.unwrap();
+    world.run("restore --abandon").await.unwrap();
+    world.run("backup c.jsonl --exact").await.unwrap();
+}
+
+#[test]
+fn an_unfinished_restore_has_no_exact_backup() {
+    simulate(exact_backup_during_a_restore);
+}
+
 /// The attempt waits in the mailbox of an actor that has no data, which the restore leaves alone.
 async fn attempt_from_before_the_restore() {
     let world = World::alone(only_carts).await;
@@ -199,4 +218,6 @@ finds! {
         EntryFault::TakesAttemptsFromBeforeHold, attempt_from_before_the_restore(), "undone message";
     finds_a_write_without_the_hold:
         Mutation::RestoresWithoutHold, abandoned_restore(), "an abandoned restore has written";
+    finds_a_cut_under_the_hold:
+        Mutation::CutsHeldParts, exact_backup_during_a_restore(), "has passed for one moment";
 }
