@@ -20,7 +20,7 @@ use crate::admin::{
 use crate::hosting::UnsentRequest;
 use crate::sharding::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
-use crate::{Client, ClientError, Config};
+use crate::{Client, ClientError, Config, FindError};
 
 /// The time between two answers with `--watch`.
 const WATCH_EVERY: Duration = Duration::from_secs(1);
@@ -382,19 +382,27 @@ async fn first_inspector(
     client: &Client,
     avoided: impl Fn(&str) -> bool,
 ) -> Result<ActorRef<Inspector>, String> {
-    let mut last = "no node is a member of the cluster".to_owned();
+    let mut last = "none is a member of the cluster; check that most voters run".to_owned();
     let mut members = client.members().await;
     members.sort_by_key(|member| avoided(member.region.as_str()));
     for member in members {
         let name = (member.region.as_str(), member.node.as_str());
         match client.lookup(name, INSPECTOR).await {
             Ok(found) => return Ok(found),
-            Err(error) => last = error.to_string(),
+            Err(error) => last = no_inspector(&error),
         }
     }
-    Err(format!(
-        "no node can be asked ({last}); its program needs the feature `admin` of quorate-regions"
-    ))
+    Err(format!("no node can be asked: {last}"))
+}
+
+/// Returns why a node's inspector was not found.
+pub(super) fn no_inspector(error: &FindError) -> String {
+    match error {
+        FindError::Lookup(_) => {
+            format!("{error}; its program needs the feature `admin` of quorate-regions")
+        }
+        _ => error.to_string(),
+    }
 }
 
 /// Returns the text of an answer, or the reason why there is none.

@@ -202,7 +202,8 @@ impl RegionController {
     /// region's leader. The contacts must be passed again.
     pub(super) fn handle_damaged(&mut self, now: Time, damage: DamageFacts, start: FormationStart) {
         self.handle_reopened(now, start);
-        let region = self.settings.cluster.region.clone();
+        let cluster = &self.settings.cluster;
+        let region = (cluster.regions.len() > 1).then(|| cluster.region.clone());
         self.repair = Some(PendingRepair::new(now, region, damage));
     }
 

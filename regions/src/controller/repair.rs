@@ -37,7 +37,8 @@ pub(super) enum RepairObstacle {
 /// The repair of this node, from the damage until the files are set aside.
 pub(super) struct PendingRepair {
     damage: DamageFacts,
-    region: RegionName,
+    /// The node's region, unless it is the only one of its cluster.
+    region: Option<RegionName>,
     found_at: Time,
     obstacle: Option<RepairObstacle>,
     is_reported: bool,
@@ -46,7 +47,7 @@ pub(super) struct PendingRepair {
 }
 
 impl PendingRepair {
-    pub(super) fn new(now: Time, region: RegionName, damage: DamageFacts) -> Self {
+    pub(super) fn new(now: Time, region: Option<RegionName>, damage: DamageFacts) -> Self {
         let is_second = damage
             .since_repair
             .is_some_and(|it| it < REPAIR_INTERVAL_MIN)
@@ -107,7 +108,7 @@ impl PendingRepair {
             None => "the node tries to repair itself from the other voters".to_owned(),
             Some(RepairObstacle::NoMajority) => format!(
                 "the node repairs itself once a majority of its region's voters runs without it. If it is the only voter, or most disks are lost, {}",
-                self.confirmation()
+                self.last_resort()
             ),
             Some(RepairObstacle::SecondDamage) => "this is the second damage within a day, so replace the disk, and start the node with an empty data directory".to_owned(),
             Some(RepairObstacle::NoRoom) => "the repair needs room for a second copy of the files, so enlarge the volume, or start the node with an empty data directory".to_owned(),
@@ -117,8 +118,11 @@ impl PendingRepair {
         format!("the data directory is damaged ({what}), and the replica has stopped; {step}")
     }
 
-    fn confirmation(&self) -> String {
-        let region = &self.region;
+    fn last_resort(&self) -> String {
+        let Some(region) = &self.region else {
+            return "start a new cluster with empty data directories, and restore a backup"
+                .to_owned();
+        };
         match self.damage.group {
             Some(group) => {
                 format!("set `lost_group = \"{group}\"` in [regions.{region}] and restart it")

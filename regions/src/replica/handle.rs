@@ -306,9 +306,9 @@ impl Replica {
         self.inner.writer.health().damage()
     }
 
-    /// Returns a sentence for an operator while the erasure of deleted keys is overdue.
-    pub(crate) fn overdue_erasure(&self) -> Option<String> {
-        self.inner.writer.health().overdue_erasure()
+    /// Returns a sentence for each problem of the files that does not stop the replica.
+    pub(crate) fn file_problems(&self) -> Vec<String> {
+        self.inner.writer.health().problems()
     }
 
     /// Returns the time since the start or the scrub has last found all pages of the files whole.

@@ -39,7 +39,7 @@ impl OwnDisk {
             problems.push(cause.to_string());
         }
         problems.extend(self.room_warning().map(str::to_owned));
-        problems.extend(self.replica().and_then(|it| it.overdue_erasure()));
+        problems.extend(self.replica().iter().flat_map(Replica::file_problems));
         problems
     }
 

@@ -91,6 +91,20 @@ fn a_data_file_that_has_lost_all_its_bytes_starts_no_empty_cluster() {
 }
 
 #[test]
+fn a_file_that_is_deleted_under_an_only_voter_is_named_while_a_backup_is_still_possible() {
+    for file in [LOG, RECORDS] {
+        run(async || {
+            let notes = Notes::start(&[1]).await?;
+            let node = notes.east(0);
+            fs::remove_file(path(node, file))?;
+            notes.status_with(&format!("{file} has left")).await;
+            notes.append(node, "warm", ", checked").await?;
+            notes.check(node).await
+        });
+    }
+}
+
+#[test]
 fn an_erasure_does_not_copy_damage_and_stops_the_only_voter() {
     run(async || {
         let notes = Notes::start(&[1]).await?;
@@ -101,8 +115,10 @@ fn an_erasure_does_not_copy_damage_and_stops_the_only_voter() {
         change_balance(damaged, RECORDS, "cold");
         sleep(Duration::from_secs(1)).await;
         notes.cluster.pass(ERASURE_PAUSE).await;
-        let status = notes.status_with("lost_group").await;
+        // A cluster of one region refuses `lost_group`.
+        let status = notes.status_with("restore a backup").await;
         assert!(status.contains("is damaged (records.redb"), "{status}");
+        assert!(!status.contains("the feature"), "{status}");
         let read = damaged.keyed(NOTES).saved::<String>("cold").await;
         assert!(read.is_err(), "{read:?}");
         Ok(())

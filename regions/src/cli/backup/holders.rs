@@ -15,10 +15,11 @@ use crate::admin::backup::protocol::{
     BackupError, BackupRequest, NameKind, NodeData, Part, SILENCE_MAX,
 };
 use crate::admin::{INSPECTOR, Inspector};
+use crate::cli::cluster::no_inspector;
 use crate::format::{self, FormatVersion};
 use crate::lease::RegionSet;
 use crate::os::{random, wall_clock};
-use crate::{Client, Config, FindError, MemberStatus};
+use crate::{Client, Config, MemberStatus};
 
 /// Time limit for one request, which may have to stop actors.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
@@ -230,12 +231,7 @@ impl Holders {
             .client
             .lookup((member.region.as_str(), member.node.as_str()), INSPECTOR)
             .await;
-        let inspector = found.map_err(|error| match error {
-            FindError::Lookup(_) => {
-                format!("{error}; its program needs the feature `admin` of quorate-regions")
-            }
-            _ => error.to_string(),
-        })?;
+        let inspector = found.map_err(|error| no_inspector(&error))?;
         let name = format!("{}/{}", member.region, member.node);
         self.survey_through(name, inspector).await
     }

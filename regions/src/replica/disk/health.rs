@@ -32,6 +32,8 @@ pub(in super::super) struct DiskHealth {
     damage: watch::Sender<Option<Damage>>,
     /// The reason why the bytes of deleted keys are not erased in time.
     overdue_erasure: Mutex<Option<String>>,
+    /// The problem of a file that is open, and no longer in the directory.
+    missing_file: Mutex<Option<String>>,
     /// The end of the last check of all pages.
     checked_at: Mutex<Instant>,
 }
@@ -42,6 +44,7 @@ impl DiskHealth {
         Self {
             damage: watch::Sender::default(),
             overdue_erasure: Mutex::default(),
+            missing_file: Mutex::default(),
             checked_at: Mutex::new(Instant::now()),
         }
     }
@@ -68,8 +71,15 @@ impl DiskHealth {
         drop(self.damage.subscribe().wait_for(Option::is_some).await);
     }
 
-    pub(in super::super) fn overdue_erasure(&self) -> Option<String> {
-        lock(&self.overdue_erasure).clone()
+    /// Returns a sentence for each problem that does not stop the replica.
+    pub(in super::super) fn problems(&self) -> Vec<String> {
+        let problems = [&self.missing_file, &self.overdue_erasure].map(|it| lock(it).clone());
+        problems.into_iter().flatten().collect()
+    }
+
+    /// Sets or clears the problem of a missing file. Returns the earlier one.
+    pub(in super::super) fn set_missing_file(&self, problem: Option<String>) -> Option<String> {
+        std::mem::replace(&mut lock(&self.missing_file), problem)
     }
 
     /// Sets or clears the problem of the erasure. Returns the earlier one.

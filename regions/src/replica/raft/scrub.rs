@@ -22,6 +22,8 @@ const STEP_BYTES: u64 = 256 << 10;
 const STEP_PAUSE: Duration = Duration::from_millis(250);
 /// The pause between two passes.
 const PASS_PAUSE: Duration = Duration::from_mins(1);
+/// The time between two looks at the names of the files.
+const NAMES_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The task that scrubs the files of one replica.
 pub(in super::super) struct Scrub {
@@ -35,8 +37,31 @@ impl Scrub {
         tokio::select! {
             () = self.writer.health().damaged() => {}
             () = self.passes() => {}
+            () = self.watch_names() => {}
         }
         drop(self.raft.shutdown().await);
+    }
+
+    /// Reports a file that was deleted while it is open. The replica goes on, because it may have
+    /// the only copy, which closing the file would destroy.
+    async fn watch_names(&self) {
+        loop {
+            sleep(NAMES_INTERVAL).await;
+            let records = self.writer.records().clone();
+            let missing = spawn_disk_work(move || {
+                let open = [Some(FILE), records.checksums().map(|_| RECORDS_FILE)];
+                let is_missing =
+                    |it: &&str| matches!(records.dir().join(it).try_exists(), Ok(false));
+                open.into_iter().flatten().find(is_missing)
+            });
+            let problem = missing.await.ok().flatten().map(|file| {
+                format!("{file} has left the data directory, so its data ends with this process; take a backup, unless a majority of the region's voters runs without this node, and then restart the node")
+            });
+            let earlier = self.writer.health().set_missing_file(problem.clone());
+            if let Some(problem) = problem.filter(|_| earlier.is_none()) {
+                tracing::error!("{problem}");
+            }
+        }
     }
 
     async fn passes(&self) {
