@@ -1,7 +1,7 @@
 //! The calls that read files and make them durable. A simulation replaces them, for its faults.
 
 use std::fs::File;
-use std::io;
+use std::io::{self, BufRead as _, BufReader, Read as _};
 use std::ops::{Deref, Range};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -13,6 +13,9 @@ use redb::{Builder, Database, DatabaseError, StorageBackend};
 use super::platform::{self, MEMORY_DIRECTORY};
 #[cfg(feature = "test-util")]
 use super::simulated_disk::SimulatedDisk;
+
+/// The size of one read of a whole file.
+const SEQUENTIAL_READ_BYTES: usize = 256 << 10;
 
 /// A database whose reads return what was written, or fail.
 pub(crate) struct CheckedDatabase {
@@ -38,6 +41,7 @@ impl CheckedDatabase {
             }
             return Self::on(builder, Arc::new(storage));
         }
+        read_into_cache(&file);
         Self::on(builder, Arc::new(FileBackend::new(file)?))
     }
 
@@ -62,6 +66,16 @@ impl Deref for CheckedDatabase {
 
     fn deref(&self) -> &Database {
         &self.database
+    }
+}
+
+/// Reads a file from start to end, for the kernel's cache. The check follows redb's trees, and would
+/// otherwise wait for the disk at each page. An error is left to that check.
+fn read_into_cache(file: &File) {
+    let length = file.metadata().map_or(0, |it| it.len());
+    let mut file = BufReader::with_capacity(SEQUENTIAL_READ_BYTES, file.take(length));
+    while let Ok(bytes @ 1..) = file.fill_buf().map(<[u8]>::len) {
+        file.consume(bytes);
     }
 }
 
