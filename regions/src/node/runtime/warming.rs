@@ -22,7 +22,10 @@ const MEMBERS_MAX: usize = 64;
 /// Time limit for one session.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The shortest time between two passes.
-const PAUSE: Duration = Duration::from_millis(250);
+const PAUSE_MIN: Duration = Duration::from_millis(250);
+/// The pause for each member. All members pass at each change and ask the same voters, so a fixed
+/// pause would overload a large cluster, whose members then lose their leases and change again.
+const PAUSE_PER_MEMBER: Duration = Duration::from_millis(25);
 
 /// The sessions of one node that moves use.
 pub(in crate::node) struct Warming {
@@ -56,12 +59,10 @@ impl Warming {
             while tasks.try_join_next().is_some() {}
             self.connect(&status.members, &mut tasks);
             // A member announces its address a moment after it has joined.
-            warmed = status
-                .members
-                .iter()
-                .all(|it| it.address.is_some())
-                .then_some(changed);
-            tokio::time::sleep(PAUSE).await;
+            let members = &status.members;
+            let lacks_address = members.iter().any(|it| it.address.is_none());
+            warmed = (!lacks_address || members.len() > MEMBERS_MAX).then_some(changed);
+            tokio::time::sleep(PAUSE_MIN.max(PAUSE_PER_MEMBER * members.len() as u32)).await;
         }
     }
 
