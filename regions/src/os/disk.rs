@@ -69,8 +69,8 @@ impl Deref for CheckedDatabase {
     }
 }
 
-/// Reads a file from start to end, for the kernel's cache. The check follows redb's trees, and would
-/// otherwise wait for the disk at each page. An error is left to that check.
+/// Reads a file from start to end, for the kernel's cache. The check follows redb's trees, and
+/// would otherwise wait for the disk at each page. An error is left to that check.
 fn read_into_cache(file: &File) {
     let length = file.metadata().map_or(0, |it| it.len());
     let mut file = BufReader::with_capacity(SEQUENTIAL_READ_BYTES, file.take(length));
