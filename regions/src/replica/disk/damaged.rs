@@ -59,7 +59,8 @@ impl DirPlace {
         }
     }
 
-    /// Finds out whether the damage that a replica has met is in use. Its files must be closed.
+    /// Checks the directory after a replica has met `damage`. The directory is whole if the damaged
+    /// page was no longer in use. The replica must have closed its files.
     pub(crate) async fn check_again(&self, damage: &Damage) -> Result<CheckedDir, OpenError> {
         if damage.is_in_page {
             let place = self.clone();

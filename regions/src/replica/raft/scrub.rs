@@ -55,7 +55,7 @@ impl Scrub {
                 open.into_iter().flatten().find(is_missing)
             });
             let problem = missing.await.ok().flatten().map(|file| {
-                format!("{file} has left the data directory, so its data ends with this process; take a backup, unless a majority of the region's voters runs without this node, and then restart the node")
+                format!("{file} has left the data directory, so its data ends with this process; if a majority of the region's voters runs without this node, restart the node, and otherwise take a backup now")
             });
             let earlier = self.writer.health().set_missing_file(problem.clone());
             if let Some(problem) = problem.filter(|_| earlier.is_none()) {
