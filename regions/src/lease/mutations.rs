@@ -35,6 +35,8 @@ pub enum Mutation {
     NeverRecovers,
     /// The floor of a cluster's only region follows from its disk alone (breaks L26).
     FloorIgnoresTime,
+    /// The Raft term of a doubted start follows from its disk alone (breaks L26).
+    TermIgnoresTime,
     /// A process may save without a grant (breaks L29).
     SavesWithoutGrant,
     /// An instance starts before its start state is saved under its own epoch (breaks L31).

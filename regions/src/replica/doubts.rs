@@ -6,10 +6,20 @@
 //! begins a recovery before it grants anything.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use tokio::sync::watch;
 
 use crate::id::StartId;
+use crate::lease::Mutation;
+
+/// How many elections a disk that went back in time may have missed.
+const LOST_TERMS_MAX: u64 = 1 << 20;
+/// The terms of one millisecond. Doubted starts, which each take two election timeouts, do not
+/// outrun them.
+const TERMS_PER_MILLISECOND: u128 = 1 << 14;
+/// The terms that belong to times: half of those that other replicas accept, until the year 3084.
+const TIMED_TERMS: u64 = 1 << 59;
 
 /// The doubts that one replica knows of.
 pub(super) struct Doubts {
@@ -75,4 +85,15 @@ impl Doubts {
     pub(super) fn watch(&self) -> watch::Receiver<KnownDoubts> {
         self.known.subscribe()
     }
+}
+
+/// Returns the term at which a doubted replica starts. It is above the terms of the lost time,
+/// whose entries would otherwise pass for the same or for newer ones.
+///
+/// The lost time may have had doubted starts from the same `stored` term. Only `wall_time`, which
+/// counts from 1970, is not on the disk and so gets above those too.
+pub(super) fn term_after_doubt(stored: u64, wall_time: Duration) -> u64 {
+    let timed = u64::try_from(wall_time.as_millis() * TERMS_PER_MILLISECOND).ok();
+    let timed = timed.filter(|it| *it < TIMED_TERMS && !Mutation::TermIgnoresTime.is_planted());
+    timed.unwrap_or(0).max(stored + LOST_TERMS_MAX)
 }

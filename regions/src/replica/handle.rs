@@ -19,7 +19,7 @@ use crate::lease::{Acceptor, ApplyTimes, Op, Outcome, Time};
 
 use super::admission;
 use super::disk::{Damage, DataDir, DataDirOwner, Writer};
-use super::doubts::{Doubts, KnownDoubts};
+use super::doubts::{Doubts, KnownDoubts, term_after_doubt};
 use super::error::{OpenError, ProposeError, RaftGroupError, StartError, StopCause};
 use super::raft::compaction::Compaction;
 use super::raft::erasure::Erasure;
@@ -34,9 +34,6 @@ use super::requests::{ProposalQueue, RecordQueue};
 use super::settings::{RaftTiming, RaftTimingError};
 use super::status::{self, ReplicaStatus, Role};
 use super::transport::{RaftTransport, RpcKind};
-
-/// How many Raft terms a disk that went back in time may have missed.
-const LOST_TERMS_MAX: u64 = 1 << 20;
 
 /// Reads the region's clock: the *smaller* elapsed time of `CLOCK_MONOTONIC` and
 /// `CLOCK_MONOTONIC_RAW` ([L16](crate::docs::lease_protocol)). The caller provides it, because the
@@ -87,21 +84,24 @@ impl Replica {
         clock: ReplicaClock,
     ) -> Result<Self, StartError> {
         let (_, skipped) = watch::channel(Duration::ZERO);
-        let started = Self::start_with(dir, timing, transport, clock, skipped).await;
+        let unknown = Duration::ZERO;
+        let started = Self::start_with(dir, timing, transport, clock, unknown, skipped).await;
         started.map_err(|(error, _)| error)
     }
 
-    /// As [`start`](Self::start). The time that a test has `skipped` counts for erasures. An
-    /// error comes with the damage that has caused it.
+    /// As [`start`](Self::start). A doubted start takes its term from `wall_time`, which counts
+    /// from 1970. The time that a test has `skipped` counts for erasures. An error comes with the
+    /// damage that has caused it.
     pub(crate) async fn start_with(
         dir: DataDir,
         timing: RaftTiming,
         transport: Arc<dyn RaftTransport>,
         clock: ReplicaClock,
+        wall_time: Duration,
         skipped: watch::Receiver<Duration>,
     ) -> Result<Self, (StartError, Option<Damage>)> {
         let writer = dir.writer().clone();
-        let error = match Self::assemble(dir, timing, transport, clock, skipped).await {
+        let error = match Self::assemble(dir, timing, transport, clock, wall_time, skipped).await {
             Ok(replica) => return Ok(replica),
             Err(error) => error,
         };
@@ -117,6 +117,7 @@ impl Replica {
         timing: RaftTiming,
         transport: Arc<dyn RaftTransport>,
         clock: ReplicaClock,
+        wall_time: Duration,
         skipped: watch::Receiver<Duration>,
     ) -> Result<Self, StartError> {
         let doubts = Arc::new(Doubts::new(dir.doubted_start()));
@@ -139,10 +140,8 @@ impl Replica {
             Arc::clone(&doubts),
         )
         .map_err(disk_failed)?;
-        // Leaders of the lost time may have used the next terms, so their entries would pass for
-        // newer ones.
         let vote = stored.vote.map(|vote| match doubts.own() {
-            Some(_) => Vote::new(vote.leader_id.term + LOST_TERMS_MAX, id),
+            Some(_) => Vote::new(term_after_doubt(vote.leader_id.term, wall_time), id),
             None => vote,
         });
         let log = Log::new(

@@ -6,11 +6,13 @@
 //! - `one_wrong`: one clock of three is wrong, and another region is down.
 //! - `jumps`: the clocks of the whole cluster jump.
 //! - `epochs`: a cluster of one region takes its epochs from the time (L26).
+//! - `terms`: a region takes the Raft term of a recovery from the time (L26).
 
 mod account;
 mod epochs;
 mod jumps;
 mod one_wrong;
+mod terms;
 
 use std::time::{Duration, SystemTime};
 

@@ -87,8 +87,9 @@ impl ControllerDriver {
         };
         let clock = self.clock.clone();
         let clock = Arc::new(move || clock.now());
-        let (raft, skipped) = (self.raft, self.skipped.clone());
-        let started = Replica::start_with(dir, raft, Arc::new(transport), clock, skipped).await;
+        let (raft, wall_time, skipped) = (self.raft, self.wall_time(), self.skipped.clone());
+        let transport = Arc::new(transport);
+        let started = Replica::start_with(dir, raft, transport, clock, wall_time, skipped).await;
         let replica = match started {
             Ok(replica) => replica,
             Err((_, Some(damage))) => return self.handle_damage(damage).await,
