@@ -61,7 +61,10 @@ impl<A: Actor> AnyActor for TypedActor<'_, A> {
     }
 
     fn read(&mut self, message: &SavedMessage) -> Result<(), String> {
-        let reader = self.cx.storage().and_then(|it| it.reader?.downcast_ref());
+        let reader = self
+            .cx
+            .durable()
+            .and_then(|it| it.reminders().reader().downcast_ref());
         let read: &ReadMessage<A> = reader.expect("the load of the reminder has set its reader");
         let envelope = read(message, self.cx.system())?;
         self.cx.set_caller(FencingToken::NONE);

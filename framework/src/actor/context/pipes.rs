@@ -51,8 +51,8 @@ impl<A: Actor> Context<A> {
         message: impl FnOnce(&ActorRef<A>, T) -> Request<'_, M> + Send + 'static,
     ) -> Result<(), TooManyTasks> {
         self.tasks_with_room()?;
-        if let Some(storage) = self.storage() {
-            storage.turn.note_pipe();
+        if let Some(durable) = self.durable() {
+            durable.turn_mut().note_pipe();
         }
         let (me, cell) = (self.me(), Arc::clone(&self.cell));
         let work = OpenWork::new(cell.header_ref(), WorkKind::Pipe);

@@ -48,7 +48,7 @@ impl<A: Actor> Context<A> {
         if !A::HAS_PIPELINED {
             return None;
         }
-        Some(self.storage_ref()?.writer.as_ref()?.pipeline())
+        self.durable_ref()?.pipeline()
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) fn flush() -> Option<Flushing> {
 }
 
 #[cold]
-fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
+pub(super) fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
     pipeline.gate().join();
     if !pipeline.may_begin(false)
         && let Some((actor, method)) = current::handling()

@@ -20,6 +20,7 @@ mod method;
 mod simulation;
 mod writer;
 
+use std::sync::Arc;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
@@ -31,7 +32,7 @@ use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
 use crate::actor::request::CallError;
-use crate::actor::saved::{SaveError, UnwrittenRecord};
+use crate::actor::saved::{SaveError, SaveGate, UnwrittenRecord};
 use crate::id::ActorId;
 
 type ActorGate = Gate<UnwrittenRecord, Effect>;
@@ -88,15 +89,6 @@ impl Pipeline {
         self.until(Gate::is_empty).await;
     }
 
-    /// Collects a save of the running method, for a store that takes up to `bytes_max`.
-    pub(crate) fn save(&self, state: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError> {
-        let bytes = state.bytes();
-        if bytes > bytes_max {
-            return Err(SaveError::TooLarge(bytes_max as u64));
-        }
-        self.gate().save(state, bytes)
-    }
-
     /// See [`Gate::hold`].
     pub(crate) fn hold(&self, effect: Effect, is_returned_error: bool) {
         let held = self.gate().hold(effect, is_returned_error);
@@ -129,5 +121,19 @@ impl Pipeline {
 
     fn gate(&self) -> MutexGuard<'_, ActorGate> {
         self.gate.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl SaveGate for Pipeline {
+    fn save(&self, state: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError> {
+        let bytes = state.bytes();
+        if bytes > bytes_max {
+            return Err(SaveError::TooLarge(bytes_max as u64));
+        }
+        self.gate().save(state, bytes)
+    }
+
+    fn flush(self: Arc<Self>) -> Flushing {
+        method::join_and_wait(self)
     }
 }

@@ -54,10 +54,10 @@ pub(crate) fn reset_field<A: Actor>(actor: &mut A, cx: &mut Context<A>) {
 }
 
 fn set_field<A: Actor>(actor: &mut A, cx: &Context<A>) -> Result<(), ExitReason> {
-    let Some((field, storage)) = A::SAVED_FIELD.zip(cx.storage_ref()) else {
+    let Some((field, durable)) = A::SAVED_FIELD.zip(cx.durable_ref()) else {
         return Ok(());
     };
-    (field.load)(actor, cx.system(), storage.saved.state.clone())
+    (field.load)(actor, cx.system(), durable.record().state().cloned())
 }
 
 impl<A: Actor> ChildSpec<A> {
@@ -95,8 +95,8 @@ impl<A: Actor> StartFn<A> {
 }
 
 fn await_field<A: Actor>(cx: &mut Context<A>, awaits: bool) {
-    if let Some(storage) = cx.storage() {
-        storage.awaits_field = awaits;
+    if let Some(durable) = cx.durable() {
+        durable.await_field(awaits);
     }
 }
 

@@ -2,7 +2,10 @@
 //!
 //! ```text
 //! stores, clock    the stores, and their time
-//! saving, storage  one write; the contents that an incarnation knows to be saved
+//! parts            the parts that an incarnation with a store has
+//! saving           one write
+//! open_record      the contents that an incarnation knows to be saved
+//! reminder_runner  the reminder that is served, and the timer of the next one
 //! field            the state as a field of the actor
 //! change           the parts of a write
 //! reminders        messages that an actor saves for itself, and their delivery
@@ -37,10 +40,13 @@ mod facts;
 mod faults;
 mod field;
 mod format;
+mod open_record;
 mod packed;
+mod parts;
 mod pauses;
 mod period;
 mod receipts;
+mod reminder_runner;
 pub(crate) mod reminders;
 mod repetition;
 mod requests;
@@ -49,7 +55,6 @@ mod saved_trace;
 mod saving;
 mod sends;
 mod state_end;
-mod storage;
 mod stored;
 mod stores;
 mod tables;
@@ -69,9 +74,13 @@ pub use self::facts::ReminderFacts;
 pub use self::faults::EntryFault;
 pub(crate) use self::field::reset_field;
 pub use self::field::{HasSavedField, SavedField, load_field};
+pub use self::open_record::REMINDERS_MAX;
+pub(crate) use self::open_record::{OpenRecord, SaveGate};
 pub(crate) use self::packed::SavedMessage;
+pub(crate) use self::parts::Durable;
 pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::ReceivedAttempt;
+pub(crate) use self::reminder_runner::{Alarm, ErasedReader};
 pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::restore_hold::RestoreHold;
@@ -81,8 +90,6 @@ pub(crate) use self::sends::{
     BatchFailure, BatchFault, BatchResult, Courier, FirstAttempts, Mark, Retries,
 };
 pub use self::sends::{MarkHolder, MarkQuery, Released, retry_unsent};
-pub use self::storage::REMINDERS_MAX;
-pub(crate) use self::storage::{Alarm, Storage};
 pub use self::stored::StoredState;
 pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,

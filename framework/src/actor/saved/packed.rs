@@ -52,7 +52,7 @@ pub(super) const TAG_BYTES: usize = 5;
 
 /// All that an actor has saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Contents {
+pub(crate) struct Contents {
     pub(super) state: Option<StoredState>,
     pub(super) extras: Extras,
     /// Counts the saves since the load, and is not saved.
@@ -72,7 +72,7 @@ pub(super) struct Extras {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Reminder {
+pub(crate) struct Reminder {
     /// Tells the reminder from a successor of the same name, and orders those of the same time.
     pub(super) number: u64,
     /// The time from which the reminder is due, in milliseconds since 1970.

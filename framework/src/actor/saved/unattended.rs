@@ -13,7 +13,7 @@ use super::encoding::PackedInput;
 use super::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, Spaces, Tail};
 use super::sends::{Courier, Mark, MarkQuery, UnsentMessage, saved_at};
 use super::tables::StoredTable;
-use super::{RowRange, RowStore, SaveError, StateStore, Storage, StoredState};
+use super::{OpenRecord, RowRange, RowStore, SaveError, StateStore, StoredState};
 use crate::actor::system::System;
 use crate::lease::Lease;
 
@@ -32,10 +32,10 @@ pub async fn deliver_unsent(
         lease: Some(lease),
         is_unattended: true,
     };
-    let mut storage = load(Storage::new(store, Some(courier))).await?;
-    while let Some(entries) = storage.sending() {
+    let mut record = load(OpenRecord::new(store, Some(courier))).await?;
+    while let Some(entries) = record.sending() {
         entries.outbox.needs_write().await;
-        save_deliveries(&mut storage).await?;
+        save(&mut record, EntryChange::Deliveries).await?;
     }
     Ok(())
 }
@@ -49,8 +49,8 @@ pub async fn drop_unsent(
     store: Arc<dyn StateStore>,
     numbers: Vec<u64>,
 ) -> Result<usize, SaveError> {
-    let mut storage = load(Storage::new(store, None)).await?;
-    let Some(entries) = storage.sending().cloned() else {
+    let mut record = load(OpenRecord::new(store, None)).await?;
+    let Some(entries) = record.sending().cloned() else {
         return Ok(0);
     };
     let count = entries
@@ -58,7 +58,7 @@ pub async fn drop_unsent(
         .lock()
         .drop_all(&numbers.into_iter().collect());
     while entries.outbox.lock().write_at().is_some() {
-        save_deliveries(&mut storage).await?;
+        save(&mut record, EntryChange::Deliveries).await?;
     }
     Ok(count)
 }
@@ -72,9 +72,7 @@ pub async fn read_mark(
     store: Arc<dyn StateStore>,
     query: MarkQuery,
 ) -> Result<Option<u64>, SaveError> {
-    let mut storage = Storage::new(store, None);
-    storage.is_shared = true;
-    let mark = saved_mark(&load(storage).await?, query).await?;
+    let mark = saved_mark(&load(OpenRecord::shared(store)).await?, query).await?;
     Ok((!query.releases(mark)).then(|| query.released.unwrap_or(mark.number)))
 }
 
@@ -88,26 +86,28 @@ pub async fn release_mark(
     query: MarkQuery,
     starts: bool,
 ) -> Result<Option<u64>, SaveError> {
-    let mut storage = load(Storage::new(store, None)).await?;
-    let mark = saved_mark(&storage, query).await?;
+    let mut record = load(OpenRecord::new(store, None)).await?;
+    let mark = saved_mark(&record, query).await?;
     if query.releases(mark) {
-        let change = if starts || storage.saved.state.is_some() {
+        let change = if starts || record.state().is_some() {
             EntryChange::Release(mark)
         } else {
             EntryChange::RemoveMark(mark)
         };
-        storage.write(vec![Change::Entry(change)]).await?;
+        save(&mut record, change).await?;
     }
     Ok(query.released)
 }
 
 /// Returns the mark that is not released. Its number is 0 if there is none.
 async fn saved_mark(
-    storage: &Storage,
+    record: &OpenRecord,
     MarkQuery { life, .. }: MarkQuery,
 ) -> Result<Mark, SaveError> {
     let mut mark = Mark { life, number: 0 };
-    if let Some((entries, space)) = storage.entries().zip(storage.saved.extras.spaces.marks())
+    if let Some((entries, space)) = record
+        .entries()
+        .zip(record.contents().extras.spaces.marks())
         && let Some(value) = entries.get((space, mark.key())).await?
     {
         mark.number = PackedInput(&value).number().unwrap_or(0);
@@ -121,18 +121,19 @@ impl MarkQuery {
     }
 }
 
-async fn load(mut storage: Storage) -> Result<Storage, SaveError> {
-    storage
+async fn load(mut record: OpenRecord) -> Result<OpenRecord, SaveError> {
+    record
         .load()
         .await
         .map_err(|it| SaveError::Failed(it.to_string()))?;
-    Ok(storage)
+    Ok(record)
 }
 
-async fn save_deliveries(storage: &mut Storage) -> Result<(), SaveError> {
-    storage.saved = storage
-        .write(vec![Change::Entry(EntryChange::Deliveries)])
+async fn save(record: &mut OpenRecord, change: EntryChange) -> Result<(), SaveError> {
+    let saved = record
+        .write(vec![Change::Entry(change)], None, None)
         .await?;
+    record.accept(saved);
     Ok(())
 }
 

@@ -27,16 +27,16 @@ impl AnyContext<'_> {
     /// would otherwise take its work for done, and delete its state.
     pub(crate) fn check_last_write(&mut self, exit: &mut Exit) {
         let (header, next) = (self.header(), self.verdict_on(exit).map(|it| it.next));
-        let Some(storage) = self.storage() else {
+        let Some(durable) = self.durable() else {
             return;
         };
         // A move and the idle end of a key leave the state to a successor, whatever their reason.
         let has_successor = *exit.reason() == ExitReason::Shutdown
-            && (header.signals.has_shutdown() || storage.wakes_actor());
+            && (header.signals.has_shutdown() || durable.record().store().wakes_actor());
         if !exit.reason().is_expected() || has_successor || next == Some(Continuation::Stop) {
             return;
         }
-        let why = storage.turn.why_not_saved();
+        let why = durable.turn().why_not_saved();
         let reason = ExitReason::error(format_args!("{LAST_WRITE_FAILED}: {why}"));
         header.set_ending(&reason);
         *exit = match exit {

@@ -4,7 +4,7 @@
 //! itself, which exist for a `Result` and for [`Events`], to those of [`PlainReply`].
 
 use std::any::Any;
-use std::sync::{Arc, Weak};
+use std::sync::Weak;
 
 use tokio::time::Instant;
 
@@ -92,7 +92,7 @@ impl<T> ReplyPort<Events<T>> {
 /// Ends a method that has taken its port.
 #[inline]
 pub fn end_port_method<A: Actor>(actor: &mut A, cx: &mut Context<A>, is_mut: bool) {
-    if cx.storage().is_some() && cx.any().note_port(is_mut) {
+    if cx.durable().is_some() && cx.any().note_port(is_mut) {
         reset_field(actor, cx);
     }
 }
@@ -135,9 +135,7 @@ fn refusal_of_subscriber(cx: &AnyContext<'_>) -> Option<String> {
 /// Each `note_` method returns whether the `#[saved]` field must be reset.
 impl AnyContext<'_> {
     fn expect_answer(&mut self, deadline: Option<Instant>) -> Option<Weak<PortAnswer>> {
-        let storage = self.storage()?;
-        storage.last_port_deadline = storage.last_port_deadline.max(deadline);
-        Some(Arc::downgrade(storage.turn.port.insert(Arc::default())))
+        Some(self.turn()?.expect_answer(deadline))
     }
 
     fn note_port(&mut self, is_mut: bool) -> bool {

@@ -4,8 +4,11 @@
 //! and reads of earlier ones there. Its verdict depends on neither. The record of a turn stays if
 //! the actor ends or is reinitialised, because the [exit](super::exit) needs it.
 
+use std::sync::Weak;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+
+use tokio::time::Instant;
 
 use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
 use super::{ActorEnd, DeliveryKind, FieldForm, LastSave, TurnFacts};
@@ -29,6 +32,8 @@ pub(crate) struct TurnRecord {
     /// An atomic, because reads share the context. It guards no other memory.
     has_failed_read: AtomicBool,
     pub(super) port: Option<Arc<PortAnswer>>,
+    /// The time after which no caller waits at a reply port that this or an earlier turn has taken.
+    last_port_deadline: Option<Instant>,
 }
 
 impl TurnRecord {
@@ -42,8 +47,25 @@ impl TurnRecord {
         *self = Self {
             facts,
             earlier_attempts,
+            last_port_deadline: self.last_port_deadline,
             ..Self::default()
         };
+    }
+
+    /// Begins the turn of an `#[init]`, for an actor that keeps its state in this form.
+    pub(crate) fn begin_start(&mut self, form: FieldForm) {
+        self.facts.form = form;
+        self.begin(DeliveryKind::Call, 0);
+    }
+
+    /// Notes that the method has taken a reply port. Returns the place for the port's answer.
+    pub(super) fn expect_answer(&mut self, deadline: Option<Instant>) -> Weak<PortAnswer> {
+        self.last_port_deadline = self.last_port_deadline.max(deadline);
+        Arc::downgrade(self.port.insert(Arc::default()))
+    }
+
+    pub(crate) fn last_port_deadline(&self) -> Option<Instant> {
+        self.last_port_deadline
     }
 
     pub(crate) fn note_failed_save(&mut self, error: SaveError) {
@@ -97,7 +119,7 @@ impl TurnRecord {
 
 impl AnyContext<'_> {
     pub(crate) fn turn(&mut self) -> Option<&mut TurnRecord> {
-        Some(&mut self.storage()?.turn)
+        Some(self.durable()?.turn_mut())
     }
 
     /// Notes a save that has returned `Ok` to the actor's own code.
@@ -140,16 +162,16 @@ impl AnyContext<'_> {
         if verdict.next == Continuation::Reinitialise {
             self.start_anew();
         }
-        let Some(storage) = self.storage().filter(|it| !it.turn.facts.is_spoilt()) else {
+        let Some(durable) = self.durable().filter(|it| !it.turn().facts.is_spoilt()) else {
             return;
         };
         // While the request is open, `#[stopped]` cannot save what its method has left.
         let is_orderly = matches!(verdict.next, Continuation::NextMessage | Continuation::Stop);
         if is_orderly || !verdict.repeats {
-            storage.request = None;
+            durable.receipts().close();
         }
         if verdict.next == Continuation::NextMessage {
-            storage.turn.begin(DeliveryKind::Call, 0);
+            durable.turn_mut().begin(DeliveryKind::Call, 0);
         }
     }
 }

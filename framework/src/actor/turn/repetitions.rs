@@ -27,7 +27,9 @@ impl<A: Actor> Context<A> {
     /// the memory of the receiver's node, so their count may begin again, as after a move. Even the
     /// number 1 does not prove that the method has not run before. Other messages always have 1.
     pub fn attempt(&self) -> u32 {
-        let earlier = self.storage_ref().map_or(0, |it| it.turn.earlier_attempts);
+        let earlier = self
+            .durable_ref()
+            .map_or(0, |it| it.turn().earlier_attempts);
         earlier.saturating_add(1)
     }
 }

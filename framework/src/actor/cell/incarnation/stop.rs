@@ -76,7 +76,7 @@ fn stopped_hook<'a, A: Actor>(
         }
         // The state may have the effect of a request whose key is not saved, and would get it
         // twice.
-        if cx.storage().is_some_and(|it| it.request.is_some()) {
+        if cx.durable().is_some_and(|it| it.receipts().is_open()) {
             cx.any().end_saves();
         }
         if Runner::new(cx.cell())
@@ -102,7 +102,7 @@ async fn end_work(mut cx: AnyContext<'_>, reason: &ExitReason) {
         header: cx.header(),
     };
     cx.end_tasks().await;
-    if *reason == ExitReason::Normal && cx.storage().is_some() {
+    if *reason == ExitReason::Normal && cx.durable().is_some() {
         drop(Box::pin(runner.run(cx.catch_up_sends(), Signal::LeaseExpired)).await);
     }
 }
@@ -112,7 +112,7 @@ async fn end_pipeline(mut cx: AnyContext<'_>, exit: &mut Exit) {
     let runner = CodeRunner {
         header: cx.header(),
     };
-    let Some(writer) = cx.storage().and_then(|it| it.writer.take()) else {
+    let Some(writer) = cx.durable().and_then(|it| it.replace_writer(None)) else {
         return;
     };
     let pipeline = Arc::clone(writer.pipeline());

@@ -1,14 +1,16 @@
 //! Saves the firm changes of the tail as rows (T2, T3), and lets a save wait for that (T10).
 
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use tokio::time::{sleep, timeout};
 
 use super::tail::EntryVersion;
 use super::{ActorEntries, UnwrittenRecord};
-use crate::actor::pipeline;
 use crate::actor::saved::pauses::with_jitter;
-use crate::actor::saved::{EntryFault, RowKey, RowStore, SaveError, SpaceId, Storing, WallClock};
+use crate::actor::saved::{
+    EntryFault, RowKey, RowStore, SaveError, SaveGate, SpaceId, Storing, WallClock,
+};
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The size of the tail above which a save that adds a value waits.
@@ -110,6 +112,7 @@ impl ActorEntries {
         record: &UnwrittenRecord,
         bytes_max: usize,
         adds_value: bool,
+        gate: Option<&Arc<dyn SaveGate>>,
     ) -> Result<(), SaveError> {
         let is_tail_full = || adds_value && self.known().tail.bytes() > TAIL_BYTES_MAX;
         let lacks_room = || is_tail_full() || record.bytes() > bytes_max;
@@ -117,8 +120,8 @@ impl ActorEntries {
             return Ok(());
         }
         // The earlier saves of a pipelined method are not even written before it waits.
-        if let Some(flushing) = pipeline::flush() {
-            flushing.await?;
+        if let Some(gate) = gate {
+            Arc::clone(gate).flush().await?;
         }
         let waiting = async {
             loop {

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use super::StoredTable;
 use super::key::sealed::Decode as _;
 use super::layout::value_head;
-use crate::actor::saved::Storage;
 use crate::actor::saved::change::Change;
 use crate::actor::saved::entries::EntryChange;
 use crate::actor::stream::StreamSender;
@@ -53,16 +52,6 @@ struct TypedFollower<V> {
     /// The sizes of the events that wait, and their sum.
     sizes: VecDeque<usize>,
     bytes: usize,
-}
-
-/// Returns the id of an actor's history. It changes when the tables are forgotten or restored.
-pub(in crate::actor::saved) fn history_of(storage: &Storage) -> u64 {
-    storage
-        .saved
-        .extras
-        .spaces
-        .tables()
-        .map_or(0, |space| (space.0 >> 64) as u64 | 1)
 }
 
 impl Feeds {

@@ -2,7 +2,7 @@
 
 use std::ops::Bound;
 
-use super::feed::{FOLLOWER_EVENTS_MAX, history_of};
+use super::feed::FOLLOWER_EVENTS_MAX;
 use super::{ReadError, Table};
 use crate::actor::Actor;
 use crate::actor::context::Context;
@@ -42,7 +42,7 @@ impl<A: Actor> Context<A> {
     ) -> Result<EventPage<V>, NoEvents> {
         let no_store =
             || NoEvents::Refused("its actor has no store; give the spec one by `store`".to_owned());
-        let history = history_of(self.storage().ok_or_else(no_store)?);
+        let history = self.durable().ok_or_else(no_store)?.record().history();
         let mut after = match asked.history {
             None => last.saturating_sub(asked.number),
             // A position from a time without tables fits a later history only at its start.
@@ -65,7 +65,7 @@ impl<A: Actor> Context<A> {
         if after + events.len() as u64 == last {
             let ((sender, stream), system) =
                 (self.channel(FOLLOWER_EVENTS_MAX), self.system().clone());
-            let feeds = &mut self.storage().ok_or_else(no_store)?.feeds;
+            let feeds = self.durable().ok_or_else(no_store)?.feeds();
             let feed = feeds.follow(table.name, Position::at(history, last), sender, system);
             live = Some(LiveEvents { feed, stream });
         }

@@ -20,7 +20,7 @@ mod writing;
 use std::fmt;
 use std::marker::PhantomData;
 
-pub(super) use self::feed::{Feeds, history_of};
+pub(super) use self::feed::Feeds;
 pub use self::key::TableKey;
 pub(super) use self::layout::{EncodedEntry, StoredTable};
 pub use self::reading::{ReadError, TableCursor};

@@ -129,13 +129,13 @@ impl<A: Actor> Context<A> {
         table: Table<K, V>,
     ) -> Result<Option<TableReader<'_, K, V>>, ReadError> {
         table.note_use(self.system(), A::NAME);
-        let storage = self.storage_ref().filter(|it| !it.needs_load);
-        let storage = storage.ok_or_else(|| unavailable(no_store()))?;
-        let tables = storage.entries().zip(storage.saved.extras.spaces.tables());
+        let durable = self.durable_ref().filter(|it| !it.record().needs_load());
+        let durable = durable.ok_or_else(|| unavailable(no_store()))?;
+        let tables = durable.record().tables();
         Ok(tables.map(|(entries, space)| TableReader {
             table,
             entries,
-            turn: &storage.turn,
+            turn: durable.turn(),
             space,
             system: self.system(),
             actor: A::NAME,

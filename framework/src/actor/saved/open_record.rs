@@ -1,102 +1,68 @@
-//! [`Storage`]: the store of one incarnation, and the contents that the store has confirmed last.
+//! [`OpenRecord`]: the record of one actor from its load on, and the writes that change it.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
-
-use tokio::time::Instant;
 
 use super::change::Change;
-use super::clock::{ClockFuture, ClockReading, millis_of, time_of};
+use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::packed::{Contents, Reminder};
-use super::pauses::backoff;
-use super::receipts::OpenRequest;
-use super::requests::{REQUEST_LIFETIME, SavedRequest};
+use super::requests::SavedRequest;
 use super::sends::Courier;
-use super::tables::Feeds;
-use super::watch::HookWatch;
-use super::{RestoreHold, RowKey, SaveError, StateStore, StoredState, Storing, attempts};
-use crate::actor::pipeline::{self, GateWriter};
-use crate::actor::turn::TurnRecord;
+use super::{RestoreHold, SaveError, SpaceId, StateStore, StoredState, Storing, attempts};
 use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
 pub const REMINDERS_MAX: usize = 1_024;
 
-pub(crate) struct Storage {
-    /// The actor's [`ReadMessage`](crate::actor::any_actor::ReadMessage), for its reminders. It is
-    /// kept here, so that only an actor with a store compiles the decoders of its methods.
-    pub(crate) reader: Option<&'static (dyn std::any::Any + Send + Sync)>,
-    pub(super) store: Arc<dyn StateStore>,
+/// A store, and the contents that it has confirmed last.
+pub(crate) struct OpenRecord {
+    store: Arc<dyn StateStore>,
     /// A write that changes only reminders must repeat the state, so the state is kept too.
     /// Pipelined methods see their saves here before those are confirmed.
-    pub(super) saved: Contents,
-    /// The number of the reminder whose handler runs.
-    pub(super) serving: Option<u64>,
-    pub(crate) turn: TurnRecord,
-    /// Whether a start runs that has not seen the saved state, and so must not replace it.
-    pub(super) awaits_field: bool,
-    /// The time after which no caller waits at a reply port that a method has taken.
-    pub(crate) last_port_deadline: Option<Instant>,
-    /// The attempts in a row whose outcome was not saved. Their reminder is still due, and would
-    /// run in a busy loop without a back-off in memory.
-    pub(super) unsaved_attempts: u32,
-    /// The attempt whose method runs, or has not come to a confirmed write.
-    pub(crate) request: Option<OpenRequest>,
-    pub(super) watch: Option<HookWatch>,
-    /// Set for an actor with a pipelined method.
-    pub(crate) writer: Option<GateWriter>,
-    /// Made at the first need, with the task that files and sends.
+    saved: Contents,
+    /// Made at the first need, with the task that writes rows and sends messages.
     entries: Option<(Arc<ActorEntries>, ScopedTask)>,
     /// `None` if the outbox must not be delivered.
     courier: Option<Courier>,
-    /// Whether other code may use the store at the same time, so that nothing may be filed.
-    pub(super) is_shared: bool,
+    /// Whether other code may use the store at the same time, so that no row may be written.
+    is_shared: bool,
     /// Whether the entries in memory may differ from those of `saved`, after a failure (T1).
-    pub(super) needs_load: bool,
-    /// The receipts that the next attempt reads ahead.
-    pub(super) expected: BTreeSet<RowKey>,
-    /// The time for which an idempotency key is kept.
-    pub(super) key_lifetime: Duration,
-    pub(super) feeds: Feeds,
+    needs_load: bool,
 }
 
-/// The timer of an actor's next reminder.
-pub(crate) struct Alarm {
-    pub(crate) sleep: ClockFuture<()>,
-    /// Whether the actor must not end by idleness, as nothing would start it at the right time.
-    pub(crate) keeps_alive: bool,
+/// Takes the saves of a pipelined method in place of the store, and writes them later.
+pub(crate) trait SaveGate: Send + Sync {
+    /// Collects a save for a store that takes up to `bytes_max`.
+    fn save(&self, record: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError>;
+
+    /// Waits until all collected saves are confirmed.
+    fn flush(self: Arc<Self>) -> Storing<()>;
 }
 
-impl Storage {
+impl OpenRecord {
+    /// Creates a record that is empty until it is [loaded](Self::load).
     pub(crate) fn new(store: Arc<dyn StateStore>, courier: Option<Courier>) -> Self {
         Self {
             store,
             saved: Contents::default(),
-            serving: None,
-            reader: None,
-            turn: TurnRecord::default(),
-            awaits_field: false,
-            last_port_deadline: None,
-            unsaved_attempts: 0,
-            request: None,
-            watch: None,
-            writer: None,
             entries: None,
             courier,
             is_shared: false,
             needs_load: false,
-            expected: BTreeSet::new(),
-            key_lifetime: REQUEST_LIFETIME,
-            feeds: Feeds::default(),
         }
     }
 
-    /// Reads the store, and returns the actor's own state.
-    pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
+    /// Creates a record that is only read, while other code may use the store.
+    pub(super) fn shared(store: Arc<dyn StateStore>) -> Self {
+        Self {
+            is_shared: true,
+            ..Self::new(store, None)
+        }
+    }
+
+    /// Reads the store, and forgets all that it has not confirmed.
+    pub(crate) async fn load(&mut self) -> Result<(), ExitReason> {
         self.needs_load |= self.entries.take().is_some();
-        self.feeds = Feeds::default();
         let stored = self.store.load().await.map_err(ExitReason::error)?;
         let mut saved = Contents::unpack(stored).ok_or_else(|| damaged("reminders"))?;
         if !saved.extras.spaces.is_empty() {
@@ -113,25 +79,29 @@ impl Storage {
         }
         (self.saved, self.needs_load) = (saved, false);
         attempts::assess(&mut self.saved.extras.reminders, &*self.store);
-        self.request = None;
-        Ok(self.saved.state.clone())
+        Ok(())
     }
 
-    /// Writes these changes at once, or collects them in a pipelined method. The future returns the
-    /// new contents.
-    pub(super) fn write(&mut self, changes: Vec<Change>) -> Storing<Contents> {
-        let applying = self.apply(changes);
+    /// Writes these changes at once, or collects them in a gate. The future returns the contents
+    /// for [`accept`](Self::accept). `serving` is the number of the reminder whose handler runs.
+    pub(crate) fn write(
+        &mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+        gate: Option<Arc<dyn SaveGate>>,
+    ) -> Storing<Contents> {
+        let applying = self.apply(changes, serving);
         let (store, entries) = (Arc::clone(&self.store), self.entries().cloned());
         Box::pin(async move {
             let (next, adds_value) = applying.await?;
             let record = UnwrittenRecord::new(&next, entries.clone());
             if let Some(entries) = entries {
                 entries
-                    .wait_for_room(&record, store.bytes_max(), adds_value)
+                    .wait_for_room(&record, store.bytes_max(), adds_value, gate.as_ref())
                     .await?;
             }
-            if let Some(pipeline) = pipeline::running() {
-                pipeline.save(record, store.bytes_max())?;
+            if let Some(gate) = gate {
+                gate.save(record, store.bytes_max())?;
             } else {
                 let (record, save) = record.finish();
                 store.save(record).await?;
@@ -142,26 +112,37 @@ impl Storage {
     }
 
     /// As [`write`](Self::write), for changes that reach the store only with the next write.
-    pub(super) fn stage(&mut self, changes: Vec<Change>) -> Storing<Contents> {
-        let applying = self.apply(changes);
+    pub(crate) fn stage(
+        &mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+    ) -> Storing<Contents> {
+        let applying = self.apply(changes, serving);
         let (entries, bytes_max) = (self.entries().cloned(), self.store.bytes_max());
         Box::pin(async move {
             let (next, adds_value) = applying.await?;
             // The next write does not know of these values, so they wait for their room here (T10).
             if let Some(entries) = entries.filter(|_| adds_value) {
                 let record = UnwrittenRecord::new(&next, Some(Arc::clone(&entries)));
-                entries.wait_for_room(&record, bytes_max, true).await?;
+                entries
+                    .wait_for_room(&record, bytes_max, true, None)
+                    .await?;
             }
             Ok(next)
         })
+    }
+
+    /// Makes the result of a write the present contents.
+    pub(crate) fn accept(&mut self, saved: Contents) {
+        self.saved = saved;
     }
 
     /// Returns the contents after these changes, and whether those add a value to the tail.
     fn apply(
         &mut self,
         changes: Vec<Change>,
+        serving: Option<u64>,
     ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
-        self.feeds.collect(&changes);
         let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
         let mut next = Contents {
             state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
@@ -178,8 +159,7 @@ impl Storage {
             || !next.extras.requests.is_empty()
             || changes.iter().any(|it| it.needs_time(&next));
         let clock = needs_time.then(|| self.store.clock());
-        let (entries, serving, needs_load) =
-            (self.entries().cloned(), self.serving, self.needs_load);
+        let (entries, needs_load) = (self.entries().cloned(), self.needs_load);
         async move {
             if needs_load {
                 return Err(SaveError::InDoubt);
@@ -230,14 +210,22 @@ impl Storage {
 
     /// Notes that a save has failed. A later save of the same handler could have the state of that
     /// save without its entries, such as a debit without its message (T1).
-    pub(super) fn note_failed_save(&mut self, had_entries: bool) {
-        self.feeds = Feeds::default();
+    pub(crate) fn note_failed_save(&mut self, had_entries: bool) {
         let spaces = &self.saved.extras.spaces;
-        let has_mark = self.request.as_ref().is_some_and(|it| !it.is_call());
-        self.needs_load |= had_entries || has_mark || spaces.expiring(0).count() < spaces.0.len();
+        self.needs_load |= had_entries || spaces.expiring(0).count() < spaces.0.len();
         if let Some(entries) = self.entries() {
             entries.discard_after(self.saved.number);
         }
+    }
+
+    /// Returns whether each read of entries and each write fails until the next load.
+    pub(crate) fn needs_load(&self) -> bool {
+        self.needs_load
+    }
+
+    /// Lets each read of entries and each write fail until the next load.
+    pub(crate) fn require_load(&mut self) {
+        self.needs_load = true;
     }
 
     fn start(&mut self, entries: ActorEntries) {
@@ -259,12 +247,41 @@ impl Storage {
         self.entries = Some((entries, task));
     }
 
+    pub(crate) fn store(&self) -> &Arc<dyn StateStore> {
+        &self.store
+    }
+
+    /// Returns the actor's own state.
+    pub(crate) fn state(&self) -> Option<&StoredState> {
+        self.saved.state.as_ref()
+    }
+
+    pub(super) fn contents(&self) -> &Contents {
+        &self.saved
+    }
+
+    /// Returns whether a write of these changes would change nothing.
+    pub(crate) fn has_all(&self, changes: &[Change]) -> bool {
+        changes.iter().all(|it| it.is_in(&self.saved))
+    }
+
     pub(super) fn entries(&self) -> Option<&Arc<ActorEntries>> {
         self.entries.as_ref().map(|(entries, _)| entries)
     }
 
+    /// Returns the entries and the space of the tables, if the record has one.
+    pub(crate) fn tables(&self) -> Option<(&Arc<ActorEntries>, SpaceId)> {
+        self.entries().zip(self.saved.extras.spaces.tables())
+    }
+
+    /// Returns the id of the actor's history. It changes when the tables are forgotten or restored.
+    pub(crate) fn history(&self) -> u64 {
+        let tables = self.saved.extras.spaces.tables();
+        tables.map_or(0, |space| (space.0 >> 64) as u64 | 1)
+    }
+
     /// Returns the entries, if the record has an outbox.
-    pub(super) fn sending(&self) -> Option<&Arc<ActorEntries>> {
+    pub(crate) fn sending(&self) -> Option<&Arc<ActorEntries>> {
         self.saved.extras.spaces.outbox().and(self.entries())
     }
 
@@ -272,57 +289,19 @@ impl Storage {
         self.store.rows().is_some_and(|it| it.is_ready())
     }
 
-    pub(super) fn has_reminder(&self, number: u64) -> bool {
+    /// Returns the reminder whose attempt comes first.
+    pub(crate) fn next_reminder(&self) -> Option<&Reminder> {
+        self.saved.extras.next()
+    }
+
+    pub(crate) fn has_reminder(&self, number: u64) -> bool {
         let reminders = &self.saved.extras.reminders;
         reminders.iter().any(|it| it.number == number)
     }
 
-    pub(crate) fn wakes_actor(&self) -> bool {
-        self.store.wakes_actor()
-    }
-
     /// Returns whether a restore keeps the reminders back (B13).
-    pub(super) fn is_held(&self) -> bool {
+    pub(crate) fn is_held(&self) -> bool {
         (self.store.restore_hold()).is_some_and(RestoreHold::keeps_reminders)
-    }
-
-    /// Returns the time of the next reminder, and whether the courier may ask for a write.
-    pub(super) fn alarm_causes(&self) -> (Option<u64>, bool) {
-        (
-            self.saved.extras.next().map(Reminder::next_attempt),
-            self.sending().is_some(),
-        )
-    }
-
-    /// Returns the timer for the next reminder and for the courier, if there is either.
-    pub(crate) fn alarm(&self) -> Option<Alarm> {
-        let (due, sending) = (self.alarm_causes().0, self.sending().cloned());
-        let store = (due.is_some() || sending.is_some()).then(|| Arc::clone(&self.store))?;
-        let pause = self.unsaved_attempts.checked_sub(1).map(backoff);
-        let keeps_alive = pause.is_some() || !store.wakes_actor();
-        let reminder = async move {
-            if let Some(pause) = pause {
-                tokio::time::sleep(pause).await;
-            }
-            match due {
-                Some(due) => store.clock().sleep_until(time_of(due)).await,
-                None => std::future::pending().await,
-            }
-            if let Some(hold) = store.restore_hold().filter(|it| it.keeps_reminders()) {
-                Box::pin(hold.ended()).await;
-            }
-        };
-        let sleep: ClockFuture<()> = match sending {
-            None => Box::pin(reminder),
-            Some(entries) => Box::pin(async move {
-                tokio::select! {
-                    biased;
-                    () = entries.outbox.needs_write() => {}
-                    () = reminder => {}
-                }
-            }),
-        };
-        Some(Alarm { sleep, keeps_alive })
     }
 }
 

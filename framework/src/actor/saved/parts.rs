@@ -1,0 +1,182 @@
+//! [`Durable`]: the parts that an incarnation with a store has, and the steps that involve several.
+//!
+//! The record changes only here, so no write can miss its receipt, its reminder or its followers.
+
+use std::sync::Arc;
+
+use super::change::Change;
+use super::open_record::OpenRecord;
+use super::packed::Contents;
+use super::receipts::{Receipts, ReceivedAttempt};
+use super::reminder_runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
+use super::tables::Feeds;
+use super::watch::HookWatch;
+use super::{SaveError, StoredState, Storing};
+use crate::actor::once::AttemptAnswer;
+use crate::actor::pipeline::{self, GateWriter, Pipeline};
+use crate::actor::turn::TurnRecord;
+use crate::header::exit::ExitReason;
+
+/// The parts of an incarnation that has a store.
+pub(crate) struct Durable {
+    record: OpenRecord,
+    receipts: Receipts,
+    reminders: ReminderRunner,
+    feeds: Feeds,
+    turn: TurnRecord,
+    watch: HookWatch,
+    /// Set for an actor with a pipelined method.
+    writer: Option<GateWriter>,
+    /// Whether a start runs that has not seen the saved state, and so must not replace it.
+    awaits_field: bool,
+}
+
+impl Durable {
+    pub(crate) fn new(record: OpenRecord, reader: ErasedReader) -> Self {
+        Self {
+            record,
+            receipts: Receipts::default(),
+            reminders: ReminderRunner::new(reader),
+            feeds: Feeds::default(),
+            turn: TurnRecord::default(),
+            watch: HookWatch::default(),
+            writer: None,
+            awaits_field: false,
+        }
+    }
+
+    /// Reads the store, and returns the actor's own state.
+    pub(crate) async fn load(&mut self) -> Result<Option<StoredState>, ExitReason> {
+        self.feeds = Feeds::default();
+        self.record.load().await?;
+        self.receipts.close();
+        Ok(self.record.state().cloned())
+    }
+
+    /// Refuses a save of the actor's own code that would lose data.
+    pub(super) fn check_allowed(&self, changes: &[Change]) -> Result<(), SaveError> {
+        if self.turn.has_dropped_entries {
+            let why = "the method has dropped an earlier save with entries or messages, which would \
+                       be missing from this one";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        if self.awaits_field && matches!(changes, [Change::State(_), ..]) {
+            let why = "its `#[init]` would replace a state that it has not seen; let it take the \
+                       parameter `#[saved] state: State`";
+            return Err(SaveError::Failed(why.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// Writes these changes with the receipt of the running method, or collects them in its gate.
+    pub(super) fn write(&mut self, mut changes: Vec<Change>) -> Storing<Contents> {
+        changes.extend(self.receipts.receipt());
+        self.feeds.collect(&changes);
+        let gate = pipeline::running().map(|it| it as _);
+        self.record.write(changes, self.reminders.serving(), gate)
+    }
+
+    /// Keeps these changes for the write that has the reply of the running method.
+    pub(super) fn stage(&mut self, changes: Vec<Change>) -> Storing<Contents> {
+        self.receipts.save_reply();
+        self.feeds.collect(&changes);
+        self.record.stage(changes, self.reminders.serving())
+    }
+
+    /// Takes the result of a write. Returns whether the alarm must be set again.
+    pub(super) fn accept(&mut self, saved: Contents, is_staged: bool) -> bool {
+        let causes = alarm_causes(&self.record);
+        self.record.accept(saved);
+        if !is_staged {
+            self.feeds.publish(self.record.history());
+        }
+        alarm_causes(&self.record) != causes
+    }
+
+    /// Makes a write without which the actor can go on. A store that is full must not keep a
+    /// handler from running, as that handler may free room.
+    pub(super) async fn try_write(&mut self, change: Change) -> Result<(), ExitReason> {
+        let serving = self.reminders.serving();
+        match self.record.write(vec![change], serving, None).await {
+            Ok(saved) => self.record.accept(saved),
+            Err(_) => drop(self.load().await?),
+        }
+        Ok(())
+    }
+
+    /// See [`OpenRecord::note_failed_save`]. The mark of a durable message is an entry too.
+    pub(super) fn note_failed_save(&mut self, had_entries: bool) {
+        self.feeds = Feeds::default();
+        let has_mark = self.receipts.is_open() && !self.receipts.is_call();
+        self.record.note_failed_save(had_entries || has_mark);
+    }
+
+    /// See [`OpenRecord::require_load`].
+    pub(super) fn require_load(&mut self) {
+        self.record.require_load();
+    }
+
+    /// See [`Receipts::expect`].
+    pub(crate) fn expect_attempts<'a>(
+        &mut self,
+        first: &'a ReceivedAttempt,
+        others: &mut dyn FnMut() -> Option<&'a ReceivedAttempt>,
+    ) {
+        self.receipts.expect(&self.record, first, others);
+    }
+
+    /// See [`Receipts::begin`].
+    pub(crate) async fn begin_attempt(
+        &mut self,
+        attempt: &ReceivedAttempt,
+    ) -> Result<(), AttemptAnswer> {
+        self.receipts.begin(&self.record, attempt).await
+    }
+
+    /// See [`ReminderRunner::alarm`].
+    pub(crate) fn alarm(&self) -> Option<Alarm> {
+        self.reminders.alarm(&self.record)
+    }
+
+    pub(super) fn await_field(&mut self, awaits: bool) {
+        self.awaits_field = awaits;
+    }
+
+    /// Starts or ends the writer of the pipelined methods. Returns the one that was there.
+    pub(crate) fn replace_writer(&mut self, writer: Option<GateWriter>) -> Option<GateWriter> {
+        std::mem::replace(&mut self.writer, writer)
+    }
+
+    #[inline]
+    pub(crate) fn pipeline(&self) -> Option<&Arc<Pipeline>> {
+        Some(self.writer.as_ref()?.pipeline())
+    }
+
+    pub(crate) fn record(&self) -> &OpenRecord {
+        &self.record
+    }
+
+    pub(crate) fn receipts(&mut self) -> &mut Receipts {
+        &mut self.receipts
+    }
+
+    pub(crate) fn reminders(&mut self) -> &mut ReminderRunner {
+        &mut self.reminders
+    }
+
+    pub(super) fn feeds(&mut self) -> &mut Feeds {
+        &mut self.feeds
+    }
+
+    pub(super) fn watch(&mut self) -> &mut HookWatch {
+        &mut self.watch
+    }
+
+    pub(crate) fn turn(&self) -> &TurnRecord {
+        &self.turn
+    }
+
+    pub(crate) fn turn_mut(&mut self) -> &mut TurnRecord {
+        &mut self.turn
+    }
+}
