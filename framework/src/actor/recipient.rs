@@ -6,7 +6,6 @@
 use std::any::Any;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +15,7 @@ use crate::actor::raw_ref::To;
 use crate::actor::request::{CallError, CastError, Method, Request};
 use crate::header::exit::ExitReason;
 use crate::id::ActorId;
+use crate::runtime::erased::BoxFuture;
 
 /// One method of any actor, which takes a `T` and replies with an `R`.
 ///
@@ -186,7 +186,6 @@ impl<T, R> fmt::Debug for Recipient<T, R> {
     }
 }
 
-pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 type CastResult = Result<(), CastError<()>>;
 
 /// An [`ActorRef`] of any type.

@@ -13,18 +13,16 @@ use std::task::Poll;
 
 use tokio::sync::oneshot;
 
-use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::inline_start::LIFE_STEP;
 use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
-use crate::actor::pipeline;
 use crate::actor::raw_ref::RawRef;
-use crate::actor::saved::{FirstAttempts, Retries, UsedTables};
+use crate::actor::saved::{CourierPauses, UsedTables};
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
-use crate::actor::subscription::Topics;
 use crate::actor::turn::Repetitions;
+use crate::actor::{Actor, pipeline};
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;
@@ -65,10 +63,10 @@ struct Inner {
     has_peers: AtomicBool,
     /// Has at most an entry for each method of the program, and one for each type of actor.
     refused_methods: Mutex<BTreeSet<RefusedMethod>>,
-    first_attempts: FirstAttempts,
+    courier_pauses: CourierPauses,
     repetitions: Repetitions,
-    retries: Retries,
-    topics: Topics,
+    /// The `Topics`, a type that only `subscription` knows.
+    topics: OnceLock<Box<dyn Any + Send + Sync>>,
     used_tables: Arc<UsedTables>,
     /// Weak, because the owner keeps this system alive.
     owner: OnceLock<Weak<dyn Any + Send + Sync>>,
@@ -97,10 +95,9 @@ impl System {
             node_table,
             has_peers: AtomicBool::new(false),
             refused_methods: Mutex::default(),
-            first_attempts: FirstAttempts::default(),
+            courier_pauses: CourierPauses::default(),
             repetitions: Repetitions::default(),
-            retries: Retries::default(),
-            topics: Topics::default(),
+            topics: OnceLock::new(),
             used_tables: Arc::default(),
             owner: OnceLock::new(),
         }))
@@ -239,19 +236,15 @@ impl System {
         &self.0.repetitions
     }
 
-    pub(crate) fn retries(&self) -> &Retries {
-        &self.0.retries
-    }
-
     pub(crate) fn used_tables(&self) -> &Arc<UsedTables> {
         &self.0.used_tables
     }
 
-    pub(crate) fn first_attempts(&self) -> &FirstAttempts {
-        &self.0.first_attempts
+    pub(crate) fn courier_pauses(&self) -> &CourierPauses {
+        &self.0.courier_pauses
     }
 
-    pub(crate) fn topics(&self) -> &Topics {
+    pub(crate) fn topics(&self) -> &OnceLock<Box<dyn Any + Send + Sync>> {
         &self.0.topics
     }
 

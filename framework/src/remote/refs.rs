@@ -25,7 +25,7 @@ use crate::actor::once::DurableReceiver;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
-use crate::actor::saved::MarkHolder;
+use crate::actor::saved::{CourierPauses, MarkHolder, Receivers};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
@@ -213,19 +213,24 @@ impl Resolvers {
     }
 }
 
-impl System {
-    /// Returns this system's own ref of a name, for durable messages.
-    pub(crate) fn receiver_named(&self, name: &RefName) -> Option<Box<dyn DurableReceiver>> {
+impl Receivers for System {
+    fn named(&self, name: &RefName) -> Option<Box<dyn DurableReceiver>> {
         let (name, key) = name.parts();
         self.nodes().resolvers.get(name)?.receiver(key)
     }
 
-    pub(crate) fn mark_holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>> {
+    fn holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>> {
         let holders = self.nodes().resolvers.1.read();
         let holders = holders.unwrap_or_else(PoisonError::into_inner);
         holders.get(name.parts().0).cloned()
     }
 
+    fn pauses(&self) -> &CourierPauses {
+        self.courier_pauses()
+    }
+}
+
+impl System {
     /// Lets couriers ask for the marks of the keys of this name.
     #[doc(hidden)]
     pub fn find_marks_by(&self, name: &str, holder: Arc<dyn MarkHolder>) {

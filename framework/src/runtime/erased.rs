@@ -9,3 +9,5 @@ pub fn erased<T>(
 ) -> Pin<Box<dyn Future<Output = T> + Send>> {
     Box::pin(task)
 }
+
+pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -1,20 +1,21 @@
 //! The attempts of durable messages, which a courier sends without knowing the receiver's type.
 
-use std::pin::Pin;
 use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
+use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::saved::{
-    BatchFailure, BatchFault, BatchResult, Mark, SaveError, SavedMessage, StoredState,
+    BatchFailure, BatchFault, BatchResult, DurableAttempt, DurableReceiver, Released, SaveError,
 };
 use crate::header::exit::ExitReason;
 use crate::lease::Lease;
 use crate::message::shape;
+use crate::runtime::erased::BoxFuture;
 
 /// The id of an attempt. No method can have this name.
 pub(crate) const DURABLE_ID: u64 = shape::message_id("quorate", "durable message");
@@ -26,58 +27,12 @@ const UNCONFIRMED: &str =
 /// The pause before a batch follows its receiver to another location.
 const REDIRECT_PAUSE: Duration = Duration::from_millis(10);
 
-/// One attempt of a durable message, or its release (rule W58).
-#[quorate::message]
-#[derive(Clone, Debug)]
-pub struct DurableAttempt {
-    pub(crate) life: u128,
-    pub(crate) number: u64,
-    /// The number of the message before this one in its batch, or 0 (D4).
-    pub(crate) previous: u64,
-    /// The time after which this attempt must not run, in milliseconds since 1970 (D7).
-    pub(crate) valid_until: u64,
-    pub(crate) is_release: bool,
-    pub(crate) method: String,
-    /// The stored shape and the bytes of the arguments, which begin with their schema.
-    pub(crate) shape: u64,
-    pub(crate) arguments: Vec<u8>,
-}
-
-impl DurableAttempt {
-    pub(crate) fn mark(&self) -> Mark {
-        Mark {
-            life: self.life,
-            number: self.number,
-        }
-    }
-
-    pub(crate) fn take_message(&mut self) -> SavedMessage {
-        let (shape, bytes) = (self.shape, std::mem::take(&mut self.arguments));
-        SavedMessage {
-            method: std::mem::take(&mut self.method),
-            arguments: StoredState { shape, bytes },
-        }
-    }
-}
-
-type Delivering<'a> = Pin<Box<dyn Future<Output = BatchResult> + Send + 'a>>;
-
-/// A ref of any type.
-pub(crate) trait DurableReceiver: Send + Sync {
-    /// Sends all attempts in their order, and waits until the first of them fails.
-    fn deliver<'a>(
-        &'a self,
-        attempts: &'a [DurableAttempt],
-        lease: Option<&'a Lease>,
-    ) -> Delivering<'a>;
-}
-
 impl<A: Actor> DurableReceiver for RawRef<A> {
     fn deliver<'a>(
         &'a self,
         attempts: &'a [DurableAttempt],
         lease: Option<&'a Lease>,
-    ) -> Delivering<'a> {
+    ) -> BoxFuture<'a, BatchResult> {
         Box::pin(async move {
             let (deadline, mut rest) = (Instant::now() + BATCH_TIMEOUT, attempts);
             let followed = timeout_at(deadline, follow(self, lease, &mut rest, deadline)).await;
@@ -158,4 +113,21 @@ fn explain(failure: Failure, actor: &'static str) -> BatchFailure {
         error => error.to_string(),
     };
     fault.because(why)
+}
+
+impl DurableAttempt {
+    /// Sends this release to an instance.
+    pub fn release_at<A: Actor>(self, receiver: &ActorRef<A>) -> BoxFuture<'_, Released> {
+        self.release_at_any(ActorRef::raw(receiver))
+    }
+
+    fn release_at_any(self, receiver: &dyn DurableReceiver) -> BoxFuture<'_, Released> {
+        Box::pin(async move {
+            match receiver.deliver(&[self], None).await.1.map(|it| it.fault) {
+                None => Released::Done,
+                Some(BatchFault::Refusal) => Released::Refused,
+                Some(_) => Released::Later,
+            }
+        })
+    }
 }

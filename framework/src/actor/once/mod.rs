@@ -19,10 +19,11 @@ use std::time::Duration;
 
 pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
-pub use self::durable::DurableAttempt;
-pub(crate) use self::durable::{DURABLE_ID, DurableReceiver};
+pub(crate) use self::durable::DURABLE_ID;
 use crate::actor::request::CallError;
-use crate::actor::saved::SaveError;
+use crate::actor::saved::AttemptAnswer;
+pub use crate::actor::saved::DurableAttempt;
+pub(crate) use crate::actor::saved::DurableReceiver;
 use crate::message::shape;
 
 /// The id of an attempt. No method can have this name.
@@ -45,20 +46,6 @@ pub(crate) struct Attempt {
     pub(crate) id: u64,
     pub(crate) shape: u64,
     arguments: Vec<u8>,
-}
-
-/// The answer to an attempt. The variants without a reply are those of [`CallError`].
-#[quorate::message]
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum AttemptAnswer {
-    /// The archive of the reply, with its refs as a saved state has them.
-    Reply(Vec<u8>),
-    AlreadyHandled,
-    KeyReused,
-    TooOld,
-    TooManyKeys,
-    NoStore,
-    NotSaved(SaveError),
 }
 
 impl AttemptAnswer {

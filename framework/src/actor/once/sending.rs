@@ -5,7 +5,6 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::AttemptAnswer;
 use crate::actor::Actor;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{
@@ -14,7 +13,7 @@ use crate::actor::request::node_link::{
 };
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::SaveError;
+use crate::actor::saved::{AttemptAnswer, SaveError};
 use crate::actor::system::System;
 use crate::header::current;
 use crate::header::exit::ExitReason;

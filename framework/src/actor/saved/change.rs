@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use super::StoredState;
-use super::attempts::Risk;
 use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
 use super::requests::SavedRequest;
+use super::risk::Risk;
 use crate::message::schema::OwnMethod;
 
 /// A part of one write.

@@ -30,16 +30,19 @@
 //! view             a state as JSON text
 //! ```
 
+mod actor_types;
 pub(crate) mod attempts;
 mod backup;
 mod change;
 mod clock;
 mod encoding;
 mod entries;
+mod error;
 mod facts;
 mod faults;
 mod field;
 mod format;
+mod inspect;
 mod open_record;
 mod packed;
 mod parts;
@@ -51,8 +54,10 @@ pub(crate) mod reminders;
 mod repetition;
 mod requests;
 mod restore_hold;
+mod risk;
 mod saved_trace;
 mod saving;
+mod sending;
 mod sends;
 mod state_end;
 mod stored;
@@ -63,33 +68,35 @@ mod unattended;
 mod view;
 pub(crate) mod watch;
 
-use std::fmt;
-
 pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 use self::change::Change;
 pub use self::clock::{ClockFuture, WallClock};
 pub(crate) use self::entries::UnwrittenRecord;
+pub use self::error::SaveError;
 pub use self::facts::ReminderFacts;
 #[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
 pub use self::faults::EntryFault;
 pub(crate) use self::field::reset_field;
 pub use self::field::{HasSavedField, SavedField, load_field};
+pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
 pub use self::open_record::REMINDERS_MAX;
 pub(crate) use self::open_record::{OpenRecord, SaveGate};
 pub(crate) use self::packed::SavedMessage;
 pub(crate) use self::parts::Durable;
 pub use self::pauses::pause_after_death;
-pub(crate) use self::receipts::ReceivedAttempt;
+pub(crate) use self::receipts::{AttemptAnswer, ReceivedAttempt};
 pub(crate) use self::reminder_runner::{Alarm, ErasedReader};
 pub(crate) use self::repetition::{ReceivedRequest, digest};
 pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
 pub use self::restore_hold::RestoreHold;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
+pub use self::sending::{deliver_unsent, retry_unsent};
 pub(crate) use self::sends::{
-    BatchFailure, BatchFault, BatchResult, Courier, FirstAttempts, Mark, Retries,
+    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, FirstAttempts,
+    Mark, Receivers, Retries,
 };
-pub use self::sends::{MarkHolder, MarkQuery, Released, retry_unsent};
+pub use self::sends::{DurableAttempt, MarkHolder, MarkQuery, Released};
 pub use self::stored::StoredState;
 pub use self::stores::{
     FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
@@ -98,9 +105,7 @@ pub use self::stores::{
 pub(crate) use self::tables::UsedTables;
 pub use self::tables::{ReadError, Table, TableCursor, TableKey};
 pub use self::types::{Readability, StoredTypes};
-pub use self::unattended::{
-    EntryFacts, SavedEntries, UnsentFacts, deliver_unsent, drop_unsent, read_mark, release_mark,
-};
+pub use self::unattended::{drop_unsent, read_mark, release_mark};
 pub use self::view::StateView;
 pub use self::watch::StartWatch;
 use crate::actor::Actor;
@@ -125,50 +130,6 @@ pub trait Stateful<S: Storable>: Actor {
         None
     }
 }
-
-/// Reason why a save has failed. It can be a reply, also to another node.
-#[quorate::message]
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum SaveError {
-    /// The store did not confirm the state in time. Nobody knows whether it has it.
-    InDoubt,
-    /// The state, a value of a table, or the changes of one save exceed this number of bytes.
-    TooLarge(u64),
-    /// The store is full.
-    Full,
-    /// The store failed, for this reason.
-    Failed(String),
-}
-
-impl SaveError {
-    /// Returns false only if it is certain that no later instance starts from this state.
-    pub fn may_have_been_saved(&self) -> bool {
-        // A store with several copies may be full in only some of them.
-        !matches!(self, Self::TooLarge(_))
-    }
-
-    pub(crate) fn dropped() -> Self {
-        Self::Failed("the method has built a save, and has not awaited it".to_owned())
-    }
-}
-
-impl fmt::Display for SaveError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::InDoubt => f.write_str("nobody knows whether the state was saved"),
-            Self::TooLarge(bytes_max) => {
-                write!(
-                    f,
-                    "nothing was saved: the state, a value of a table, or the sum of the changes is larger than {bytes_max} bytes"
-                )
-            }
-            Self::Full => f.write_str("the save has failed: the store is full"),
-            Self::Failed(why) => write!(f, "the save has failed: {why}"),
-        }
-    }
-}
-
-impl std::error::Error for SaveError {}
 
 impl<A: Actor> Context<A> {
     /// Saves the state of this actor. When this returns `Ok`, the state outlives the actor: later

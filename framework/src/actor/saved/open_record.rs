@@ -8,7 +8,7 @@ use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, Unw
 use super::packed::{Contents, Reminder};
 use super::requests::SavedRequest;
 use super::sends::Courier;
-use super::{RestoreHold, SaveError, SpaceId, StateStore, StoredState, Storing, attempts};
+use super::{RestoreHold, SaveError, SpaceId, StateStore, StoredState, Storing, risk};
 use crate::header::exit::ExitReason;
 
 /// The greatest number of reminders of one actor. Each save writes all of them.
@@ -78,7 +78,7 @@ impl OpenRecord {
             self.start(entries);
         }
         (self.saved, self.needs_load) = (saved, false);
-        attempts::assess(&mut self.saved.extras.reminders, &*self.store);
+        risk::assess(&mut self.saved.extras.reminders, &*self.store);
         Ok(())
     }
 

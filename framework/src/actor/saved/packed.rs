@@ -29,13 +29,13 @@
 use std::time::SystemTime;
 
 use super::StoredState;
-use super::attempts::Risk;
 use super::clock::time_of;
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
 use super::entries::Spaces;
 use super::period::Period;
 use super::repetition::SavedSignature;
 use super::requests::{SavedRequest, SavedRequests};
+use super::risk::Risk;
 use crate::message::shape;
 
 const VERSION: u8 = 1;

@@ -6,10 +6,9 @@
 
 use std::sync::Arc;
 
-use super::StoredState;
 use super::requests::SavedRequest;
 use super::stored::{StoredData, prefixed};
-use crate::actor::once::AttemptAnswer;
+use super::{AttemptAnswer, StoredState};
 use crate::message::form::Form;
 use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
 use crate::message::{Body, shape};

@@ -5,9 +5,6 @@ use std::sync::Arc;
 
 use super::UsedTables;
 use super::stored::{StoredData, StoredState};
-use crate::actor::Actor;
-use crate::actor::request::IncomingMethod;
-use crate::actor::system::System;
 use crate::message::Body;
 use crate::message::schema::{
     Conversion, Layout, Mismatch, OwnSchema, Schema, SchemaFile, Subject,
@@ -41,21 +38,9 @@ pub enum Readability {
 }
 
 impl StoredTypes {
-    /// Returns the types of an actor's states.
-    pub fn of_state<A: Actor>() -> Self {
-        Self::new(Subject::state(A::NAME), A::SAVED_SCHEMAS)
-    }
-
     /// Returns the types of the arguments of a supervisor's children.
     pub fn of_children(supervisor: &str, readers: &[&'static Schema]) -> Self {
         Self::new(Subject::children(supervisor), readers)
-    }
-
-    /// Returns the types of the arguments of a method's reminders.
-    pub(crate) fn of_method<A: Actor>(method: &IncomingMethod<A>) -> Self {
-        let mut readers = vec![method.arguments];
-        readers.extend(method.older.iter().map(|it| it.schema));
-        Self::new(Subject::method(A::NAME, method.name), &readers)
     }
 
     /// Returns the types of the values in a table of an actor.
@@ -73,11 +58,9 @@ impl StoredTypes {
         }
     }
 
-    /// Adds the earlier types from the system's schema file.
-    #[must_use]
-    pub fn in_system(mut self, system: &System) -> Self {
-        self.file = Arc::clone(system.schema_file());
-        self.tables = Some(Arc::clone(system.used_tables()));
+    /// Adds the earlier types from a schema file, and the tables that the program has used.
+    pub(crate) fn with_known(mut self, file: &Arc<SchemaFile>, tables: &Arc<UsedTables>) -> Self {
+        (self.file, self.tables) = (Arc::clone(file), Some(Arc::clone(tables)));
         self
     }
 

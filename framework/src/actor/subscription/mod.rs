@@ -30,7 +30,6 @@ pub use self::events::Events;
 pub(crate) use self::events::{EventPage, LiveEvent, LiveEvents, NoEvents};
 pub use self::position::{InvalidPosition, Position};
 use self::relay::{Missed, Relay};
-pub(crate) use self::topic::Topics;
 use self::topic::{SharedPage, Topic};
 use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;

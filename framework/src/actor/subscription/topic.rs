@@ -32,7 +32,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The topics of a system: a [`TopicMap`] for each type of event.
 #[derive(Default)]
-pub(crate) struct Topics(Mutex<HashMap<TypeId, Box<dyn Any + Send>>>);
+struct Topics(Mutex<HashMap<TypeId, Box<dyn Any + Send>>>);
 
 type TopicMap<T> = HashMap<TopicKey<T>, Weak<Topic<T>>>;
 
@@ -62,6 +62,11 @@ pub(super) struct SharedPage<T> {
 type Progress<T> = Result<SharedPage<T>, SubscriptionError>;
 
 impl Topics {
+    fn of(system: &System) -> &Self {
+        let topics = system.topics().get_or_init(|| Box::new(Self::default()));
+        topics.downcast_ref().expect("only this sets the topics")
+    }
+
     fn with<T: 'static, R>(&self, work: impl FnOnce(&mut TopicMap<T>) -> R) -> R
     where
         TopicMap<T>: Send,
@@ -97,7 +102,7 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
             relay: Mutex::default(),
         });
         let Some(key) = key else { return new };
-        let known = system.topics().with(|topics| {
+        let known = Topics::of(system).with(|topics| {
             let entry = topics.entry(key).or_default();
             let known = entry.upgrade();
             // An equal ref may lead through a session that has ended.
@@ -184,7 +189,7 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
 impl<T> Drop for Topic<T> {
     fn drop(&mut self) {
         let Some(key) = &self.key else { return };
-        let mut maps = lock(&self.system.topics().0);
+        let mut maps = lock(&Topics::of(&self.system).0);
         let topics = maps
             .get_mut(&TypeId::of::<T>())
             .and_then(|it| it.downcast_mut::<TopicMap<T>>());

@@ -10,15 +10,14 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::first_attempts::AttemptStage;
-use super::holder::{MarkQuery, Released};
 use super::outbox::{BatchFault, BatchResult, CATCH_UP_TIME, Outbox, SendBatch};
+use super::receivers::Receivers;
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
 use crate::actor::once::DurableAttempt;
 use crate::actor::saved::clock::millis_of;
 use crate::actor::saved::entries::{ActorEntries, SpaceKind, Spaces};
 use crate::actor::saved::pauses::random_share;
-use crate::actor::saved::{EntryFault, RestoreHold, SaveError, StateStore};
-use crate::actor::system::System;
+use crate::actor::saved::{EntryFault, MarkQuery, Released, RestoreHold, SaveError, StateStore};
 use crate::header::panics;
 use crate::lease::Lease;
 use crate::runtime::log_limiter::LogLimiter;
@@ -40,10 +39,10 @@ pub(crate) struct SharedOutbox {
 /// The sender on whose behalf messages are delivered.
 #[derive(Clone)]
 pub(crate) struct Courier {
-    pub(crate) system: System,
-    pub(crate) lease: Option<Lease>,
+    receivers: Arc<dyn Receivers>,
+    lease: Option<Lease>,
     /// Whether the sender does not run (D9).
-    pub(crate) is_unattended: bool,
+    is_unattended: bool,
 }
 
 impl Default for SharedOutbox {
@@ -74,7 +73,7 @@ impl SharedOutbox {
                 let mut at = self.origin + longest.mul_f64(random_share());
                 if let Some(courier) = courier.filter(|_| age >= CATCH_UP_TIME) {
                     let was_interrupted;
-                    (at, was_interrupted) = courier.system.first_attempts().plan(
+                    (at, was_interrupted) = courier.receivers.pauses().first_attempts.plan(
                         (first, is_confirmed),
                         courier.is_unattended,
                         at,
@@ -126,7 +125,7 @@ impl SharedOutbox {
     }
 
     /// Waits for the batches of the next moment. Returns whether there is progress to save.
-    pub(super) async fn catch_up(&self) -> bool {
+    pub(crate) async fn catch_up(&self) -> bool {
         let end = self.origin.elapsed() + CATCH_UP_TIME;
         loop {
             let progress = self.progress.notified();
@@ -165,6 +164,24 @@ impl ActorEntries {
 }
 
 impl Courier {
+    /// Creates the courier of an actor that runs.
+    pub(crate) fn attended(receivers: Arc<dyn Receivers>, lease: Option<Lease>) -> Self {
+        Self {
+            receivers,
+            lease,
+            is_unattended: false,
+        }
+    }
+
+    /// Creates the courier of an actor that does not run.
+    pub(crate) fn unattended(receivers: Arc<dyn Receivers>, lease: Lease) -> Self {
+        Self {
+            receivers,
+            lease: Some(lease),
+            is_unattended: true,
+        }
+    }
+
     /// Sends messages until the future is dropped.
     pub(crate) async fn run(&self, shared: &SharedOutbox, store: &dyn StateStore) {
         let (mut under_way, origin) = (JoinSet::new(), shared.origin);
@@ -192,7 +209,7 @@ impl Courier {
                     break;
                 };
                 let (courier, now) = (self.clone(), millis_of(store.clock().now().await));
-                self.system.first_attempts().note(&batch, begun);
+                self.receivers.pauses().first_attempts.note(&batch, begun);
                 let hold = hold.cloned();
                 under_way.spawn(async move {
                     (courier.send_until_held(&batch, now, hold).await, batch)
@@ -202,11 +219,14 @@ impl Courier {
                 .lock()
                 .next_deadline()
                 .filter(|_| closed.is_none() && under_way.len() < BATCHES_MAX);
-            let (retries, paused) = (self.system.retries(), shared.lock().paused_life());
+            let (retries, paused) = (
+                &self.receivers.pauses().retries,
+                shared.lock().paused_life(),
+            );
             tokio::select! {
                 biased;
                 Some(Ok((result, batch))) = under_way.join_next() => {
-                    self.system.first_attempts().note(&batch, AttemptStage::Made);
+                    self.receivers.pauses().first_attempts.note(&batch, AttemptStage::Made);
                     let mut outbox = shared.lock();
                     outbox.handle_result(origin.elapsed(), &batch, result, random_share());
                     shared.progress.notify_waiters();
@@ -243,7 +263,7 @@ impl Courier {
     /// Sends one batch. `now` was read before the lease is checked (D7).
     async fn send(&self, batch: &SendBatch, now: u64) -> BatchResult {
         let refused = |why: &str| (0, Some(BatchFault::Refusal.because(why)));
-        let Some(receiver) = self.system.receiver_named(&batch.to) else {
+        let Some(receiver) = self.receivers.named(&batch.to) else {
             return refused("the sender's node has not registered the name of the receiver");
         };
         let mut previous = 0;
@@ -284,7 +304,7 @@ impl Courier {
         attempts: &[DurableAttempt],
     ) -> Option<BatchResult> {
         let release = attempts.first().filter(|it| it.is_release)?.clone();
-        let (holder, key) = (self.system.mark_holder(&batch.to)?, batch.to.parts().1);
+        let (holder, key) = (self.receivers.holder(&batch.to)?, batch.to.parts().1);
         // No status shows the cause for a release.
         match holder.release(key, release).await {
             Released::Done => Some((1, None)),
@@ -298,7 +318,7 @@ impl Courier {
     async fn ask_holder(&self, batch: &SendBatch) -> Option<usize> {
         let Mark { life, number } = batch.messages.first()?.mark;
         let released = batch.is_release.then_some(number);
-        let (holder, key) = (self.system.mark_holder(&batch.to)?, batch.to.parts().1);
+        let (holder, key) = (self.receivers.holder(&batch.to)?, batch.to.parts().1);
         let done = holder.mark(key, MarkQuery { life, released }).await?;
         Some(batch.messages.partition_point(|it| it.mark.number <= done))
     }

@@ -66,7 +66,7 @@ pub(crate) struct Outbox {
     /// The loaded lanes that an earlier courier may have reported, until their first result.
     suspects: BTreeSet<RefName>,
     /// Whether the record had a message that the incarnation before has failed to deliver.
-    pub(super) was_behind: bool,
+    pub(crate) was_behind: bool,
     batches_under_way: usize,
     room: OutboxRoom,
 }

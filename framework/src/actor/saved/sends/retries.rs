@@ -7,22 +7,21 @@ use tokio::sync::watch;
 
 use crate::actor::saved::StoredState;
 use crate::actor::saved::entries::SpaceKind;
-use crate::actor::system::System;
 
 /// The couriers that pause, by the lives of their outboxes.
 #[derive(Default)]
 pub(crate) struct Retries(Mutex<BTreeMap<u128, watch::Sender<()>>>);
 
-/// Lets the courier of a record's outbox send at once, if it runs in this system.
-pub fn retry_unsent(system: &System, record: &StoredState) {
-    for space in record.extras().unwrap_or_default().spaces.0 {
-        if let SpaceKind::Outbox { life, .. } = space.kind {
-            system.retries().paused().remove(&life);
+impl Retries {
+    /// Lets the courier of a record's outbox send at once, if it pauses.
+    pub(crate) fn request(&self, record: &StoredState) {
+        for space in record.extras().unwrap_or_default().spaces.0 {
+            if let SpaceKind::Outbox { life, .. } = space.kind {
+                self.paused().remove(&life);
+            }
         }
     }
-}
 
-impl Retries {
     /// Completes at the next request for this life.
     pub(super) async fn requested(&self, life: u128) {
         struct Waiting<'a>(&'a Retries, u128);

@@ -1,10 +1,39 @@
-//! [`MarkHolder`]: answers couriers for the keys of one name, whether their actors run or not.
+//! [`Receivers`]: the ways of a courier to a receiver, and to the holder of one that may not run.
 
-use super::BatchFault;
-use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::once::{DurableAttempt, DurableReceiver};
-use crate::actor::recipient::BoxFuture;
+use std::sync::Arc;
+
+use crate::actor::once::DurableAttempt;
+use crate::actor::saved::{BatchResult, FirstAttempts, Retries};
+use crate::header::ref_name::RefName;
+use crate::lease::Lease;
+use crate::runtime::erased::BoxFuture;
+
+/// The surroundings of all couriers of one system.
+pub(crate) trait Receivers: Send + Sync {
+    /// Returns the system's own ref of a name.
+    fn named(&self, name: &RefName) -> Option<Box<dyn DurableReceiver>>;
+
+    fn holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>>;
+
+    fn pauses(&self) -> &CourierPauses;
+}
+
+/// The knowledge about pauses that outlives each courier of a system.
+#[derive(Default)]
+pub(crate) struct CourierPauses {
+    pub(super) first_attempts: FirstAttempts,
+    pub(crate) retries: Retries,
+}
+
+/// A ref of any type.
+pub(crate) trait DurableReceiver: Send + Sync {
+    /// Sends all attempts in their order, and waits until the first of them fails.
+    fn deliver<'a>(
+        &'a self,
+        attempts: &'a [DurableAttempt],
+        lease: Option<&'a Lease>,
+    ) -> BoxFuture<'a, BatchResult>;
+}
 
 /// The way to the nodes that hold the receivers of one name. It must not keep its system alive.
 pub trait MarkHolder: Send + Sync {
@@ -36,29 +65,4 @@ pub enum Released {
     Later,
     /// The courier must send the release to the receiver itself.
     AskReceiver,
-}
-
-impl DurableAttempt {
-    /// Returns the question that stands for this release.
-    pub fn query(&self) -> MarkQuery {
-        MarkQuery {
-            life: self.life,
-            released: Some(self.number),
-        }
-    }
-
-    /// Sends this release to an instance.
-    pub fn release_at<A: Actor>(self, receiver: &ActorRef<A>) -> BoxFuture<'_, Released> {
-        self.release_at_any(ActorRef::raw(receiver))
-    }
-
-    fn release_at_any(self, receiver: &dyn DurableReceiver) -> BoxFuture<'_, Released> {
-        Box::pin(async move {
-            match receiver.deliver(&[self], None).await.1.map(|it| it.fault) {
-                None => Released::Done,
-                Some(BatchFault::Refusal) => Released::Refused,
-                Some(_) => Released::Later,
-            }
-        })
-    }
 }
