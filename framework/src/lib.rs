@@ -91,6 +91,7 @@
 //! actor/          one actor with its type: Actor, ActorRef, Context, ChildSpec
 //!   request/        the sender's side: calls, casts, reply ports
 //!   cell/           the receiver's side: state, message loop, incarnations
+//! storage/        the saved data of one actor: records, entries, outbox, stores; knows no actor
 //! header/         one actor without its type: life, signals, monitors, links, deadlocks
 //! lease/          leases and fencing tokens of singletons
 //! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
@@ -142,6 +143,7 @@ pub mod prelude;
 pub mod registry;
 pub mod remote;
 mod runtime;
+mod storage;
 pub mod supervision;
 mod system;
 #[cfg(feature = "test-util")]
@@ -164,10 +166,7 @@ pub use crate::actor::request::{
     Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, HandlerError, Method,
     Request,
 };
-pub use crate::actor::saved::{
-    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, ReadError, SaveError, Saving, StateStore,
-    Stateful, StoredState, Storing, Table, TableCursor, TableKey, WallClock,
-};
+pub use crate::actor::saved::{ReadError, Saving, Stateful, Table, TableCursor};
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start_error::StartError;
 pub use crate::actor::stream::{
@@ -190,6 +189,10 @@ pub use crate::message::{Archive, Archived, Encodable, IntoArchived, Message};
 pub use crate::registry::Registry;
 pub use crate::runtime::inline::{InlineCalls, InlinePolicy};
 pub use crate::runtime::mailbox::MAILBOX_MAX;
+pub use crate::storage::{
+    ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
+    Storing, TableKey, WallClock,
+};
 pub use crate::supervision::pool::{
     POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
 };

@@ -29,13 +29,13 @@ const LINES_MAX: usize = 500;
 /// Code that decides and takes `now`: files, or folders with all files in them.
 const PURE: [&str; 46] = [
     "framework/src/actor/pipeline/gate",
-    "framework/src/actor/saved/entries/spaces",
-    "framework/src/actor/saved/entries/tail",
+    "framework/src/storage/entries/spaces",
+    "framework/src/storage/entries/tail",
     "framework/src/actor/saved/repetition",
     "framework/src/actor/saved/requests",
-    "framework/src/actor/saved/sends/outbox",
-    "framework/src/actor/saved/sends/room",
-    "framework/src/actor/saved/sends/unsent",
+    "framework/src/storage/outbox/outbox",
+    "framework/src/storage/outbox/room",
+    "framework/src/storage/outbox/unsent",
     "framework/src/actor/saved/tables/key",
     "framework/src/actor/stream/queue",
     "framework/src/actor/turn/verdict",

@@ -23,7 +23,6 @@ pub use self::values::{
 pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
-pub use crate::actor::once::DurableAttempt;
 pub use crate::actor::raw_ref::RawRef;
 use crate::actor::raw_ref::To;
 pub use crate::actor::redirect::EarlyRedirector;
@@ -32,14 +31,9 @@ pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
-#[cfg(feature = "test-util")]
-pub use crate::actor::saved::EntryFault;
+pub use crate::actor::saved::watch::StartWatch;
 pub use crate::actor::saved::{
-    EntryContent, EntryFacts, EntryReader, HasSavedField, MarkHolder, MarkQuery, ROW_KEY_BYTES_MAX,
-    Readability, Released, ReminderFacts, RestoreHold, RestoredRecord, RowKey, RowPage, RowRange,
-    RowSpace, RowStore, SavedEntries, SavedField, SpaceId, StartWatch, StateView, StoredTypes,
-    UnsentFacts, deliver_unsent, drop_unsent, load_field, pause_after_death, read_mark, read_state,
-    release_mark, retry_unsent,
+    HasSavedField, SavedField, StateView, deliver_unsent, load_field, read_state, retry_unsent,
 };
 pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start_error::StartError;
@@ -62,6 +56,14 @@ pub use crate::message::{
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
 pub use crate::runtime::erased::erased;
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
+#[cfg(feature = "test-util")]
+pub use crate::storage::EntryFault;
+pub use crate::storage::{
+    DurableAttempt, EntryContent, EntryFacts, EntryReader, MarkHolder, MarkQuery,
+    ROW_KEY_BYTES_MAX, Readability, Released, ReminderFacts, RestoreHold, RestoredRecord, RowKey,
+    RowPage, RowRange, RowSpace, RowStore, SavedEntries, SpaceId, StoredTypes, UnsentFacts,
+    drop_unsent, pause_after_death, read_mark, release_mark,
+};
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };

@@ -9,9 +9,9 @@ use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::handler::Handler;
 use crate::actor::request::reply::Answerer;
-use crate::actor::saved::SavedMessage;
 use crate::actor::system::System;
 use crate::lease::fencing::FencingToken;
+use crate::storage::SavedMessage;
 
 /// Reads a saved message as a cast.
 pub(crate) type ReadMessage<A> =

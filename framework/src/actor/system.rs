@@ -18,7 +18,6 @@ use crate::actor::cell::inline_start::LIFE_STEP;
 use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::names::{Name, Names};
 use crate::actor::raw_ref::RawRef;
-use crate::actor::saved::{CourierPauses, UsedTables};
 use crate::actor::spec::{Built, Spec};
 use crate::actor::start_error::StartError;
 use crate::actor::turn::Repetitions;
@@ -30,6 +29,7 @@ use crate::message::form::Form;
 use crate::message::schema::SchemaFile;
 use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy, budget};
 use crate::runtime::scheduler::Scheduler;
+use crate::storage::{CourierPauses, UsedTables};
 use crate::trace;
 
 tokio::task_local! {
@@ -211,7 +211,7 @@ impl System {
         methods.unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Runs a function that [reads a saved state](crate::StoredState::read). Refs in the state are
+    /// Runs a function that [reads a saved state](crate::storage::StoredState::read). Refs in the state are
     /// made for the use in this system.
     pub fn read_saved<T>(&self, read: impl FnOnce() -> T) -> T {
         Form::Saved.scope(|| self.clone().receive(read))

@@ -47,7 +47,7 @@ pub enum Duplicate {}
 impl Keys for Unique {}
 impl Keys for Duplicate {}
 
-mod sealed {
+pub(crate) mod sealed {
     pub trait Sealed {}
     impl Sealed for super::Unique {}
     impl Sealed for super::Duplicate {}

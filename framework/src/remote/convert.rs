@@ -10,8 +10,8 @@ use super::code;
 use super::code::{exit, refusal};
 use super::frame::{ARCHIVE_BYTES_MAX, Outcome, Refused};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::SaveError;
 use crate::header::exit::ExitReason;
+use crate::storage::SaveError;
 
 /// Returns the refusal of a call, or of a cast when `request` is 0.
 pub(crate) fn refused(request: u64, target: u64, id: u64, failure: &Failure) -> Refused {

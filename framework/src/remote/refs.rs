@@ -25,7 +25,6 @@ use crate::actor::once::DurableReceiver;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
-use crate::actor::saved::{CourierPauses, MarkHolder, Receivers};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
 use crate::header::exit::ExitReason;
@@ -36,6 +35,7 @@ use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::runtime::log_limiter::LogLimiter;
+use crate::storage::{CourierPauses, MarkHolder, Receivers};
 
 /// The address of an actor without its type: a message that can become an [`ActorRef`].
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]

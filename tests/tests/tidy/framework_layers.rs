@@ -3,7 +3,7 @@
 use crate::sources::{Rule, allows, keeps, names_other_modules};
 
 /// The modules of the framework, lowest first: each may use only itself and those before it.
-const LAYERS: [&str; 19] = [
+const LAYERS: &[&str] = &[
     "world",
     "runtime",
     "checked_file",
@@ -13,6 +13,7 @@ const LAYERS: [&str; 19] = [
     "metrics",
     "lease",
     "header",
+    "storage",
     "actor",
     "registry",
     "supervision",

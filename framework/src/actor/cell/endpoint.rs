@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
-use crate::actor::once::{self, Attempt, DurableAttempt, OnceDelivery};
+use crate::actor::once::{self, Attempt, OnceDelivery};
 use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;
@@ -17,6 +17,7 @@ use crate::message::schema::CallConversions;
 use crate::message::{Body, Message, decode_reply};
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::panics;
+use crate::storage::DurableAttempt;
 
 impl<A: Actor> ActorCell<A> {
     /// Finds the requested method, and checks that there is room for a message, before its body is

@@ -12,13 +12,13 @@ use std::time::Instant;
 use crate::actor::Actor;
 use crate::actor::once::OnceDelivery;
 use crate::actor::request::Refusal;
-use crate::actor::saved::SavedMessage;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;
 use crate::header::open_work::OpenWork;
 use crate::lease::fencing::FencingToken;
 use crate::runtime::memory::pool_box::PoolBox;
 use crate::runtime::oneshot;
+use crate::storage::SavedMessage;
 use crate::trace::TraceParent;
 
 /// An entry of a mailbox.

@@ -8,16 +8,15 @@ use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use super::{Attempt, ID};
-use crate::actor::Actor;
-use crate::actor::pipeline;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{ReceivedReply, archived};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Request};
-use crate::actor::saved::{REQUEST_KEY_BYTES_MAX, digest};
+use crate::actor::{Actor, pipeline};
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
+use crate::storage::{REQUEST_KEY_BYTES_MAX, digest};
 
 /// The timeout of a call with a [key](Request::once) that sets none. It outlasts a fail-over.
 pub const DEFAULT_ONCE_TIMEOUT: Duration = Duration::from_secs(30);

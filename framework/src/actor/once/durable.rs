@@ -9,13 +9,13 @@ use crate::actor::Actor;
 use crate::actor::actor_ref::ActorRef;
 use crate::actor::raw_ref::{RawRef, To};
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::{
-    BatchFailure, BatchFault, BatchResult, DurableAttempt, DurableReceiver, Released, SaveError,
-};
 use crate::header::exit::ExitReason;
 use crate::lease::Lease;
 use crate::message::shape;
 use crate::runtime::erased::BoxFuture;
+use crate::storage::{
+    BatchFailure, BatchFault, BatchResult, DurableAttempt, DurableReceiver, Released, SaveError,
+};
 
 /// The id of an attempt. No method can have this name.
 pub(crate) const DURABLE_ID: u64 = shape::message_id("quorate", "durable message");

@@ -21,10 +21,9 @@ pub use self::call::{DEFAULT_ONCE_TIMEOUT, OnceCall};
 pub(crate) use self::delivery::{OnceDelivery, deliver, expect_attempts};
 pub(crate) use self::durable::DURABLE_ID;
 use crate::actor::request::CallError;
-use crate::actor::saved::AttemptAnswer;
-pub use crate::actor::saved::DurableAttempt;
-pub(crate) use crate::actor::saved::DurableReceiver;
 use crate::message::shape;
+use crate::storage::AttemptAnswer;
+pub(crate) use crate::storage::DurableReceiver;
 
 /// The id of an attempt. No method can have this name.
 const ID: u64 = shape::message_id("quorate", "once-only call");
@@ -66,6 +65,7 @@ impl AttemptAnswer {
 mod tests {
     use super::*;
     use crate::message::Message;
+    use crate::storage::DurableAttempt;
 
     /// Nodes of each earlier release with `once` send these.
     #[test]

@@ -13,7 +13,6 @@ use crate::actor::request::node_link::{
 };
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{CallError, Failure, Refusal};
-use crate::actor::saved::{AttemptAnswer, SaveError};
 use crate::actor::system::System;
 use crate::header::current;
 use crate::header::exit::ExitReason;
@@ -21,6 +20,7 @@ use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::sync::{Mutex, lock};
+use crate::storage::{AttemptAnswer, SaveError};
 use crate::trace;
 
 /// Gives an attempt up when its actor has a successor. The key makes it safe to ask that one.

@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::actor::request::CallError;
-use crate::actor::saved::SaveError;
+use crate::storage::SaveError;
 
 /// The number of effects in the gate from which the actor takes no further message.
 pub(super) const HELD_MAX: usize = 16_384;

@@ -9,10 +9,10 @@ use super::Pipeline;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::request::reply::why_dropped;
-use crate::actor::saved::SaveError;
 use crate::header::current;
 use crate::metrics;
 use crate::runtime::memory::pooled_future::PooledFuture;
+use crate::storage::SaveError;
 
 thread_local! {
     /// The pipeline of the innermost pipelined method on this thread. Other actors may run within

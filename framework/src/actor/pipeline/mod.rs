@@ -32,8 +32,8 @@ use self::gate::{Dropped, Gate};
 pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
 use crate::actor::request::CallError;
-use crate::actor::saved::{SaveError, SaveGate, UnwrittenRecord};
 use crate::id::ActorId;
+use crate::storage::{SaveError, SaveGate, UnwrittenRecord};
 
 type ActorGate = Gate<UnwrittenRecord, Effect>;
 

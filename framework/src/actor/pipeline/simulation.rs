@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::gate::{Dropped, Gate, HELD_MAX, WRITE_BYTES_MAX, WRITE_SPACING, WRITES_MAX};
 use crate::actor::request::CallError;
-use crate::actor::saved::SaveError;
+use crate::storage::SaveError;
 
 const SEEDS: u64 = 1_500;
 const STEPS: usize = 200;

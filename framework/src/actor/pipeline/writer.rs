@@ -14,11 +14,12 @@ use tracing::Instrument;
 use super::Pipeline;
 use super::effects::{CastTarget, Effect, Sending};
 use crate::actor::request::CallError;
-use crate::actor::saved::{SaveError, StateStore, Storing, UnwrittenRecord, log_not_saved};
+use crate::actor::saved::log_not_saved;
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};
 use crate::runtime::erased::erased;
+use crate::storage::{SaveError, StateStore, Storing, UnwrittenRecord};
 
 /// The casts to an actor are given up when it has taken none for so long. Otherwise an actor that
 /// is stuck would stop its senders for ever.

@@ -3,12 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::saved::SaveError;
 use crate::header::deadlock::WaitStep;
 use crate::header::exit::ExitReason;
 #[cfg(doc)]
 use crate::message::ARCHIVE_BYTES_MAX;
 use crate::message::{EncodeError, TooLong};
+use crate::storage::SaveError;
 
 /// The error of a call: why there is no reply, and whether the message may have been handled.
 ///

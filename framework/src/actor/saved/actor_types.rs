@@ -1,10 +1,10 @@
 //! The [`StoredTypes`] of an actor's states and reminders.
 
-use super::StoredTypes;
 use crate::actor::Actor;
 use crate::actor::request::IncomingMethod;
 use crate::actor::system::System;
 use crate::message::schema::Subject;
+use crate::storage::StoredTypes;
 
 impl StoredTypes {
     /// Returns the types of an actor's states.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{Stateful, StoredState, decode};
+use super::{Stateful, decode};
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::spec::{ChildSpec, Start, StartFuture};
@@ -12,6 +12,7 @@ use crate::actor::turn::FieldForm;
 use crate::header::exit::ExitReason;
 use crate::message::Storable;
 use crate::message::schema::Schema;
+use crate::storage::StoredState;
 
 /// The `#[saved]` field of the struct `A`. `#[actor]` on the struct describes it.
 pub struct SavedField<A> {

@@ -32,88 +32,32 @@
 
 mod actor_types;
 pub(crate) mod attempts;
-mod backup;
-mod change;
-mod clock;
-mod encoding;
-mod entries;
-mod error;
-mod facts;
-mod faults;
 mod field;
-mod format;
-mod inspect;
-mod open_record;
-mod packed;
 mod parts;
-mod pauses;
-mod period;
-mod receipts;
 mod reminder_runner;
 pub(crate) mod reminders;
-mod repetition;
-mod requests;
-mod restore_hold;
-mod risk;
-mod saved_trace;
 mod saving;
 mod sending;
-mod sends;
-mod state_end;
-mod stored;
-mod stores;
 mod tables;
-mod types;
-mod unattended;
 mod view;
 pub(crate) mod watch;
 
-pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
-use self::change::Change;
-pub use self::clock::{ClockFuture, WallClock};
-pub(crate) use self::entries::UnwrittenRecord;
-pub use self::error::SaveError;
-pub use self::facts::ReminderFacts;
-#[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
-pub use self::faults::EntryFault;
 pub(crate) use self::field::reset_field;
 pub use self::field::{HasSavedField, SavedField, load_field};
-pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
-pub use self::open_record::REMINDERS_MAX;
-pub(crate) use self::open_record::{OpenRecord, SaveGate};
-pub(crate) use self::packed::SavedMessage;
 pub(crate) use self::parts::Durable;
-pub use self::pauses::pause_after_death;
-pub(crate) use self::receipts::{AttemptAnswer, ReceivedAttempt};
 pub(crate) use self::reminder_runner::{Alarm, ErasedReader};
-pub(crate) use self::repetition::{ReceivedRequest, digest};
-pub(crate) use self::requests::REQUEST_KEY_BYTES_MAX;
-pub use self::restore_hold::RestoreHold;
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
 pub use self::sending::{deliver_unsent, retry_unsent};
-pub(crate) use self::sends::{
-    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, FirstAttempts,
-    Mark, Receivers, Retries,
-};
-pub use self::sends::{DurableAttempt, MarkHolder, MarkQuery, Released};
-pub use self::stored::StoredState;
-pub use self::stores::{
-    FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
-    SpaceId, StateStore, Storing,
-};
-pub(crate) use self::tables::UsedTables;
-pub use self::tables::{ReadError, Table, TableCursor, TableKey};
-pub use self::types::{Readability, StoredTypes};
-pub use self::unattended::{drop_unsent, read_mark, release_mark};
+pub use self::tables::{ReadError, Table, TableCursor};
 pub use self::view::StateView;
-pub use self::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::message::schema::Mismatch;
 use crate::message::{DecodeError, Storable, shape};
+use crate::storage::{Change, SaveError, StoredState, StoredTypes, format};
 
 /// An actor that saves a part of its state, of the type `S`. `#[actor]` implements this when a
 /// field of the struct, or a parameter of `#[init]`, has `#[saved]`.

@@ -4,17 +4,16 @@
 
 use std::sync::Arc;
 
-use super::change::Change;
-use super::open_record::OpenRecord;
-use super::packed::Contents;
-use super::receipts::{Receipts, ReceivedAttempt};
 use super::reminder_runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
 use super::tables::Feeds;
 use super::watch::HookWatch;
-use super::{AttemptAnswer, SaveError, StoredState, Storing};
 use crate::actor::pipeline::{self, GateWriter, Pipeline};
 use crate::actor::turn::TurnRecord;
 use crate::header::exit::ExitReason;
+use crate::storage::{
+    AttemptAnswer, Change, Contents, OpenRecord, Receipts, ReceivedAttempt, SaveError, StoredState,
+    Storing,
+};
 
 /// The parts of an incarnation that has a store.
 pub(crate) struct Durable {

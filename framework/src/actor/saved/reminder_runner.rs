@@ -3,10 +3,7 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use super::clock::{ClockFuture, time_of};
-use super::open_record::OpenRecord;
-use super::packed::Reminder;
-use super::pauses::backoff;
+use crate::storage::{ClockFuture, OpenRecord, Reminder, backoff, time_of};
 
 /// The [`ReadMessage`](crate::actor::any_actor::ReadMessage) of an actor, without its type.
 pub(crate) type ErasedReader = &'static (dyn Any + Send + Sync);

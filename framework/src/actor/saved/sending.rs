@@ -1,12 +1,9 @@
 //! Durable sends as an actor makes them: messages that are saved with their sender, and change
-//! their receiver once. Its [outbox](super::sends) delivers them.
+//! their receiver once. Its [outbox](crate::storage::outbox) delivers them.
 
 use std::sync::Arc;
 
-use super::entries::EntryChange;
-use super::sends::UnsentMessage;
-use super::unattended::empty_outbox;
-use super::{Courier, Mark, SaveError, SavedMessage, Saving, StateStore, StoredState};
+use super::Saving;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::raw_ref::To;
@@ -16,6 +13,10 @@ use crate::header::exit::ExitReason;
 use crate::header::ref_name::Named;
 use crate::lease::Lease;
 use crate::message::form::Form;
+use crate::storage::{
+    Courier, EntryChange, Mark, SaveError, SavedMessage, StateStore, StoredState, UnsentMessage,
+    empty_outbox,
+};
 
 impl<A: Actor> Context<A> {
     /// Saves a message that must arrive, and leaves the state as it is. See [`Saving::send`].

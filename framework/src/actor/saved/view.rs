@@ -3,11 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
-use super::{Stateful, StoredState, StoredTypes, read_state};
+use super::{Stateful, read_state};
 use crate::actor::Actor;
 use crate::actor::system::System;
 use crate::message::Storable;
 use crate::runtime::panics;
+use crate::storage::{StoredState, StoredTypes};
 
 type ViewFn = dyn Fn(&System, &StoredState) -> Option<String> + Send + Sync;
 

@@ -1,7 +1,7 @@
 //! [`TurnFacts::decide`]: what follows from the end of a method. Pure code.
 
-use crate::actor::saved::EntryFault;
 use crate::header::exit::ExitReason;
+use crate::storage::EntryFault;
 
 /// All that is known about one turn.
 #[derive(Clone, Copy, Default)]

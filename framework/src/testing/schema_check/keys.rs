@@ -1,8 +1,9 @@
 //! Compares the keys of two versions of a table. Keys are never converted, but some types share
 //! their stored form.
 
-use crate::actor::saved::{Table, TableKey};
+use crate::actor::saved::Table;
 use crate::message::schema::{Layout, Schema};
+use crate::storage::TableKey;
 
 pub(super) fn schema_of<K: TableKey, V>(_: Table<K, V>) -> &'static Schema {
     K::KEY_SCHEMA

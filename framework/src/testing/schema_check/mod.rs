@@ -12,9 +12,10 @@ use std::path::Path;
 
 use self::verdict::PresentType;
 use crate::actor::Actor;
-use crate::actor::saved::{StoredTypes, Table, TableKey};
+use crate::actor::saved::Table;
 use crate::message::Storable;
 use crate::message::schema::{Schema, SchemaFile, SchemaLine, Subject};
+use crate::storage::{StoredTypes, TableKey};
 
 const HEADER: &str = "\
 # The types that this program has stored or sent, in all its versions. Commit this file.

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use super::{SchemaReport, keys};
-use crate::actor::saved::StoredTypes;
 use crate::message::schema::{Conversion, Layout, Mismatch, OwnSchema, SchemaLine, Subject};
+use crate::storage::StoredTypes;
 
 /// A state, the arguments of children, or a method of the program that is checked.
 #[derive(Debug)]

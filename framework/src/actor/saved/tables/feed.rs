@@ -7,16 +7,13 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
-use super::StoredTable;
-use super::key::sealed::Decode as _;
-use super::layout::value_head;
-use crate::actor::saved::change::Change;
-use crate::actor::saved::entries::EntryChange;
 use crate::actor::stream::StreamSender;
 use crate::actor::subscription::{LiveEvent, Position};
 use crate::actor::system::System;
 use crate::id::random;
 use crate::message::{Body, Storable};
+use crate::storage::sealed::Decode as _;
+use crate::storage::{Change, EntryChange, StoredTable, value_head};
 
 /// The bounds of the events that wait for one follower, or for their saves.
 pub(super) const FOLLOWER_EVENTS_MAX: usize = 32_768;
@@ -24,7 +21,7 @@ const FOLLOWER_BYTES_MAX: usize = 8 << 20;
 
 /// The tables of one actor that have followers.
 #[derive(Default)]
-pub(in crate::actor::saved) struct Feeds(Vec<Feed>);
+pub(crate) struct Feeds(Vec<Feed>);
 
 struct Feed {
     table: &'static str,

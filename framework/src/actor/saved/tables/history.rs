@@ -2,8 +2,9 @@
 
 use std::ops::Bound;
 
+use super::Table;
 use super::feed::FOLLOWER_EVENTS_MAX;
-use super::{ReadError, Table};
+use super::reading::ReadError;
 use crate::actor::Actor;
 use crate::actor::context::Context;
 use crate::actor::subscription::{EventPage, Events, LiveEvents, NoEvents, Position};

@@ -1,34 +1,26 @@
 //! [`Table`]: typed and ordered entries that an actor saves beside its state.
 //!
 //! ```text
-//! key       the types of keys, and their bytes
-//! layout    the entries in which tables keep their values and schemas
 //! writing   puts and removals
 //! reading   reads by key and by range
 //! history   the events that a subscriber has missed; `feed` sends the new ones
-//! used      the types of the tables that a program has used, for restores
 //! ```
+//! Their keys and bytes are in `storage/tables/`.
 
 mod feed;
 mod history;
-mod key;
-mod layout;
 mod reading;
-mod used;
 mod writing;
 
 use std::fmt;
 use std::marker::PhantomData;
 
-pub(super) use self::feed::Feeds;
-pub use self::key::TableKey;
-pub(super) use self::layout::{EncodedEntry, StoredTable};
+pub(crate) use self::feed::Feeds;
 pub use self::reading::{ReadError, TableCursor};
-pub(crate) use self::used::UsedTables;
-use super::StoredTypes;
 use crate::actor::system::System;
 use crate::message::schema::Schema;
 use crate::message::{Body, DecodeError, Storable};
+use crate::storage::{StoredTable, StoredTypes, TableKey};
 
 /// The longest name of a table.
 const NAME_BYTES_MAX: usize = 64;
@@ -41,7 +33,7 @@ const OLDER_MAX: usize = 4;
 /// the state, and an actor starts without reading its tables. Entries are ordered by their keys.
 ///
 /// - A key has up to 256 bytes, and a value 128 KiB. One save changes up to 256 KiB.
-/// - Only the disk bounds the entries of an actor. With a [`StateStore`](crate::StateStore) of
+/// - Only the disk bounds the entries of an actor. With a [`StateStore`](crate::storage::StateStore) of
 ///   your own, they stay in the stored state, and are bounded by 512 KiB.
 /// - The type of the values may change as that of a state may.
 /// - [`forget`](crate::Context::forget) and the end of a lifetime delete all tables of an actor.

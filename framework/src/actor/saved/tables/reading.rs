@@ -8,17 +8,17 @@ use std::ops::{Bound, RangeBounds};
 
 use bytes::Bytes;
 
-use super::key::sealed::Encode;
-use super::layout::value_head;
-use super::{Table, TableKey};
+use super::Table;
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::entries::{ActorEntries, PAGE_ROWS_MAX};
 use crate::actor::saved::saving::no_store;
-use crate::actor::saved::{RowRange, SaveError, SpaceId, StoredState};
 use crate::actor::system::System;
 use crate::actor::turn::TurnRecord;
 use crate::message::{Body, Storable};
+use crate::storage::sealed::Encode;
+use crate::storage::{
+    ActorEntries, PAGE_ROWS_MAX, RowRange, SaveError, SpaceId, StoredState, TableKey, value_head,
+};
 
 /// The rows in the first page of a cursor without a limit. Each further page has twice as many.
 const FIRST_PAGE_ROWS: u16 = 64;

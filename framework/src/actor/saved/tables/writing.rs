@@ -2,13 +2,13 @@
 
 use std::borrow::Borrow;
 
-use super::key::sealed::Encode;
-use super::{Table, TableKey};
+use super::Table;
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::Saving;
-use crate::actor::saved::entries::EntryChange;
+use crate::actor::saved::saving::Saving;
 use crate::message::Storable;
+use crate::storage::sealed::Encode;
+use crate::storage::{EntryChange, TableKey};
 
 impl<A: Actor> Context<A> {
     /// Saves an entry of a [`Table`], in place of one with the same key. The state stays as it is;

@@ -1,0 +1,205 @@
+//! A record and its entries, as a backup keeps them.
+//!
+//! The record in a backup names its spaces and has no tail. Each entry follows it with the index of
+//! its space, whether it was in the tail or in a row.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::entries::{PAGE_ROWS_MAX, Space, SpaceKind, Spaces, Tail};
+use super::record::{PackedInput, put_bytes};
+use super::tables::StoredTable;
+use super::{
+    Contents, ROW_KEY_BYTES_MAX, RowKey, RowRange, RowSpace, SaveError, SavedEntries, SpaceId,
+    StoredState, UnsentFacts, UnsentMessage,
+};
+
+/// The most bytes of the schemas that the reader of one actor keeps.
+const SCHEMA_BYTES_MAX: usize = 16 << 20;
+
+/// A key that is greater than that of each entry.
+const END: &[u8] = &[0xff; 10];
+
+/// Explains the entries of one actor, in the order of a backup.
+#[derive(Debug, Default)]
+pub struct EntryReader {
+    spaces: Spaces,
+    schemas: BTreeMap<Bytes, Bytes>,
+    schema_bytes: usize,
+}
+
+/// The meaning of an entry.
+#[derive(Debug)]
+pub enum EntryContent {
+    /// The name of a table, a key as JSON, and its value; `None` if that is damaged.
+    Value(String, String, Option<StoredState>),
+    /// A durable message.
+    Unsent(UnsentFacts),
+    /// The note that the receiver has confirmed the message before.
+    Confirmation,
+    /// A schema, an idempotency key or a mark.
+    Other,
+}
+
+/// Puts a record of a backup together again, with new spaces.
+pub struct RestoredRecord(Contents, Tail);
+
+#[doc(hidden)]
+impl StoredState {
+    /// Returns the record for a backup; `None` if it is damaged.
+    pub fn without_tail(self) -> Option<Self> {
+        let mut contents = Contents::unpack(Some(self))?;
+        contents.extras.tail.clear();
+        contents.pack()
+    }
+}
+
+impl SavedEntries {
+    /// Returns the number of spaces.
+    pub fn space_count(&self) -> usize {
+        self.1.0.len()
+    }
+
+    /// Returns the entries of a space from a key on, and the key from which the next page begins.
+    #[allow(clippy::missing_errors_doc)]
+    pub async fn raw_page(
+        &self,
+        space: usize,
+        from: Bytes,
+    ) -> Result<(Vec<(Bytes, Bytes)>, Option<Bytes>), SaveError> {
+        let Some(space) = self.1.0.get(space).filter(|_| from < END) else {
+            return Ok((Vec::new(), None));
+        };
+        let range = RowRange {
+            from,
+            to: END.into(),
+            is_reversed: false,
+            limit: PAGE_ROWS_MAX,
+        };
+        let (entries, rest) = self.0.page(space.id, range).await?;
+        Ok((entries, rest.map(|it| it.from)))
+    }
+}
+
+impl EntryReader {
+    /// Begins with the record of an actor. Returns `None` if its spaces are damaged.
+    pub fn of(record: &StoredState) -> Option<Self> {
+        let spaces = if record.has_entries() {
+            record.extras()?.spaces
+        } else {
+            Spaces::default()
+        };
+        Some(Self {
+            spaces,
+            ..Self::default()
+        })
+    }
+
+    /// Returns whether the record can have this entry.
+    pub fn fits(&self, space: usize, key: &[u8]) -> bool {
+        space < self.spaces.0.len() && is_key(key)
+    }
+
+    /// Returns whether this is the index of the outbox.
+    pub fn is_outbox(&self, space: usize) -> bool {
+        matches!(self.kind(space), Some(SpaceKind::Outbox { .. }))
+    }
+
+    /// Explains the next entry.
+    pub fn read(&mut self, space: usize, key: Bytes, value: Bytes) -> EntryContent {
+        match (self.kind(space), StoredTable::of_entry(&key)) {
+            (Some(SpaceKind::Tables), Some(table)) => {
+                let schema = table
+                    .schema_key(&value)
+                    .and_then(|it| self.schemas.get(&it));
+                let value = schema.and_then(|it| StoredTable::join_schema(it, &value));
+                EntryContent::Value(table.0.to_owned(), table.key_as_json(&key), value)
+            }
+            (Some(SpaceKind::Tables), None) if self.schema_bytes < SCHEMA_BYTES_MAX => {
+                self.schema_bytes += key.len() + value.len();
+                self.schemas.insert(key, value);
+                EntryContent::Other
+            }
+            (Some(SpaceKind::Outbox { .. }), _) if value.is_empty() => EntryContent::Confirmation,
+            (Some(SpaceKind::Outbox { life, .. }), _) => {
+                UnsentMessage::decode_all(life, &[(key, value)])
+                    .and_then(|mut all| all.pop())
+                    .map_or(EntryContent::Other, |(it, _)| {
+                        EntryContent::Unsent(UnsentFacts::of(it))
+                    })
+            }
+            _ => EntryContent::Other,
+        }
+    }
+
+    /// Returns the value of an entry in the outbox with the new name of its receiver, if any.
+    pub fn readdressed(value: &[u8], names: &BTreeMap<String, String>) -> Option<Bytes> {
+        let (mut input, mut changed) = (PackedInput(value), Vec::new());
+        put_bytes(&mut changed, names.get(&input.text()?)?.as_bytes());
+        changed.extend(input.0);
+        Some(changed.into())
+    }
+
+    fn kind(&self, space: usize) -> Option<SpaceKind> {
+        Some(self.spaces.0.get(space)?.kind)
+    }
+}
+
+impl RestoredRecord {
+    /// Begins with a record that has entries. Returns `None` if it is damaged.
+    pub fn new(record: StoredState, new_space: impl Fn() -> SpaceId) -> Option<Self> {
+        let (mut contents, mut tail) = (Contents::unpack(Some(record))?, Tail::default());
+        let spaces = &mut contents.extras.spaces;
+        for space in &mut spaces.0 {
+            space.id = new_space();
+        }
+        tail.confirm(0, spaces);
+        for space in spaces.0.iter().filter(|it| it.has_rows) {
+            tail.note_created(space.id);
+        }
+        Some(Self(contents, tail))
+    }
+
+    /// Returns the spaces that the store must create.
+    pub fn row_spaces(&self) -> Vec<RowSpace> {
+        self.0
+            .extras
+            .spaces
+            .0
+            .iter()
+            .filter_map(Space::in_store)
+            .collect()
+    }
+
+    /// Adds an entry to the tail, or else to the rows that the caller must write. Returns the size
+    /// of the tail; `None` if the record cannot have this entry.
+    pub fn add(
+        &mut self,
+        space: usize,
+        key: Bytes,
+        value: Bytes,
+        rows: &mut Vec<(RowKey, Option<Bytes>)>,
+    ) -> Option<usize> {
+        let space = self.0.extras.spaces.0.get(space).filter(|_| is_key(&key))?;
+        if space.has_rows {
+            rows.push(((space.id, key), Some(value)));
+        } else {
+            self.1.set(0, (space.id, key), Some(value));
+        }
+        Some(self.1.bytes())
+    }
+
+    /// Returns the record, which may be saved once its rows are.
+    pub fn finish(self, keeps_outbox: bool) -> Option<StoredState> {
+        let Self(mut contents, tail) = self;
+        let spaces = &mut contents.extras.spaces;
+        spaces.remove(spaces.outbox().filter(|_| !keeps_outbox));
+        contents.extras.tail = tail.encode(0, spaces);
+        contents.pack()
+    }
+}
+
+fn is_key(key: &[u8]) -> bool {
+    (1..=ROW_KEY_BYTES_MAX).contains(&key.len()) && key < END
+}

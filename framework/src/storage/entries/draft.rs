@@ -1,0 +1,260 @@
+//! [`Draft`]: turns the changes of one save into entries of the tail, and chooses their spaces.
+
+use std::sync::MutexGuard;
+
+use bytes::Bytes;
+
+use super::spaces::{Space, SpaceKind};
+use super::{ActorEntries, KnownEntries};
+use crate::id::random;
+use crate::storage::clock::ClockReading;
+use crate::storage::outbox::{RELEASED_MARK_LASTS, next_number};
+use crate::storage::tables::EncodedEntry;
+use crate::storage::{Change, Contents, EntryFault, Mark, SaveError, SpaceId, UnsentMessage};
+
+/// The size up to which the entries of a space, or the idempotency keys, stay in the record.
+pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
+
+/// A part of one write that concerns entries.
+pub(crate) enum EntryChange {
+    Put(EncodedEntry),
+    Remove(Bytes),
+    /// Adds a message, which has no number yet, to the outbox.
+    Send(UnsentMessage),
+    /// Raises the mark of a sender. The first mark of a life is counted.
+    Mark {
+        mark: Mark,
+        is_first: bool,
+    },
+    /// Lets a counted mark expire.
+    Release(Mark),
+    /// Removes a counted mark whose receiver has ended.
+    RemoveMark(Mark),
+    /// Writes only the courier's progress, which every other write has too.
+    Deliveries,
+}
+
+/// One save while its changes are applied.
+pub(crate) struct Draft<'a> {
+    entries: &'a ActorEntries,
+    known: MutexGuard<'a, KnownEntries>,
+    next: &'a mut Contents,
+    now: ClockReading,
+    adds_value: bool,
+    /// Whether the save handles a durable message.
+    drains: bool,
+}
+
+impl EntryChange {
+    /// Returns the bytes that count towards the limit of one save.
+    pub(crate) fn size(&self) -> usize {
+        match self {
+            Self::Put(entry) => entry.key.len() + entry.value.len(),
+            Self::Remove(key) => key.len(),
+            Self::Send(unsent) => unsent.size(),
+            Self::Mark { .. } | Self::Release(_) | Self::RemoveMark(_) | Self::Deliveries => 0,
+        }
+    }
+}
+
+impl<'a> Draft<'a> {
+    pub(crate) fn new(
+        entries: &'a ActorEntries,
+        next: &'a mut Contents,
+        now: ClockReading,
+    ) -> Self {
+        Self {
+            entries,
+            known: entries.known(),
+            next,
+            now,
+            adds_value: false,
+            drains: false,
+        }
+    }
+
+    /// Returns whether the changes add a value, so that their save must wait for room.
+    pub(crate) fn apply_all(
+        mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+        moves_requests: bool,
+    ) -> Result<bool, SaveError> {
+        self.drains = matches!(changes[..], [.., Change::Entry(EntryChange::Mark { .. })]);
+        // The old keys leave first, so that their replies do not crowd out the new one.
+        if moves_requests {
+            self.move_requests();
+        }
+        for change in changes {
+            match change {
+                Change::Entry(change) => self.apply(change)?,
+                change => change.apply(self.next, self.now, serving),
+            }
+        }
+        if moves_requests {
+            self.move_requests();
+        }
+        self.take_deliveries();
+        self.settle_spaces();
+        Ok(self.adds_value)
+    }
+
+    fn apply(&mut self, change: EntryChange) -> Result<(), SaveError> {
+        match change {
+            EntryChange::Put(entry) => self.put(entry),
+            EntryChange::Remove(key) => {
+                if let Some(space) = self.next.extras.spaces.tables() {
+                    self.set(space, key, None);
+                }
+            }
+            EntryChange::Send(unsent) => self.send(unsent)?,
+            EntryChange::Mark { mark, is_first } => {
+                let space = self.count_marks(is_first.into());
+                self.add(space, mark.entry());
+            }
+            EntryChange::Release(mark) => {
+                self.remove_mark(mark);
+                let (key, value) = mark.entry();
+                let space = self
+                    .expiring_space(self.now.latest + RELEASED_MARK_LASTS)
+                    .id;
+                self.set(space, key, Some(value));
+            }
+            EntryChange::RemoveMark(mark) => self.remove_mark(mark),
+            EntryChange::Deliveries => {}
+        }
+        Ok(())
+    }
+
+    /// Makes entries of the idempotency keys that the record has in their old form (T9).
+    fn move_requests(&mut self) {
+        // The space of the newest key takes all older ones.
+        while let Some(request) = self.next.extras.requests.handled.pop() {
+            let space = self.expiring_space(request.expires);
+            space.has_rows = true;
+            let space = space.id;
+            self.add(space, request.into_entry());
+        }
+    }
+
+    /// Adds the progress of the courier, and ends the life of an empty outbox (D6).
+    fn take_deliveries(&mut self) {
+        if let Some(space) = self.next.extras.spaces.outbox() {
+            let mut outbox = self.entries.outbox.lock();
+            for (key, value) in outbox.take_unsaved(self.next.number) {
+                self.set(space, key, value);
+            }
+            if outbox.is_empty() {
+                self.next.extras.spaces.remove(Some(space));
+            }
+        }
+    }
+
+    /// Drops the spaces that have ended, and gives rows to those that have grown (T7).
+    fn settle_spaces(&mut self) {
+        let (spaces, tail) = (&mut self.next.extras.spaces, &mut self.known.tail);
+        spaces.drop_ended(self.now.passed);
+        for space in spaces.0.iter_mut().filter(|it| !it.has_rows) {
+            space.has_rows =
+                tail.bytes_of(space.id) > SMALL_BYTES_MAX && self.entries.may_get_rows();
+        }
+        tail.drop_others(self.next.number, spaces);
+    }
+
+    fn put(&mut self, entry: EncodedEntry) {
+        let present = self.next.extras.spaces.tables();
+        if present.is_none() {
+            self.known.schemas.clear();
+        }
+        let space = self.space(present, || SpaceKind::Tables).id;
+        // Writing a schema again in each incarnation costs less than asking the store for it.
+        if !self.known.schemas.contains_key(&entry.schema.0) {
+            self.known.schemas.extend([entry.schema.clone()]);
+            self.add(space, entry.schema);
+        }
+        self.add(space, (entry.key, entry.value));
+    }
+
+    fn send(&mut self, mut unsent: UnsentMessage) -> Result<(), SaveError> {
+        let (now, present) = (self.now.latest, self.next.extras.spaces.outbox());
+        let space = self.space(present, || SpaceKind::Outbox {
+            life: random_id(),
+            last_number: 0,
+        });
+        if let SpaceKind::Outbox { life, last_number } = &mut space.kind {
+            *last_number = next_number(*last_number, now);
+            unsent.mark = Mark {
+                life: *life,
+                number: *last_number,
+            };
+        }
+        let space = space.id;
+        self.add(space, unsent.entry());
+        self.entries
+            .outbox
+            .add(self.next.number, unsent, self.drains)
+    }
+
+    fn remove_mark(&mut self, mark: Mark) {
+        let space = self.count_marks(-1);
+        self.set(space, mark.key(), None);
+    }
+
+    /// Changes the count of marks, and returns their space.
+    fn count_marks(&mut self, change: i64) -> SpaceId {
+        let space = self.space(self.next.extras.spaces.marks(), || SpaceKind::Marks {
+            count: 0,
+        });
+        if let SpaceKind::Marks { count } = &mut space.kind {
+            *count = count.saturating_add_signed(change);
+        }
+        space.id
+    }
+
+    /// Returns the space for a key that must stay until `expires`.
+    fn expiring_space(&mut self, expires: u64) -> &mut Space {
+        let lasts = |kind| matches!(kind, SpaceKind::Expiring { end, .. } if end >= expires);
+        let end = expires.saturating_add(expires.saturating_sub(self.now.latest) / 2);
+        let space = self.space(self.next.extras.spaces.find(lasts), || {
+            SpaceKind::Expiring { end, last: 0 }
+        });
+        if let SpaceKind::Expiring { last, .. } = &mut space.kind {
+            *last = expires.max(*last);
+        }
+        space
+    }
+
+    /// Returns the space with this id, or else a new one.
+    fn space(&mut self, id: Option<SpaceId>, new: impl FnOnce() -> SpaceKind) -> &mut Space {
+        let spaces = &mut self.next.extras.spaces.0;
+        let index = spaces
+            .iter()
+            .position(|it| Some(it.id) == id)
+            .unwrap_or_else(|| {
+                spaces.push(Space {
+                    id: SpaceId(random_id()),
+                    has_rows: false,
+                    kind: new(),
+                });
+                spaces.len() - 1
+            });
+        &mut spaces[index]
+    }
+
+    fn add(&mut self, space: SpaceId, (key, value): (Bytes, Bytes)) {
+        self.adds_value = true;
+        self.set(space, key, Some(value));
+    }
+
+    fn set(&mut self, space: SpaceId, key: Bytes, value: Option<Bytes>) {
+        let key = (space, key);
+        if !EntryFault::KeepsLookups.is_planted() {
+            self.known.read_ahead.remove(&key);
+        }
+        self.known.tail.set(self.next.number, key, value);
+    }
+}
+
+fn random_id() -> u128 {
+    u128::from(random()) << 64 | u128::from(random())
+}

@@ -1,0 +1,148 @@
+//! Saves the firm changes of the tail as rows (T2, T3), and lets a save wait for that (T10).
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use tokio::time::{sleep, timeout};
+
+use super::tail::EntryVersion;
+use super::{ActorEntries, UnwrittenRecord};
+use crate::runtime::log_limiter::LogLimiter;
+use crate::storage::clock::WallClock;
+use crate::storage::pauses::with_jitter;
+use crate::storage::{EntryFault, RowKey, RowStore, SaveError, SaveGate, SpaceId, Storing};
+
+/// The size of the tail above which a save that adds a value waits.
+const TAIL_BYTES_MAX: usize = 512 << 10;
+/// The size of replaced versions in memory above which a pipelined save waits for its gate.
+const REPLACED_BYTES_MAX: usize = 4 << 20;
+/// The longest wait of a save for room.
+const ROOM_TIMEOUT: Duration = Duration::from_secs(10);
+/// The size from which a write of rows takes no further one.
+const WRITE_BYTES: usize = 512 << 10;
+/// The pause after a failed write. It doubles up to the maximum.
+const PAUSE_MIN: Duration = Duration::from_millis(50);
+const PAUSE_MAX: Duration = Duration::from_secs(2);
+
+/// The work of one request to the store.
+enum Filing {
+    Space(SpaceId),
+    Rows(Vec<(RowKey, EntryVersion)>),
+}
+
+impl ActorEntries {
+    /// Files changes until the future is dropped. One write is under way at a time.
+    pub(crate) async fn file(&self, clock: &dyn WallClock) {
+        let Some(rows) = self.rows.as_deref() else {
+            return;
+        };
+        let (mut pause, mut is_full) = (PAUSE_MIN, false);
+        loop {
+            let passed = clock.passed(clock.now_at_once());
+            let begin = |only_removals| self.begin_filing(rows, passed, only_removals);
+            // A full store still takes removals, which make room.
+            let Some((filing, request)) = is_full
+                .then(|| begin(true))
+                .flatten()
+                .or_else(|| begin(false))
+            else {
+                self.confirmed.notified().await;
+                continue;
+            };
+            let result = request.await;
+            is_full = result == Err(SaveError::Full);
+            match (result, filing) {
+                (Err(error), _) if !EntryFault::LeavesUnconfirmed.is_planted() => {
+                    if pause == PAUSE_MAX {
+                        log_not_filed(&error);
+                    }
+                    sleep(with_jitter(pause, pause / 2)).await;
+                    pause = PAUSE_MAX.min(2 * pause);
+                    continue;
+                }
+                (_, Filing::Space(space)) => self.known().tail.note_created(space),
+                (_, Filing::Rows(filed)) => self.known().tail.note_filed(&filed),
+            }
+            pause = PAUSE_MIN;
+            self.filed.notify_waiters();
+            tokio::task::coop::consume_budget().await;
+        }
+    }
+
+    /// Calls the store under the lock, so that the call comes before any save that drops its space.
+    fn begin_filing(
+        &self,
+        rows: &dyn RowStore,
+        passed: SystemTime,
+        only_removals: bool,
+    ) -> Option<(Filing, Storing<()>)> {
+        let known = self.known();
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        for (space, key, version) in known.tail.unfiled() {
+            let is_created = known.tail.is_created(space.id);
+            let has_ended = space.end.is_some_and(|end| end <= passed);
+            if has_ended || (only_removals && (version.value.is_some() || !is_created)) {
+                continue;
+            }
+            if !is_created {
+                let request = if EntryFault::CreatesNoSpace.is_planted() {
+                    Box::pin(async { Ok(()) })
+                } else {
+                    rows.create(space)
+                };
+                return Some((Filing::Space(space.id), request));
+            }
+            batch.push(((space.id, key.clone()), version.clone()));
+            bytes += version.size(key);
+            if bytes >= WRITE_BYTES {
+                break;
+            }
+        }
+        let values = batch
+            .iter()
+            .map(|(key, it)| (key.clone(), it.value.clone()));
+        let request = (!batch.is_empty()).then(|| rows.write(values.collect()))?;
+        Some((Filing::Rows(batch), request))
+    }
+
+    /// Waits until the record of the last save is small enough, or filing cannot shrink it further.
+    pub(crate) async fn wait_for_room(
+        &self,
+        record: &UnwrittenRecord,
+        bytes_max: usize,
+        adds_value: bool,
+        gate: Option<&Arc<dyn SaveGate>>,
+    ) -> Result<(), SaveError> {
+        let is_tail_full = || adds_value && self.known().tail.bytes() > TAIL_BYTES_MAX;
+        let lacks_room = || is_tail_full() || record.bytes() > bytes_max;
+        if !lacks_room() && self.known().tail.replaced_bytes() <= REPLACED_BYTES_MAX {
+            return Ok(());
+        }
+        // The earlier saves of a pipelined method are not even written before it waits.
+        if let Some(gate) = gate {
+            Arc::clone(gate).flush().await?;
+        }
+        let waiting = async {
+            loop {
+                let filed = self.filed.notified();
+                if !lacks_room() || self.known().tail.unfiled().next().is_none() {
+                    return;
+                }
+                filed.await;
+            }
+        };
+        let is_late = timeout(ROOM_TIMEOUT, waiting).await.is_err();
+        if is_late || (is_tail_full() && !self.may_get_rows()) {
+            return Err(SaveError::Full);
+        }
+        Ok(())
+    }
+}
+
+fn log_not_filed(error: &SaveError) {
+    static LIMITER: LogLimiter = LogLimiter::new();
+    if let Some(last_10s) = LIMITER.count() {
+        tracing::warn!(target: "quorate::exit", last_10s, %error, "the store does not take the entries of an actor; they stay in its record, and its \
+             saves fail when that is full; check the store");
+    }
+}

@@ -1,0 +1,140 @@
+//! The entries of an actor: its tables, its idempotency keys, its outbox and its marks.
+//!
+//! ```text
+//! spaces    the spaces that a record names                                     (pure)
+//! tail      the changes that are not filed yet                                 (pure)
+//! draft     turns the changes of one save into entries
+//! filer     saves firm changes as rows, and lets a save wait for room
+//! reads     lays the tail over the rows
+//! task      runs the filer and the courier for exactly one incarnation
+//! record    the entries of a stored record, as its store must know them
+//! ```
+//! The rules T1 to T10 are in `docs/internals/tables.md`.
+
+mod draft;
+mod filer;
+mod reads;
+mod record;
+mod spaces;
+mod tail;
+mod task;
+
+use std::any::TypeId;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::Bytes;
+use tokio::sync::Notify;
+
+pub(crate) use self::draft::EntryChange;
+pub(super) use self::draft::{Draft, SMALL_BYTES_MAX};
+pub(crate) use self::reads::PAGE_ROWS_MAX;
+pub(super) use self::spaces::{Space, SpaceKind, Spaces};
+pub(super) use self::tail::Tail;
+pub(super) use self::task::ScopedTask;
+use super::outbox::SharedOutbox;
+use super::record::{Contents, TAG_BYTES, append_tail};
+use super::stored::StoredState;
+use super::stores::{RowKey, RowStore};
+
+/// The entries of one actor, from one load of its record on. The actor shares them with its tasks.
+pub(crate) struct ActorEntries {
+    rows: Option<Arc<dyn RowStore>>,
+    known: Mutex<KnownEntries>,
+    /// Wakes the filer.
+    confirmed: Notify,
+    /// Wakes a save that waits for room.
+    filed: Notify,
+    pub(crate) outbox: SharedOutbox,
+}
+
+#[derive(Default)]
+struct KnownEntries {
+    tail: Tail,
+    /// The entries that were read for attempts which still wait in the mailbox (T9).
+    read_ahead: BTreeMap<RowKey, Option<Bytes>>,
+    /// The schemas that the tables are known to have, by the keys of their entries.
+    schemas: BTreeMap<Bytes, Bytes>,
+    /// The tables, each with a type that its first and its last key were found to have.
+    key_types: BTreeSet<(&'static str, TypeId)>,
+}
+
+/// The record of one save. Its tail is encoded only when its write begins.
+pub(crate) struct UnwrittenRecord {
+    without_tail: Option<StoredState>,
+    save: UnconfirmedSave,
+}
+
+/// A save with its number and its spaces, if the actor has entries.
+pub(crate) struct UnconfirmedSave(Option<(Arc<ActorEntries>, u64, Spaces)>);
+
+impl ActorEntries {
+    pub(super) fn new(rows: Option<Arc<dyn RowStore>>, tail: Tail) -> Self {
+        Self {
+            rows,
+            known: Mutex::new(KnownEntries {
+                tail,
+                ..KnownEntries::default()
+            }),
+            confirmed: Notify::new(),
+            filed: Notify::new(),
+            outbox: SharedOutbox::default(),
+        }
+    }
+
+    /// Takes back the changes of a save that has failed, after the one with this number.
+    pub(super) fn discard_after(&self, number: u64) {
+        self.known().tail.discard_after(number);
+    }
+
+    fn may_get_rows(&self) -> bool {
+        self.rows.as_ref().is_some_and(|it| it.is_ready())
+    }
+
+    fn known(&self) -> MutexGuard<'_, KnownEntries> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl UnwrittenRecord {
+    pub(super) fn new(contents: &Contents, entries: Option<Arc<ActorEntries>>) -> Self {
+        let save = entries.map(|it| (it, contents.number, contents.extras.spaces.clone()));
+        Self {
+            without_tail: contents.pack(),
+            save: UnconfirmedSave(save),
+        }
+    }
+
+    /// Returns an upper bound for the size of the record, while it is that of the last save.
+    pub(crate) fn bytes(&self) -> usize {
+        let save = self.save.0.as_ref();
+        let tail = save.map_or(0, |(entries, ..)| TAG_BYTES + entries.known().tail.bytes());
+        self.without_tail.as_ref().map_or(0, |it| it.bytes.len()) + tail
+    }
+
+    /// Returns the record for the store; `None` deletes it.
+    pub(crate) fn finish(self) -> (Option<StoredState>, UnconfirmedSave) {
+        let Self {
+            without_tail: mut record,
+            save,
+        } = self;
+        if let (Some(record), Some((entries, number, spaces))) = (&mut record, &save.0) {
+            append_tail(
+                &mut record.bytes,
+                &entries.known().tail.encode(*number, spaces),
+            );
+        }
+        (record, save)
+    }
+}
+
+impl UnconfirmedSave {
+    /// Lets the entries of this save be filed, and its messages be sent.
+    pub(crate) fn confirm(self) {
+        if let Some((entries, number, spaces)) = self.0 {
+            entries.known().tail.confirm(number, &spaces);
+            entries.confirmed.notify_one();
+            entries.outbox.confirm(number);
+        }
+    }
+}

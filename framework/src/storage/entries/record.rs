@@ -1,0 +1,105 @@
+//! The entries of a stored record, as the code that cleans, expires and forgets must know them.
+
+use super::spaces::{Space, SpaceKind};
+use super::tail::Tail;
+use crate::storage::record::VERSION_WITH_SPACES;
+use crate::storage::{Contents, RowSpace, SpaceId, StoredState};
+
+#[doc(hidden)]
+impl StoredState {
+    /// Returns whether the record has entries, which earlier releases cannot read.
+    pub fn has_entries(&self) -> bool {
+        self.split()
+            .is_some_and(|(_, extras)| extras.starts_with(&[VERSION_WITH_SPACES]))
+    }
+
+    /// Returns the size of the record once its tail is filed.
+    pub fn size_without_tail(&self) -> usize {
+        let extras = self.has_entries().then(|| self.extras()).flatten();
+        self.bytes.len() - extras.map_or(0, |it| it.tail.len())
+    }
+
+    /// Returns the spaces that may have rows.
+    pub fn row_spaces(&self) -> Vec<RowSpace> {
+        let spaces = self.extras().unwrap_or_default().spaces;
+        spaces.0.iter().filter_map(Space::in_store).collect()
+    }
+
+    /// Returns false if the rows of a space may be deleted (T8). A record that is damaged, or of a
+    /// later release, may name any space.
+    pub fn may_name(&self, space: SpaceId) -> bool {
+        self.shape == Self::PACKED_SHAPE
+            && self
+                .extras()
+                .is_none_or(|it| it.spaces.0.iter().any(|it| it.id == space))
+    }
+
+    /// Returns the size of the record without the removals of entries, which make room (T10).
+    pub fn size_without_removals(&self) -> usize {
+        let extras = self.extras().unwrap_or_default();
+        let tail = Tail::decode(&extras.tail, &extras.spaces).unwrap_or_default();
+        self.bytes.len() - extras.tail.len() + tail.value_bytes()
+    }
+
+    /// Returns whether a courier has work for this record.
+    pub fn has_outbox(&self) -> bool {
+        self.extras().is_some_and(|it| it.spaces.outbox().is_some())
+    }
+
+    /// Returns whether the record has a state, a table or a reminder.
+    pub fn has_own_data(&self) -> bool {
+        self.state_shape().is_some()
+            || self
+                .extras()
+                .is_none_or(|it| !it.reminders.is_empty() || it.spaces.tables().is_some())
+    }
+
+    /// Returns the time until which idempotency keys and marks must stay, in milliseconds since
+    /// 1970. It is `u64::MAX` while a mark is not released.
+    pub fn keys_end(&self) -> Option<u64> {
+        let extras = self.extras()?;
+        let of_spaces = extras.spaces.0.iter().filter_map(|it| match it.kind {
+            SpaceKind::Expiring { last, .. } => Some(last),
+            SpaceKind::Marks { .. } => Some(u64::MAX),
+            SpaceKind::Tables | SpaceKind::Outbox { .. } => None,
+        });
+        extras
+            .requests
+            .handled
+            .iter()
+            .map(|it| it.expires)
+            .chain(of_spaces)
+            .max()
+    }
+
+    /// Returns the rest of the record after [`Context::forget`](crate::Context::forget).
+    pub fn forgotten(self) -> Option<Self> {
+        self.reduced(Contents::forget)
+    }
+
+    /// Returns the rest of a record that is deleted: its outbox, if it has one (D8).
+    pub fn only_outbox(self) -> Option<Self> {
+        self.only_spaces(|it| matches!(it, SpaceKind::Outbox { .. }))
+    }
+
+    /// Returns the rest of the record of a child that has ended: its outbox and its marks (D8).
+    pub fn only_sends(self) -> Option<Self> {
+        self.only_spaces(|it| matches!(it, SpaceKind::Outbox { .. } | SpaceKind::Marks { .. }))
+    }
+
+    fn only_spaces(self, stays: fn(SpaceKind) -> bool) -> Option<Self> {
+        self.reduced(|contents| {
+            let mut spaces = std::mem::take(contents).extras.spaces;
+            spaces.0.retain(|it| stays(it.kind));
+            contents.extras.spaces = spaces;
+        })
+    }
+
+    fn reduced(self, reduce: impl FnOnce(&mut Contents)) -> Option<Self> {
+        let mut contents = Contents::unpack(Some(self))?;
+        let tail = Tail::decode(&contents.extras.tail, &contents.extras.spaces)?;
+        reduce(&mut contents);
+        contents.extras.tail = tail.encode(0, &contents.extras.spaces);
+        contents.pack()
+    }
+}

@@ -1,0 +1,165 @@
+//! [`Spaces`]: the part of a record that names the spaces of its entries. Pure code.
+//!
+//! ```text
+//! spaces   (kind:u8 id:u128 has_rows:u8 rest)*
+//! kind 1                                    tables
+//! kind 2   end:u64 last:u64                 keys that expire
+//! kind 3   count:u64                        marks
+//! kind 4   life:u128 last_number:u64        the outbox
+//! ```
+//! These bytes are stored for ever. Times are milliseconds since 1970.
+
+use crate::storage::outbox::saved_at;
+use crate::storage::record::PackedInput;
+use crate::storage::{EntryFault, RowSpace, SpaceId, time_of};
+
+/// The spaces of one record, oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Spaces(pub(crate) Vec<Space>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Space {
+    pub(crate) id: SpaceId,
+    /// Whether entries may be filed. Until then, the tail has all of them (T7).
+    pub(crate) has_rows: bool,
+    pub(crate) kind: SpaceKind,
+}
+
+/// The use of a space. Only `Expiring` occurs more than once in a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SpaceKind {
+    Tables,
+    /// Idempotency keys and released marks (T9, D6).
+    Expiring {
+        /// No key that expires later is added.
+        end: u64,
+        /// The time at which the last key so far expires.
+        last: u64,
+    },
+    /// The marks that their senders have not released.
+    Marks {
+        count: u64,
+    },
+    Outbox {
+        life: u128,
+        last_number: u64,
+    },
+}
+
+impl Spaces {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn tables(&self) -> Option<SpaceId> {
+        self.find(|it| it == SpaceKind::Tables)
+    }
+
+    pub(crate) fn marks(&self) -> Option<SpaceId> {
+        self.find(|it| matches!(it, SpaceKind::Marks { .. }))
+    }
+
+    pub(crate) fn outbox(&self) -> Option<SpaceId> {
+        self.find(|it| matches!(it, SpaceKind::Outbox { .. }))
+    }
+
+    /// Returns the spaces that have a key which expires after `now`, newest first.
+    pub(crate) fn expiring(&self, now: u64) -> impl Iterator<Item = &Space> {
+        let is_live =
+            move |it: &&Space| matches!(it.kind, SpaceKind::Expiring { last, .. } if last > now);
+        self.0.iter().rev().filter(is_live)
+    }
+
+    /// Returns the time of the newest message, if there is an outbox.
+    pub(crate) fn unsent_since(&self) -> Option<u64> {
+        self.0.iter().find_map(|it| match it.kind {
+            SpaceKind::Outbox { last_number, .. } if !EntryFault::WakesNoSender.is_planted() => {
+                Some(saved_at(last_number))
+            }
+            _ => None,
+        })
+    }
+
+    /// Drops the spaces that end with the state (D8).
+    pub(crate) fn forget(&mut self) {
+        self.remove(self.tables());
+        if EntryFault::ForgetsMarks.is_planted() {
+            self.remove(self.marks());
+        }
+    }
+
+    /// Drops the spaces whose keys have all expired, or whose marks are all released.
+    pub(crate) fn drop_ended(&mut self, now: u64) {
+        self.0.retain(|it| match it.kind {
+            SpaceKind::Expiring { last, .. } => last > now,
+            SpaceKind::Marks { count } => count > 0,
+            SpaceKind::Tables | SpaceKind::Outbox { .. } => true,
+        });
+    }
+
+    pub(crate) fn remove(&mut self, id: Option<SpaceId>) {
+        self.0.retain(|it| Some(it.id) != id);
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        for space in &self.0 {
+            let (kind, rest) = match space.kind {
+                SpaceKind::Tables => (1, Vec::new()),
+                SpaceKind::Expiring { end, last } => {
+                    (2, [end, last].map(u64::to_le_bytes).concat())
+                }
+                SpaceKind::Marks { count } => (3, count.to_le_bytes().to_vec()),
+                SpaceKind::Outbox { life, last_number } => (
+                    4,
+                    [&life.to_le_bytes()[..], &last_number.to_le_bytes()].concat(),
+                ),
+            };
+            out.push(kind);
+            out.extend(space.id.0.to_le_bytes());
+            out.push(space.has_rows.into());
+            out.extend(rest);
+        }
+        out
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (mut input, mut spaces) = (PackedInput(bytes), Vec::new());
+        while let Some([kind]) = input.array() {
+            let (id, has_rows) = (SpaceId(input.id()?), input.flag()?);
+            let kind = match kind {
+                1 => SpaceKind::Tables,
+                2 => SpaceKind::Expiring {
+                    end: input.number()?,
+                    last: input.number()?,
+                },
+                3 => SpaceKind::Marks {
+                    count: input.number()?,
+                },
+                4 => SpaceKind::Outbox {
+                    life: input.id()?,
+                    last_number: input.number()?,
+                },
+                _ => return None,
+            };
+            spaces.push(Space { id, has_rows, kind });
+        }
+        Some(Self(spaces))
+    }
+
+    /// Returns the newest space of a fitting kind.
+    pub(crate) fn find(&self, fits: impl Fn(SpaceKind) -> bool) -> Option<SpaceId> {
+        self.0.iter().rfind(|it| fits(it.kind)).map(|it| it.id)
+    }
+}
+
+impl Space {
+    /// Returns this space as its store knows it, if it may have rows.
+    pub(crate) fn in_store(&self) -> Option<RowSpace> {
+        let end = match self.kind {
+            SpaceKind::Expiring { end, .. } => Some(time_of(end)),
+            _ => None,
+        };
+        self.has_rows.then_some(RowSpace { id: self.id, end })
+    }
+}

@@ -1,0 +1,270 @@
+//! [`Tail`]: the changes of entries that are not filed yet (T1 to T3). Pure code.
+//!
+//! ```text
+//!   a change:  set ---- its save is confirmed ----> firm ---- its row is confirmed ----> gone
+//!
+//! tail      (space:u128 is_created:u8 changes:bytes)*
+//! changes   (key:bytes 0 | key:bytes 1 value:bytes)*
+//! ```
+//! These bytes are stored for ever. An entry keeps one version for each unconfirmed save, so that
+//! a pipelined save need not copy the tail: its record is encoded only if it is written.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use super::spaces::Spaces;
+use crate::storage::record::{PackedInput, put_bytes};
+use crate::storage::{EntryFault, RowKey, RowRange, RowSpace, SpaceId};
+
+/// The encoded bytes of a space and of a change, without keys and values.
+const SPACE_BYTES: usize = 21;
+const CHANGE_BYTES: usize = 9;
+
+/// The tail of one incarnation.
+#[derive(Default)]
+pub(crate) struct Tail {
+    spaces: BTreeMap<SpaceId, SpaceTail>,
+    /// The number of the last confirmed save. The loaded record has 0.
+    firm: u64,
+    /// The size of the versions that later ones have replaced.
+    replaced_bytes: usize,
+}
+
+#[derive(Default)]
+struct SpaceTail {
+    /// The versions of each entry, oldest first. No list is empty.
+    changes: BTreeMap<Bytes, Vec<EntryVersion>>,
+    /// The size of the last versions.
+    bytes: usize,
+    /// Whether the store has created the space. No change leaves the tail before.
+    is_created: bool,
+    /// Set while changes may be filed.
+    in_store: Option<RowSpace>,
+    /// The number of the first save that does not name the space.
+    dropped_by: Option<u64>,
+}
+
+/// The value that a save has given to an entry; `None` for a removal.
+#[derive(Clone)]
+pub(super) struct EntryVersion {
+    number: u64,
+    pub(super) value: Option<Bytes>,
+}
+
+impl Tail {
+    pub(crate) fn set(&mut self, number: u64, (space, key): RowKey, value: Option<Bytes>) {
+        let (space, new) = (
+            self.spaces.entry(space).or_default(),
+            EntryVersion { number, value },
+        );
+        let versions = space.changes.entry(key.clone()).or_default();
+        let replaced = versions.last().map_or(0, |it| it.size(&key));
+        space.bytes = space.bytes + new.size(&key) - replaced;
+        self.replaced_bytes += replaced;
+        versions.push(new);
+    }
+
+    /// Returns the last change of an entry.
+    pub(super) fn get(&self, (space, key): &RowKey) -> Option<&EntryVersion> {
+        self.spaces.get(space)?.changes.get(key)?.last()
+    }
+
+    /// Returns the last changes in a range.
+    pub(super) fn range(&self, space: SpaceId, range: &RowRange) -> BTreeMap<Bytes, Option<Bytes>> {
+        let changes = self
+            .spaces
+            .get(&space)
+            .map(|it| it.changes.range::<Bytes, _>(&range.from..&range.to));
+        let changes = changes.unwrap_or_default();
+        changes
+            .filter_map(|(key, all)| Some((key.clone(), all.last()?.value.clone())))
+            .collect()
+    }
+
+    /// Returns whether some entries of a space may lie only in the store.
+    pub(super) fn is_created(&self, space: SpaceId) -> bool {
+        self.spaces.get(&space).is_some_and(|it| it.is_created)
+    }
+
+    pub(super) fn bytes_of(&self, space: SpaceId) -> usize {
+        self.spaces.get(&space).map_or(0, |it| it.bytes)
+    }
+
+    /// Returns an upper bound for the encoding of the last save.
+    pub(crate) fn bytes(&self) -> usize {
+        let named = self.spaces.values().filter(|it| it.dropped_by.is_none());
+        named.map(|it| SPACE_BYTES + it.bytes).sum()
+    }
+
+    pub(super) fn replaced_bytes(&self) -> usize {
+        self.replaced_bytes
+    }
+
+    /// Returns the size of the values and their keys, without the removals.
+    pub(super) fn value_bytes(&self) -> usize {
+        let changes = self.spaces.values().flat_map(|it| &it.changes);
+        changes
+            .filter_map(|(key, all)| Some(all.last().filter(|it| it.value.is_some())?.size(key)))
+            .sum()
+    }
+
+    /// Ends the filing for the spaces that the save with this number does not name (T2).
+    pub(super) fn drop_others(&mut self, number: u64, named: &Spaces) {
+        for (id, space) in &mut self.spaces {
+            if space.dropped_by.is_none() && !named.0.iter().any(|it| it.id == *id) {
+                (space.dropped_by, space.in_store) = (Some(number), None);
+            }
+        }
+    }
+
+    /// Notes that the record of a save is firm.
+    pub(crate) fn confirm(&mut self, number: u64, named: &Spaces) {
+        self.firm = number;
+        self.spaces
+            .retain(|_, it| it.dropped_by.is_none_or(|by| by > number));
+        for firm in &named.0 {
+            let space = self.spaces.entry(firm.id).or_default();
+            space.in_store = firm.in_store().filter(|_| space.dropped_by.is_none());
+            for versions in space.changes.values_mut() {
+                let count = versions.partition_point(|it| it.number <= number);
+                // A space without rows has nothing that a removal must hide.
+                let keeps_last = versions[..count]
+                    .last()
+                    .is_some_and(|it| firm.has_rows || it.value.is_some());
+                versions.drain(..count - usize::from(keeps_last));
+            }
+        }
+        self.count_again();
+    }
+
+    /// Takes back the saves after the one with this number.
+    pub(super) fn discard_after(&mut self, number: u64) {
+        for space in self.spaces.values_mut() {
+            space.dropped_by.take_if(|by| *by > number);
+            for versions in space.changes.values_mut() {
+                versions.retain(|it| it.number <= number);
+            }
+        }
+        self.count_again();
+    }
+
+    /// Returns the changes that may be filed (T2).
+    pub(super) fn unfiled(&self) -> impl Iterator<Item = (RowSpace, &Bytes, &EntryVersion)> {
+        let firm = if EntryFault::FilesEarly.is_planted() {
+            u64::MAX
+        } else {
+            self.firm
+        };
+        let spaces = self
+            .spaces
+            .values()
+            .filter_map(|it| Some((it.in_store?, it)));
+        spaces.flat_map(move |(in_store, space)| {
+            space.as_of(firm).map(move |(key, it)| (in_store, key, it))
+        })
+    }
+
+    pub(crate) fn note_created(&mut self, space: SpaceId) {
+        if let Some(space) = self.spaces.get_mut(&space) {
+            space.is_created = true;
+        }
+    }
+
+    /// Lets changes leave whose rows are confirmed (T3).
+    pub(super) fn note_filed(&mut self, filed: &[(RowKey, EntryVersion)]) {
+        for ((space, key), version) in filed {
+            if let Some(versions) = self
+                .spaces
+                .get_mut(space)
+                .and_then(|it| it.changes.get_mut(key))
+            {
+                versions.retain(|it| {
+                    it.number > version.number && !EntryFault::LeavesWithLaterChanges.is_planted()
+                });
+            }
+        }
+        self.count_again();
+    }
+
+    /// Returns the tail for the record of the save with this number.
+    pub(crate) fn encode(&self, number: u64, named: &Spaces) -> Vec<u8> {
+        let number = if EntryFault::WritesLaterChanges.is_planted() {
+            u64::MAX
+        } else {
+            number
+        };
+        let mut out = Vec::new();
+        for named in &named.0 {
+            let Some(space) = self.spaces.get(&named.id) else {
+                continue;
+            };
+            let mut changes = Vec::with_capacity(space.bytes);
+            for (key, version) in space
+                .as_of(number)
+                .filter(|(_, it)| named.has_rows || it.value.is_some())
+            {
+                put_bytes(&mut changes, key);
+                changes.push(version.value.is_some().into());
+                if let Some(value) = &version.value {
+                    put_bytes(&mut changes, value);
+                }
+            }
+            out.extend(named.id.0.to_le_bytes());
+            out.push(space.is_created.into());
+            put_bytes(&mut out, &changes);
+        }
+        out
+    }
+
+    /// Reads the tail of a firm record.
+    pub(crate) fn decode(bytes: &[u8], named: &Spaces) -> Option<Self> {
+        let (mut input, mut tail) = (PackedInput(bytes), Self::default());
+        while !input.0.is_empty() {
+            let space = SpaceId(input.id()?);
+            tail.spaces.entry(space).or_default().is_created = input.flag()?;
+            let mut changes = PackedInput(input.bytes()?);
+            while !changes.0.is_empty() {
+                let key = Bytes::copy_from_slice(changes.bytes()?);
+                let value = if changes.flag()? {
+                    Some(Bytes::copy_from_slice(changes.bytes()?))
+                } else {
+                    None
+                };
+                tail.set(0, (space, key), value);
+            }
+        }
+        // A record that is cut before its tail must not pass for one without entries.
+        let is_whole = named.0.iter().all(|it| tail.spaces.contains_key(&it.id));
+        tail.confirm(0, named);
+        is_whole.then_some(tail)
+    }
+
+    fn count_again(&mut self) {
+        self.replaced_bytes = 0;
+        for SpaceTail { changes, bytes, .. } in self.spaces.values_mut() {
+            *bytes = 0;
+            changes.retain(|key, versions| {
+                let mut sizes = versions.iter().map(|it| it.size(key));
+                *bytes += sizes.next_back().unwrap_or(0);
+                self.replaced_bytes += sizes.sum::<usize>();
+                !versions.is_empty()
+            });
+        }
+    }
+}
+
+impl SpaceTail {
+    /// Returns the last version of each entry up to the save with this number.
+    fn as_of(&self, number: u64) -> impl Iterator<Item = (&Bytes, &EntryVersion)> {
+        let changes = self.changes.iter();
+        changes
+            .filter_map(move |(key, all)| Some((key, all.iter().rfind(|it| it.number <= number)?)))
+    }
+}
+
+impl EntryVersion {
+    pub(super) fn size(&self, key: &[u8]) -> usize {
+        CHANGE_BYTES + key.len() + self.value.as_ref().map_or(0, Bytes::len)
+    }
+}

@@ -1,0 +1,120 @@
+//! [`SavedEntries`]: the tables and the outbox of a record, as an operator reads them.
+
+use std::fmt;
+use std::ops::Bound;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use bytes::Bytes;
+
+use super::clock::time_of;
+use super::entries::{ActorEntries, PAGE_ROWS_MAX, Spaces, Tail};
+use super::outbox::saved_at;
+use super::tables::StoredTable;
+use super::{RowRange, RowStore, SaveError, StoredState, UnsentMessage};
+
+/// The entries of a record, for display. If the actor runs, rows may be newer than the record.
+pub struct SavedEntries(pub(super) ActorEntries, pub(super) Spaces);
+
+/// One entry of a table.
+#[derive(Debug)]
+pub struct EntryFacts {
+    /// The position after which the next page begins.
+    pub position: Bytes,
+    /// The key as JSON.
+    pub key: String,
+    /// The value with its schema; `None` if it is damaged.
+    pub value: Option<StoredState>,
+}
+
+/// One message that its receiver has not confirmed, as far as its sender has saved that.
+#[derive(Debug)]
+pub struct UnsentFacts {
+    /// The number, by which the message can be dropped.
+    pub number: u64,
+    /// The time of the send.
+    pub saved_at: SystemTime,
+    /// The name and the key of the receiver.
+    pub receiver: (String, String),
+    /// The receiver's method.
+    pub method: String,
+    /// The arguments with their schema.
+    pub arguments: StoredState,
+}
+
+#[allow(clippy::missing_errors_doc)]
+impl SavedEntries {
+    /// Returns `None` for a record without entries, or with damaged ones.
+    pub fn of(record: &StoredState, rows: Option<Arc<dyn RowStore>>) -> Option<Self> {
+        let extras = record.extras().filter(|it| !it.spaces.is_empty())?;
+        let tail = Tail::decode(&extras.tail, &extras.spaces)?;
+        Some(Self(ActorEntries::new(rows, tail), extras.spaces))
+    }
+
+    /// Returns the names of the tables that have had an entry.
+    pub async fn tables(&self) -> Result<Vec<String>, SaveError> {
+        match self.1.tables() {
+            Some(space) => StoredTable::names(&self.0, space).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Returns up to `limit` entries of a table after a position. Only the last page is empty.
+    pub async fn page(
+        &self,
+        table: &str,
+        after: Option<Bytes>,
+        limit: u16,
+    ) -> Result<Vec<EntryFacts>, SaveError> {
+        let (table, limit) = (StoredTable(table), limit.clamp(1, PAGE_ROWS_MAX));
+        let (mut rest, mut found) = (table.range(Bound::Unbounded, Bound::Unbounded), Vec::new());
+        if let Some(after) = after {
+            rest = rest
+                .filter(|it| it.from <= after)
+                .and_then(|it| it.after(&after));
+        }
+        while found.is_empty()
+            && let Some((space, range)) = self.1.tables().zip(rest.take())
+        {
+            let page;
+            (page, rest) = self.0.page(space, RowRange { limit, ..range }).await?;
+            for (position, value) in page.into_iter().take(limit.into()) {
+                let value = table.with_schema(&self.0, space, &value).await?;
+                found.push(EntryFacts {
+                    key: table.key_as_json(&position),
+                    position,
+                    value,
+                });
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns the unsent messages, oldest first.
+    pub async fn unsent(&self) -> Result<Vec<UnsentFacts>, SaveError> {
+        let all = self.0.read_outbox(&self.1).await?.into_iter();
+        let facts = all
+            .filter(|(_, is_confirmed)| !is_confirmed)
+            .map(|(unsent, _)| UnsentFacts::of(unsent));
+        Ok(facts.collect())
+    }
+}
+
+impl UnsentFacts {
+    pub(super) fn of(unsent: UnsentMessage) -> Self {
+        let (number, (name, key)) = (unsent.mark.number, unsent.to.parts());
+        Self {
+            number,
+            saved_at: time_of(saved_at(number)),
+            receiver: (name.to_owned(), key.to_owned()),
+            method: unsent.message.method,
+            arguments: unsent.message.arguments,
+        }
+    }
+}
+
+impl fmt::Debug for SavedEntries {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SavedEntries")
+    }
+}

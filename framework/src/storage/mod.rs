@@ -1,0 +1,75 @@
+//! The saved data of one actor: its bytes, its stores, and the tasks that keep it in order.
+//!
+//! Nothing here knows an actor, a context or a system. `actor/durable/` gives actors their methods
+//! for this data, and calls [`OpenRecord`] and [`Receipts`].
+//!
+//! ```text
+//! open_record    the record of one actor from its load on, and the writes that change it
+//! receipts       decides whether a repeated call, or a durable message, runs
+//! record/        the contents of a record, their changes and their bytes
+//! entries/       data that grows, in the record and in rows beside it
+//! tables/        the keys and values of users' tables as entries
+//! outbox/        messages that must arrive, and their courier
+//! stores/        the trait of a store, and the stores that need no cluster
+//! stored, types  a value with its schema; its conversion for the types of this program
+//! format         the byte order of stored archives
+//! clock, pauses  the time of a store; the pauses between attempts
+//! unattended     changes of a record whose actor does not run
+//! inspect        the entries of a record, for operators
+//! backup         a record and its entries, as a backup keeps them
+//! restore_hold   keeps messages and reminders back during a restore
+//! error          the reasons why a save fails
+//! ```
+
+mod backup;
+mod clock;
+mod entries;
+mod error;
+mod faults;
+pub(crate) mod format;
+mod inspect;
+mod open_record;
+mod outbox;
+pub(crate) mod pauses;
+mod receipts;
+mod record;
+mod restore_hold;
+mod stored;
+mod stores;
+mod tables;
+mod types;
+mod unattended;
+
+pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
+pub use self::clock::{ClockFuture, WallClock};
+pub(crate) use self::clock::{millis, millis_of, time_of};
+pub(crate) use self::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, UnwrittenRecord};
+pub use self::error::SaveError;
+pub use self::faults::EntryFault;
+pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
+pub use self::open_record::REMINDERS_MAX;
+pub(crate) use self::open_record::{OpenRecord, SaveGate};
+pub(crate) use self::outbox::{
+    BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, Mark,
+    Receivers, UnsentMessage,
+};
+pub use self::outbox::{DurableAttempt, MarkHolder, MarkQuery, Released};
+pub(crate) use self::pauses::backoff;
+pub use self::pauses::pause_after_death;
+pub(crate) use self::receipts::{AttemptAnswer, Receipts, ReceivedAttempt};
+pub use self::record::ReminderFacts;
+pub(crate) use self::record::{
+    Change, Contents, DueTime, REQUEST_KEY_BYTES_MAX, ReceivedRequest, Reminder, Risk,
+    SavedMessage, digest,
+};
+pub use self::restore_hold::RestoreHold;
+pub use self::stored::StoredState;
+pub use self::stores::{
+    FileStore, MemoryStore, ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore,
+    SpaceId, StateStore, Storing,
+};
+pub use self::tables::TableKey;
+pub(crate) use self::tables::{StoredTable, UsedTables, sealed, value_head};
+pub use self::types::{Readability, StoredTypes};
+pub(crate) use self::unattended::empty_outbox;
+pub use self::unattended::{drop_unsent, read_mark, release_mark};

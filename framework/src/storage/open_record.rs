@@ -1,0 +1,313 @@
+//! [`OpenRecord`]: the record of one actor from its load on, and the writes that change it.
+
+use std::sync::Arc;
+
+use super::clock::{ClockReading, millis_of};
+use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
+use super::record::{SavedRequest, risk};
+use super::{
+    Change, Contents, Courier, Reminder, RestoreHold, SaveError, SpaceId, StateStore, StoredState,
+    Storing,
+};
+use crate::header::exit::ExitReason;
+
+/// The greatest number of reminders of one actor. Each save writes all of them.
+pub const REMINDERS_MAX: usize = 1_024;
+
+/// A store, and the contents that it has confirmed last.
+pub(crate) struct OpenRecord {
+    store: Arc<dyn StateStore>,
+    /// A write that changes only reminders must repeat the state, so the state is kept too.
+    /// Pipelined methods see their saves here before those are confirmed.
+    saved: Contents,
+    /// Made at the first need, with the task that writes rows and sends messages.
+    entries: Option<(Arc<ActorEntries>, ScopedTask)>,
+    /// `None` if the outbox must not be delivered.
+    courier: Option<Courier>,
+    /// Whether other code may use the store at the same time, so that no row may be written.
+    is_shared: bool,
+    /// Whether the entries in memory may differ from those of `saved`, after a failure (T1).
+    needs_load: bool,
+}
+
+/// Takes the saves of a pipelined method in place of the store, and writes them later.
+pub(crate) trait SaveGate: Send + Sync {
+    /// Collects a save for a store that takes up to `bytes_max`.
+    fn save(&self, record: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError>;
+
+    /// Waits until all collected saves are confirmed.
+    fn flush(self: Arc<Self>) -> Storing<()>;
+}
+
+impl OpenRecord {
+    /// Creates a record that is empty until it is [loaded](Self::load).
+    pub(crate) fn new(store: Arc<dyn StateStore>, courier: Option<Courier>) -> Self {
+        Self {
+            store,
+            saved: Contents::default(),
+            entries: None,
+            courier,
+            is_shared: false,
+            needs_load: false,
+        }
+    }
+
+    /// Creates a record that is only read, while other code may use the store.
+    pub(super) fn shared(store: Arc<dyn StateStore>) -> Self {
+        Self {
+            is_shared: true,
+            ..Self::new(store, None)
+        }
+    }
+
+    /// Reads the store, and forgets all that it has not confirmed.
+    pub(crate) async fn load(&mut self) -> Result<(), ExitReason> {
+        self.needs_load |= self.entries.take().is_some();
+        let stored = self.store.load().await.map_err(ExitReason::error)?;
+        let mut saved = Contents::unpack(stored).ok_or_else(|| damaged("reminders"))?;
+        if !saved.extras.spaces.is_empty() {
+            let (tail, spaces) = (std::mem::take(&mut saved.extras.tail), &saved.extras.spaces);
+            let tail = Tail::decode(&tail, spaces).ok_or_else(|| damaged("entries"))?;
+            let entries = ActorEntries::new(self.store.rows(), tail);
+            let unsent = entries
+                .read_outbox(spaces)
+                .await
+                .map_err(ExitReason::error)?;
+            let now = millis_of(self.store.clock().now_at_once());
+            entries.outbox.load(unsent, now, self.courier.as_ref());
+            self.start(entries);
+        }
+        (self.saved, self.needs_load) = (saved, false);
+        risk::assess(&mut self.saved.extras.reminders, &*self.store);
+        Ok(())
+    }
+
+    /// Writes these changes at once, or collects them in a gate. The future returns the contents
+    /// for [`accept`](Self::accept). `serving` is the number of the reminder whose handler runs.
+    pub(crate) fn write(
+        &mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+        gate: Option<Arc<dyn SaveGate>>,
+    ) -> Storing<Contents> {
+        let applying = self.apply(changes, serving);
+        let (store, entries) = (Arc::clone(&self.store), self.entries().cloned());
+        Box::pin(async move {
+            let (next, adds_value) = applying.await?;
+            let record = UnwrittenRecord::new(&next, entries.clone());
+            if let Some(entries) = entries {
+                entries
+                    .wait_for_room(&record, store.bytes_max(), adds_value, gate.as_ref())
+                    .await?;
+            }
+            if let Some(gate) = gate {
+                gate.save(record, store.bytes_max())?;
+            } else {
+                let (record, save) = record.finish();
+                store.save(record).await?;
+                save.confirm();
+            }
+            Ok(next)
+        })
+    }
+
+    /// As [`write`](Self::write), for changes that reach the store only with the next write.
+    pub(crate) fn stage(
+        &mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+    ) -> Storing<Contents> {
+        let applying = self.apply(changes, serving);
+        let (entries, bytes_max) = (self.entries().cloned(), self.store.bytes_max());
+        Box::pin(async move {
+            let (next, adds_value) = applying.await?;
+            // The next write does not know of these values, so they wait for their room here (T10).
+            if let Some(entries) = entries.filter(|_| adds_value) {
+                let record = UnwrittenRecord::new(&next, Some(Arc::clone(&entries)));
+                entries
+                    .wait_for_room(&record, bytes_max, true, None)
+                    .await?;
+            }
+            Ok(next)
+        })
+    }
+
+    /// Makes the result of a write the present contents.
+    pub(crate) fn accept(&mut self, saved: Contents) {
+        self.saved = saved;
+    }
+
+    /// Returns the contents after these changes, and whether those add a value to the tail.
+    fn apply(
+        &mut self,
+        changes: Vec<Change>,
+        serving: Option<u64>,
+    ) -> impl Future<Output = Result<(Contents, bool), SaveError>> + use<> {
+        let keeps_state = !matches!(changes.first(), Some(Change::State(_) | Change::Forget));
+        let mut next = Contents {
+            state: self.saved.state.as_ref().filter(|_| keeps_state).cloned(),
+            extras: self.saved.extras.clone(),
+            number: self.saved.number + 1,
+        };
+        let moves_requests = self.moves_requests(&changes);
+        if self.entries.is_none()
+            && (moves_requests || changes.iter().any(|it| matches!(it, Change::Entry(_))))
+        {
+            self.start(ActorEntries::new(self.store.rows(), Tail::default()));
+        }
+        let needs_time = self.entries.is_some()
+            || !next.extras.requests.is_empty()
+            || changes.iter().any(|it| it.needs_time(&next));
+        let clock = needs_time.then(|| self.store.clock());
+        let (entries, needs_load) = (self.entries().cloned(), self.needs_load);
+        async move {
+            if needs_load {
+                return Err(SaveError::InDoubt);
+            }
+            let (mut now, mut adds_value) = (ClockReading::default(), false);
+            if let Some(clock) = clock {
+                now = ClockReading::of(&*clock).await;
+                next.extras.requests.drop_expired(now.passed);
+            }
+            if let Some(entries) = entries {
+                adds_value = Draft::new(&entries, &mut next, now).apply_all(
+                    changes,
+                    serving,
+                    moves_requests,
+                )?;
+            } else {
+                for change in changes {
+                    change.apply(&mut next, now, serving);
+                }
+            }
+            if next.extras.reminders.len() > REMINDERS_MAX {
+                return Err(SaveError::Failed(format!(
+                    "an actor has at most {REMINDERS_MAX} reminders; keep the list in its state, \
+                     and one reminder for the earliest entry"
+                )));
+            }
+            Ok((next, adds_value))
+        }
+    }
+
+    /// Returns whether the idempotency keys are entries after these changes (T9).
+    fn moves_requests(&self, changes: &[Change]) -> bool {
+        let new = changes.iter().filter_map(|change| match change {
+            Change::Request(request, _) => Some(request),
+            _ => None,
+        });
+        let extras = &self.saved.extras;
+        let bytes: usize = extras
+            .requests
+            .handled
+            .iter()
+            .chain(new)
+            .map(SavedRequest::size)
+            .sum();
+        extras.spaces.expiring(0).any(|it| it.has_rows)
+            || (bytes > SMALL_BYTES_MAX && self.may_get_rows())
+    }
+
+    /// Notes that a save has failed. A later save of the same handler could have the state of that
+    /// save without its entries, such as a debit without its message (T1).
+    pub(crate) fn note_failed_save(&mut self, had_entries: bool) {
+        let spaces = &self.saved.extras.spaces;
+        self.needs_load |= had_entries || spaces.expiring(0).count() < spaces.0.len();
+        if let Some(entries) = self.entries() {
+            entries.discard_after(self.saved.number);
+        }
+    }
+
+    /// Returns whether each read of entries and each write fails until the next load.
+    pub(crate) fn needs_load(&self) -> bool {
+        self.needs_load
+    }
+
+    /// Lets each read of entries and each write fail until the next load.
+    pub(crate) fn require_load(&mut self) {
+        self.needs_load = true;
+    }
+
+    fn start(&mut self, entries: ActorEntries) {
+        let entries = Arc::new(entries);
+        let (shared, store, courier) = (
+            Arc::clone(&entries),
+            Arc::clone(&self.store),
+            self.courier.clone(),
+        );
+        let is_shared = self.is_shared;
+        let task = ScopedTask::spawn(async move {
+            let clock = store.clock();
+            if let Some(courier) = courier {
+                tokio::join!(shared.file(&*clock), courier.run(&shared.outbox, &*store));
+            } else if !is_shared {
+                shared.file(&*clock).await;
+            }
+        });
+        self.entries = Some((entries, task));
+    }
+
+    pub(crate) fn store(&self) -> &Arc<dyn StateStore> {
+        &self.store
+    }
+
+    /// Returns the actor's own state.
+    pub(crate) fn state(&self) -> Option<&StoredState> {
+        self.saved.state.as_ref()
+    }
+
+    pub(super) fn contents(&self) -> &Contents {
+        &self.saved
+    }
+
+    /// Returns whether a write of these changes would change nothing.
+    pub(crate) fn has_all(&self, changes: &[Change]) -> bool {
+        changes.iter().all(|it| it.is_in(&self.saved))
+    }
+
+    pub(super) fn entries(&self) -> Option<&Arc<ActorEntries>> {
+        self.entries.as_ref().map(|(entries, _)| entries)
+    }
+
+    /// Returns the entries and the space of the tables, if the record has one.
+    pub(crate) fn tables(&self) -> Option<(&Arc<ActorEntries>, SpaceId)> {
+        self.entries().zip(self.saved.extras.spaces.tables())
+    }
+
+    /// Returns the id of the actor's history. It changes when the tables are forgotten or restored.
+    pub(crate) fn history(&self) -> u64 {
+        let tables = self.saved.extras.spaces.tables();
+        tables.map_or(0, |space| (space.0 >> 64) as u64 | 1)
+    }
+
+    /// Returns the entries, if the record has an outbox.
+    pub(crate) fn sending(&self) -> Option<&Arc<ActorEntries>> {
+        self.saved.extras.spaces.outbox().and(self.entries())
+    }
+
+    pub(super) fn may_get_rows(&self) -> bool {
+        self.store.rows().is_some_and(|it| it.is_ready())
+    }
+
+    /// Returns the reminder whose attempt comes first.
+    pub(crate) fn next_reminder(&self) -> Option<&Reminder> {
+        self.saved.extras.next()
+    }
+
+    pub(crate) fn has_reminder(&self, number: u64) -> bool {
+        let reminders = &self.saved.extras.reminders;
+        reminders.iter().any(|it| it.number == number)
+    }
+
+    /// Returns whether a restore keeps the reminders back (B13).
+    pub(crate) fn is_held(&self) -> bool {
+        (self.store.restore_hold()).is_some_and(RestoreHold::keeps_reminders)
+    }
+}
+
+fn damaged(part: &str) -> ExitReason {
+    ExitReason::error(format_args!(
+        "its saved {part} are damaged, or of a later release of quorate; the saved state was not \
+         changed"
+    ))
+}

@@ -1,0 +1,34 @@
+//! Messages that are saved with their sender, and change their receiver once.
+//!
+//! ```text
+//! unsent           a saved message and its number; their entries                      (pure)
+//! queue            decides which messages are sent, and when they leave the record    (pure)
+//! room             decides whether an outbox takes a further message                  (pure)
+//! courier          the task that sends them
+//! attempt          a message on its way
+//! receivers        the ways of a courier to a receiver, and to the holder of one that may not run
+//! first_attempts   keeps the pause of an old message from one courier to the next
+//! retries          lets an operator end the pauses
+//! ```
+//! The rules D1 to D10 are in `docs/internals/durable-sends.md`. The receiver decides in
+//! [`receipts`](super::receipts), and `actor/durable/once/` carries the attempts.
+
+mod attempt;
+mod courier;
+mod first_attempts;
+mod queue;
+mod receivers;
+mod retries;
+mod room;
+mod unsent;
+
+pub use self::attempt::DurableAttempt;
+pub(crate) use self::courier::Courier;
+pub(super) use self::courier::SharedOutbox;
+pub(crate) use self::first_attempts::FirstAttempts;
+pub(crate) use self::queue::{BatchFailure, BatchFault, BatchResult};
+pub(crate) use self::receivers::{CourierPauses, DurableReceiver, Receivers};
+pub use self::receivers::{MarkHolder, MarkQuery, Released};
+pub(crate) use self::retries::Retries;
+pub(super) use self::unsent::{ATTEMPT_LASTS, RELEASED_MARK_LASTS, next_number, saved_at};
+pub(crate) use self::unsent::{Mark, UnsentMessage};

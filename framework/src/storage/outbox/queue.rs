@@ -1,0 +1,491 @@
+//! [`Outbox`]: decides which messages are sent, and when they leave the record (D2, D4 to D6).
+//! Pure code.
+//!
+//! ```text
+//!  added -- firm --> waiting -- confirmed --> last of its lane -- its flag is firm --> releasable
+//!                                                  |  a later one is confirmed           |
+//!                                                  +-------------> removed <-- released -+
+//! ```
+//! The messages for one receiver form a lane. A lane has one batch under way at a time.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+
+use super::room::OutboxRoom;
+use super::unsent::UnsentMessage;
+use crate::header::ref_name::RefName;
+use crate::storage::{EntryFault, SaveError};
+
+/// The beginning of the error of a send that finds no room.
+const FULL: &str = "the actor has too many unsent messages";
+/// The messages in the first batch of a lane, and the bounds of later ones.
+const FIRST_BATCH: usize = 8;
+const BATCH_MAX: usize = 512;
+const BATCH_BYTES_MAX: usize = 1 << 20;
+/// A batch that takes longer is followed by a smaller one, so that the receiver serves others too.
+const BATCH_TIME: Duration = Duration::from_millis(500);
+/// The time for which progress waits for a save of the actor, before it gets a write of its own.
+const WRITE_DELAY: Duration = Duration::from_millis(500);
+/// The age from which a loaded message is behind, and the time for which it delays an end.
+pub(super) const CATCH_UP_TIME: Duration = Duration::from_secs(1);
+/// The most changes that one save takes along.
+const CHANGES_MAX: usize = 4_096;
+/// The bounds of the pause after a failed batch.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_mins(1);
+/// The shortest pause after a refusal. With less, a panicking method would near the restart limit.
+const REFUSAL_PAUSE_MIN: Duration = Duration::from_secs(3);
+/// The shortest pause after the second loss of the receiver's node. It is four times as long after
+/// each further loss. The first loss is most likely an ordinary fail-over.
+const NODE_LOSS_PAUSE_MIN: Duration = Duration::from_secs(10);
+/// The time without progress from which a lane is a problem. It outlasts a fail-over.
+const PROBLEM_AFTER: Duration = Duration::from_secs(20);
+/// The time after which a release is given up, by so many refusals in a row, so far apart. One
+/// refusal proves nothing, because the time may have passed in an outage.
+const RELEASE_TIMEOUT: Duration = Duration::from_mins(10);
+const LAST_REFUSALS: u8 = 3;
+const LAST_PAUSE: Duration = Duration::from_secs(15);
+
+/// The messages of one sender.
+#[derive(Default)]
+pub(crate) struct Outbox {
+    lanes: BTreeMap<RefName, Lane>,
+    /// The lanes that have work and no batch under way, by the time of their next batch.
+    due: BTreeSet<(Duration, RefName)>,
+    /// The messages and flags of unconfirmed saves, with the numbers of those saves.
+    unconfirmed: VecDeque<(u64, OutboxEntry)>,
+    /// The removals and flags for the next save. A flag has its message.
+    unsaved: BTreeMap<Bytes, Option<Arc<UnsentMessage>>>,
+    unsaved_since: Duration,
+    /// Whether no actor runs, so that the progress has no save to wait for.
+    pub(super) is_unattended: bool,
+    problems: BTreeMap<RefName, String>,
+    /// The loaded lanes that an earlier courier may have reported, until their first result.
+    suspects: BTreeSet<RefName>,
+    /// Whether the record had a message that the incarnation before has failed to deliver.
+    pub(crate) was_behind: bool,
+    batches_under_way: usize,
+    room: OutboxRoom,
+}
+
+enum OutboxEntry {
+    Message(Arc<UnsentMessage>),
+    Flag(Arc<UnsentMessage>),
+}
+
+#[derive(Default)]
+struct Lane {
+    waiting: VecDeque<Arc<UnsentMessage>>,
+    /// The last confirmed message.
+    last: Option<Arc<UnsentMessage>>,
+    is_releasable: bool,
+    /// The refusals in a row of a release whose time is over.
+    last_refusals: u8,
+    /// The batches since the last progress during which the receiver's node was lost.
+    node_losses: u32,
+    /// Whether the lane is in `due`, or has a batch under way.
+    is_scheduled: bool,
+    /// The size of the next batch, once a batch has ended.
+    batch: Option<usize>,
+    /// The time of the last progress, or of the load.
+    progress_at: Duration,
+    /// The time without progress before the load.
+    stalled_before: Duration,
+}
+
+/// Messages for one receiver that are sent together, or one release.
+pub(super) struct SendBatch {
+    pub(super) to: RefName,
+    pub(super) messages: Vec<Arc<UnsentMessage>>,
+    pub(super) is_release: bool,
+    began: Duration,
+}
+
+/// The number of messages that the receiver has confirmed, and the fate of the next one.
+pub(crate) type BatchResult = (usize, Option<BatchFailure>);
+
+pub(crate) struct BatchFailure {
+    pub(crate) why: String,
+    pub(crate) fault: BatchFault,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BatchFault {
+    /// The cause is the receiver or the message.
+    Refusal,
+    /// The receiver's node was lost during the batch, perhaps because of the message.
+    NodeDown,
+    /// The receiver is busy or out of reach.
+    Transient,
+}
+
+impl BatchFault {
+    pub(crate) fn because(self, why: impl Into<String>) -> BatchFailure {
+        BatchFailure {
+            why: why.into(),
+            fault: self,
+        }
+    }
+}
+
+impl Outbox {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.room.is_empty()
+    }
+
+    /// Adds a message of the save with this number. See [`OutboxRoom::takes`] for `drains`.
+    pub(super) fn add(
+        &mut self,
+        save: u64,
+        unsent: UnsentMessage,
+        drains: bool,
+    ) -> Result<(), SaveError> {
+        if !self.room.takes(&unsent, drains) {
+            let cause = self
+                .problem()
+                .unwrap_or("it sends faster than its receivers save");
+            // The cause may quote this error of the receiver, and would grow with each attempt.
+            let cause = cause.split_inclusive(FULL).next().unwrap_or(cause);
+            return Err(SaveError::Failed(format!("{FULL}: {cause}")));
+        }
+        let unsent = self.counted(unsent);
+        self.unconfirmed
+            .push_back((save, OutboxEntry::Message(unsent)));
+        Ok(())
+    }
+
+    /// Adds the next message of a loaded record, at the time zero. It may have taken the last
+    /// process down, so it waits like one that has failed. `pause` gets the first message of
+    /// each lane and the longest pause, and returns the actual one.
+    pub(super) fn load(
+        &mut self,
+        unsent: UnsentMessage,
+        is_confirmed: bool,
+        age: Duration,
+        pause: impl FnOnce(&UnsentMessage, Duration) -> Duration,
+    ) {
+        let (to, unsent) = (unsent.to.clone(), self.counted(unsent));
+        let lane = self.lanes.entry(to.clone()).or_default();
+        if lane.waiting.is_empty() {
+            lane.stalled_before = age;
+        }
+        let pause = (!lane.is_scheduled).then(|| pause(&unsent, PAUSE_MAX.min(age / 2)));
+        self.was_behind |= age >= CATCH_UP_TIME;
+        if is_confirmed {
+            (lane.last, lane.is_releasable) = (Some(unsent), true);
+        } else {
+            lane.waiting.push_back(unsent);
+            self.suspects
+                .extend((age >= PROBLEM_AFTER).then(|| to.clone()));
+        }
+        if let Some(pause) = pause {
+            self.schedule(pause, &to);
+        }
+    }
+
+    /// Notes that the save with this number is firm. Returns whether it had a message or a flag.
+    pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
+        let before = self.unconfirmed.len();
+        while let Some((_, entry)) = self.unconfirmed.pop_front_if(|(number, _)| *number <= save) {
+            let (OutboxEntry::Message(unsent) | OutboxEntry::Flag(unsent)) = &entry;
+            let to = unsent.to.clone();
+            let lane = self.lanes.entry(to.clone()).or_default();
+            if lane.waiting.is_empty() {
+                lane.note_progress(now);
+            }
+            match entry {
+                OutboxEntry::Message(unsent) => lane.waiting.push_back(unsent),
+                OutboxEntry::Flag(unsent) => {
+                    lane.is_releasable = lane
+                        .last
+                        .as_ref()
+                        .is_some_and(|it| Arc::ptr_eq(it, &unsent));
+                }
+            }
+            self.schedule(now, &to);
+        }
+        self.unconfirmed.len() < before
+    }
+
+    /// Returns the time of the next batch.
+    pub(super) fn next_deadline(&self) -> Option<Duration> {
+        self.due.first().map(|(at, _)| *at)
+    }
+
+    pub(super) fn has_batch_before(&self, time: Duration) -> bool {
+        self.batches_under_way > 0 || self.next_deadline().is_some_and(|at| at < time)
+    }
+
+    /// Returns a batch to send now. [`handle_result`](Self::handle_result) must follow.
+    pub(super) fn poll_batch(&mut self, now: Duration) -> Option<SendBatch> {
+        self.next_deadline().filter(|at| *at <= now)?;
+        let (_, to) = self.due.pop_first()?;
+        let (lane, mut bytes) = (self.lanes.get(&to)?, 0);
+        self.batches_under_way += 1;
+        let is_release = lane.waiting.is_empty();
+        let waiting = lane
+            .waiting
+            .iter()
+            .take(lane.batch.unwrap_or(FIRST_BATCH))
+            .take_while(|it| {
+                bytes += it.size();
+                bytes <= BATCH_BYTES_MAX
+            });
+        let messages = waiting
+            .chain(lane.last.iter().filter(|_| is_release))
+            .cloned()
+            .collect();
+        Some(SendBatch {
+            to,
+            messages,
+            is_release,
+            began: now,
+        })
+    }
+
+    pub(super) fn handle_result(
+        &mut self,
+        now: Duration,
+        batch: &SendBatch,
+        (mut confirmed, failure): BatchResult,
+        jitter: f64,
+    ) {
+        self.batches_under_way -= 1;
+        let to = &batch.to;
+        self.suspects.remove(to);
+        let Some(lane) = self.lanes.get_mut(to) else {
+            return;
+        };
+        if EntryFault::DropsFailed.is_planted() {
+            confirmed = batch.messages.len();
+        }
+        if confirmed > 0 {
+            lane.note_progress(now);
+            self.problems.remove(to);
+        }
+        let stalled = lane.stalled_before + now.saturating_sub(lane.progress_at);
+        let fault = failure.as_ref().map(|it| it.fault);
+        let is_refused = fault == Some(BatchFault::Refusal);
+        let pause_min = match fault {
+            Some(BatchFault::Refusal) => REFUSAL_PAUSE_MIN,
+            Some(BatchFault::NodeDown) if !batch.is_release => lane.note_node_loss(),
+            _ => PAUSE_MIN,
+        };
+        let is_quick = failure.is_none() && now.saturating_sub(batch.began) <= BATCH_TIME;
+        let size = if is_quick {
+            FIRST_BATCH.max(2 * confirmed)
+        } else {
+            confirmed / 2
+        };
+        (lane.batch, lane.is_scheduled) = (Some(size.clamp(1, BATCH_MAX)), false);
+        let is_overdue = batch.is_release && is_refused && stalled >= RELEASE_TIMEOUT;
+        lane.last_refusals = if is_overdue {
+            lane.last_refusals + 1
+        } else {
+            0
+        };
+        if !batch.is_release {
+            (0..confirmed).for_each(|_| self.note_delivered(now, to));
+        } else if confirmed > 0 || lane.last_refusals == LAST_REFUSALS {
+            lane.is_releasable = false;
+            if let Some(released) = lane.last.take() {
+                self.remove(now, &released);
+            }
+        }
+        let Some(BatchFailure { why, .. }) = failure else {
+            return self.schedule(now, to);
+        };
+        if let Some(stuck) = batch
+            .messages
+            .first()
+            .filter(|_| !batch.is_release && stalled >= PROBLEM_AFTER)
+        {
+            self.problems
+                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+        }
+        let pause_max = if is_overdue { LAST_PAUSE } else { PAUSE_MAX };
+        let pause = (stalled / 2).max(pause_min).min(pause_max);
+        self.schedule(now + pause.mul_f64(1.0 - jitter / 3.0), to);
+    }
+
+    /// Drops the waiting messages with these numbers, and returns their count. No courier may run.
+    pub(crate) fn drop_all(&mut self, numbers: &BTreeSet<u64>) -> usize {
+        let mut count = 0;
+        for to in self.lanes.keys().cloned().collect::<Vec<_>>() {
+            let is_dropped = |it: &Arc<UnsentMessage>| numbers.contains(&it.mark.number);
+            // The first ones count as delivered, because they may have left a mark to release.
+            while self.lanes[&to].waiting.front().is_some_and(is_dropped) {
+                self.note_delivered(Duration::ZERO, &to);
+                count += 1;
+            }
+            let waiting = &mut self.lanes.entry(to).or_default().waiting;
+            let (later, kept): (VecDeque<_>, _) = waiting.drain(..).partition(is_dropped);
+            *waiting = kept;
+            count += later.len();
+            for unsent in later {
+                self.remove(Duration::ZERO, &unsent);
+            }
+        }
+        count
+    }
+
+    /// Ends the pauses of all lanes.
+    pub(super) fn retry(&mut self) {
+        let due = std::mem::take(&mut self.due).into_iter();
+        self.due = due.map(|(_, to)| (Duration::ZERO, to)).collect();
+    }
+
+    /// Returns the life of the messages, if a lane waits for its next batch.
+    pub(super) fn paused_life(&self) -> Option<u128> {
+        let lane = self.lanes.get(&self.due.first()?.1)?;
+        Some(lane.waiting.front().or(lane.last.as_ref())?.mark.life)
+    }
+
+    /// Notes that the last courier has ended during a batch of a lane that was just loaded. A
+    /// message that ends its own sender would otherwise never have a result to report.
+    pub(super) fn note_interrupted(&mut self, to: &RefName) {
+        let lane = self.lanes.get(to).filter(|_| self.suspects.contains(to));
+        if let Some(stuck) = lane.and_then(|it| it.waiting.front()) {
+            let why = "its sender has failed or ended during the last attempt; see the log";
+            self.problems
+                .insert(to.clone(), format!("{stuck} does not arrive: {why}"));
+        }
+    }
+
+    /// Describes one of the messages that do not arrive.
+    pub(super) fn problem(&self) -> Option<&str> {
+        self.problems.values().next().map(String::as_str)
+    }
+
+    /// Returns whether a problem from before the load may still exist.
+    pub(super) fn has_suspects(&self) -> bool {
+        !self.suspects.is_empty()
+    }
+
+    /// Returns the time at which the progress needs a write of its own.
+    pub(crate) fn write_at(&self) -> Option<Duration> {
+        let delay = if self.is_unattended {
+            Duration::ZERO
+        } else {
+            WRITE_DELAY
+        };
+        (!self.unsaved.is_empty()).then_some(self.unsaved_since + delay)
+    }
+
+    /// Returns the changes for the save with this number. They go in the order of their keys, so a
+    /// flag is never firm before the removals of the messages before it.
+    pub(crate) fn take_unsaved(&mut self, save: u64) -> Vec<(Bytes, Option<Bytes>)> {
+        if self.is_empty() {
+            // The save drops the whole space.
+            self.unsaved.clear();
+        }
+        let mut changes = Vec::new();
+        while changes.len() < CHANGES_MAX
+            && let Some((key, flagged)) = self.unsaved.pop_first()
+        {
+            changes.push((key, flagged.is_some().then(Bytes::new)));
+            self.unconfirmed
+                .extend(flagged.map(|it| (save, OutboxEntry::Flag(it))));
+        }
+        changes
+    }
+
+    fn note_delivered(&mut self, now: Duration, to: &RefName) {
+        let Some(lane) = self.lanes.get_mut(to) else {
+            return;
+        };
+        let Some(delivered) = lane.waiting.pop_front() else {
+            return;
+        };
+        lane.is_releasable = EntryFault::ReleasesEarly.is_planted();
+        if let Some(earlier) = lane.last.replace(Arc::clone(&delivered)) {
+            self.remove(now, &earlier);
+        }
+        self.note_unsaved(now, delivered.flag_key(), Some(delivered));
+    }
+
+    fn remove(&mut self, now: Duration, unsent: &UnsentMessage) {
+        self.room.remove(unsent);
+        self.note_unsaved(now, unsent.key(), None);
+        if self.unsaved.remove(&unsent.flag_key()).is_none() {
+            self.note_unsaved(now, unsent.flag_key(), None);
+        }
+    }
+
+    fn note_unsaved(&mut self, now: Duration, key: Bytes, flagged: Option<Arc<UnsentMessage>>) {
+        if self.unsaved.is_empty() {
+            self.unsaved_since = now;
+        }
+        self.unsaved.insert(key, flagged);
+    }
+
+    fn counted(&mut self, unsent: UnsentMessage) -> Arc<UnsentMessage> {
+        self.room.add(&unsent);
+        Arc::new(unsent)
+    }
+
+    /// Gives a lane its next batch, or ends a lane that is empty.
+    fn schedule(&mut self, at: Duration, to: &RefName) {
+        let Some(lane) = self.lanes.get_mut(to).filter(|it| !it.is_scheduled) else {
+            return;
+        };
+        lane.is_scheduled = !lane.waiting.is_empty() || lane.is_releasable;
+        if lane.is_scheduled {
+            self.due.insert((at, to.clone()));
+        } else if lane.last.is_none() {
+            self.lanes.remove(to);
+        }
+    }
+}
+
+impl Lane {
+    fn note_progress(&mut self, now: Duration) {
+        (self.progress_at, self.stalled_before) = (now, Duration::ZERO);
+        self.node_losses = 0;
+    }
+
+    /// Counts a loss of the receiver's node, and returns the shortest pause after it.
+    fn note_node_loss(&mut self) -> Duration {
+        self.node_losses += 1;
+        let further = self.node_losses.checked_sub(2);
+        further.map_or(PAUSE_MIN, |it| {
+            NODE_LOSS_PAUSE_MIN * 4u32.saturating_pow(it)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::storage::{Mark, SavedMessage, StoredState};
+
+    #[test]
+    fn only_repeated_losses_of_a_node_without_progress_lengthen_the_pause() {
+        let (mut outbox, mut now) = (Outbox::default(), Duration::ZERO);
+        for number in 1..=2 {
+            let unsent = UnsentMessage {
+                mark: Mark { life: 1, number },
+                to: RefName::new("accounts", "bob"),
+                message: SavedMessage {
+                    method: "add".to_owned(),
+                    arguments: StoredState {
+                        shape: 0,
+                        bytes: Vec::new(),
+                    },
+                },
+            };
+            outbox.load(unsent, false, now, |_, _| now);
+        }
+        let pauses = [0, 0, 0, 0, 1].map(|confirmed| {
+            let batch = outbox.poll_batch(now).unwrap();
+            let result = (confirmed, Some(BatchFault::NodeDown.because("down")));
+            outbox.handle_result(now, &batch, result, 0.0);
+            now = outbox.next_deadline().unwrap();
+            now.saturating_sub(batch.began).as_secs()
+        });
+        assert_eq!(pauses, [0, 10, 40, 60, 0]);
+    }
+}

@@ -1,0 +1,47 @@
+//! [`Retries`]: lets an operator end the pauses of the couriers in this process.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::watch;
+
+use crate::storage::StoredState;
+use crate::storage::entries::SpaceKind;
+
+/// The couriers that pause, by the lives of their outboxes.
+#[derive(Default)]
+pub(crate) struct Retries(Mutex<BTreeMap<u128, watch::Sender<()>>>);
+
+impl Retries {
+    /// Lets the courier of a record's outbox send at once, if it pauses.
+    pub(crate) fn request(&self, record: &StoredState) {
+        for space in record.extras().unwrap_or_default().spaces.0 {
+            if let SpaceKind::Outbox { life, .. } = space.kind {
+                self.paused().remove(&life);
+            }
+        }
+    }
+
+    /// Completes at the next request for this life.
+    pub(super) async fn requested(&self, life: u128) {
+        struct Waiting<'a>(&'a Retries, u128);
+
+        impl Drop for Waiting<'_> {
+            fn drop(&mut self) {
+                // The next courier of this life may wait already.
+                let mut paused = self.0.paused();
+                if paused.get(&self.1).is_some_and(watch::Sender::is_closed) {
+                    paused.remove(&self.1);
+                }
+            }
+        }
+
+        let _waiting = Waiting(self, life);
+        let mut removal = self.paused().entry(life).or_default().subscribe();
+        let _ = removal.changed().await;
+    }
+
+    fn paused(&self) -> MutexGuard<'_, BTreeMap<u128, watch::Sender<()>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,121 @@
+//! A saved message, its number, and their entries. Pure code; times are in milliseconds.
+//!
+//! ```text
+//! key               value
+//! number:u64        name:bytes key:bytes method:bytes shape:u64 arguments:bytes    a message
+//! number:u64 1      nothing                                       its receiver has confirmed it
+//! 2 life:u128       number:u64                                    a mark, at the receiver
+//! ```
+//! These bytes are stored for ever. Numbers in keys are big-endian.
+
+use std::fmt;
+
+use bytes::Bytes;
+
+use crate::header::ref_name::RefName;
+use crate::storage::record::{PackedInput, owned, put_bytes, put_state};
+use crate::storage::{EntryFault, SavedMessage};
+
+/// The time for which a receiver takes an attempt (D7).
+pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
+/// The time for which a mark stays after its release, for attempts that are still under way (D6).
+pub(crate) const RELEASED_MARK_LASTS: u64 = 60 * 60_000;
+/// The numbers that belong to one millisecond (D1).
+const NUMBERS_PER_MILLI: u64 = 1 << 16;
+
+/// The life of a sender, and the number of one of its messages.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Mark {
+    pub(crate) life: u128,
+    pub(crate) number: u64,
+}
+
+/// A message in an outbox.
+pub(crate) struct UnsentMessage {
+    pub(crate) mark: Mark,
+    pub(crate) to: RefName,
+    pub(crate) message: SavedMessage,
+}
+
+/// Returns the number of a message that is saved at `now` (D1).
+pub(crate) fn next_number(last: u64, now: u64) -> u64 {
+    let step = u64::from(!EntryFault::RepeatsNumbers.is_planted());
+    last.saturating_add(step)
+        .max(now.saturating_mul(NUMBERS_PER_MILLI))
+}
+
+/// Returns the time at which the message with this number was saved.
+pub(crate) fn saved_at(number: u64) -> u64 {
+    number / NUMBERS_PER_MILLI
+}
+
+impl Mark {
+    pub(crate) fn key(self) -> Bytes {
+        [&[2][..], &self.life.to_be_bytes()].concat().into()
+    }
+
+    pub(crate) fn entry(self) -> (Bytes, Bytes) {
+        (self.key(), self.number.to_le_bytes().to_vec().into())
+    }
+}
+
+impl UnsentMessage {
+    pub(crate) fn size(&self) -> usize {
+        let ((name, key), message) = (self.to.parts(), &self.message);
+        name.len() + key.len() + message.method.len() + message.arguments.bytes.len()
+    }
+
+    pub(super) fn key(&self) -> Bytes {
+        self.mark.number.to_be_bytes().to_vec().into()
+    }
+
+    pub(super) fn flag_key(&self) -> Bytes {
+        [&self.key(), &[1][..]].concat().into()
+    }
+
+    pub(crate) fn entry(&self) -> (Bytes, Bytes) {
+        let ((name, key), mut value) = (self.to.parts(), Vec::new());
+        for text in [name, key, &self.message.method] {
+            put_bytes(&mut value, text.as_bytes());
+        }
+        put_state(&mut value, &self.message.arguments);
+        (self.key(), value.into())
+    }
+
+    /// Reads the entries of an outbox. Returns each message, and whether it is confirmed.
+    pub(crate) fn decode_all(life: u128, entries: &[(Bytes, Bytes)]) -> Option<Vec<(Self, bool)>> {
+        let mut all: Vec<(Self, bool)> = Vec::new();
+        for (key, value) in entries {
+            if let Ok(number) = key[..].try_into().map(u64::from_be_bytes) {
+                let mut input = PackedInput(value);
+                let to = RefName::new(&input.text()?, &input.text()?);
+                let message = SavedMessage {
+                    method: input.text()?,
+                    arguments: owned(input.state()?),
+                };
+                all.push((
+                    Self {
+                        mark: Mark { life, number },
+                        to,
+                        message,
+                    },
+                    false,
+                ));
+            } else if let Some((last, is_confirmed)) = all.last_mut() {
+                *is_confirmed |= last.flag_key() == key;
+            }
+        }
+        Some(all)
+    }
+}
+
+impl fmt::Display for UnsentMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (number, method) = (self.mark.number, &self.message.method);
+        write!(f, "the message {number} for the method `{method}` of ")?;
+        match self.to.parts() {
+            (name, "") => f.write_str(name),
+            (name, key) => write!(f, "{name} {key:?}"),
+        }
+    }
+}

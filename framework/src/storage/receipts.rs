@@ -1,0 +1,296 @@
+//! Decides whether an attempt runs, by the receipt of an earlier one: an idempotency key (T9), or
+//! the mark of a sender (D3, D4, D6, D7). Each write of a method that runs has its receipt.
+
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::Instant;
+
+use super::clock::{ClockReading, millis};
+use super::entries::EntryChange;
+use super::record::{PackedInput, REQUEST_LIFETIME, REQUESTS_MAX, SavedRequest};
+use super::{
+    Change, DurableAttempt, EntryFault, Mark, OpenRecord, ReceivedRequest, RowKey, SaveError,
+    StoredState,
+};
+use crate::header::Header;
+use crate::message::Body;
+use crate::message::schema::OwnMethod;
+
+/// The shortest lifetime of a key. It outlasts the attempts of a call with the default timeout.
+const KEY_LIFETIME_MIN: Duration = Duration::from_mins(1);
+
+/// An attempt at its actor.
+pub(crate) enum ReceivedAttempt {
+    /// A call with an idempotency key, with its age at the instant of its arrival.
+    Call(ReceivedRequest, Duration, Instant),
+    Durable(DurableAttempt),
+}
+
+/// The answer to an attempt. The variants without a reply are those of `CallError`.
+#[quorate::message]
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum AttemptAnswer {
+    /// The archive of the reply, with its refs as a saved state has them.
+    Reply(Vec<u8>),
+    AlreadyHandled,
+    KeyReused,
+    TooOld,
+    TooManyKeys,
+    NoStore,
+    NotSaved(SaveError),
+}
+
+/// The part of an actor's receipts that is not saved yet.
+pub(crate) struct Receipts {
+    /// The receipt of the attempt whose method runs, or has not come to a confirmed write.
+    open: Option<Receipt>,
+    /// Whether that method has asked for its reply to be saved.
+    saves_reply: bool,
+    /// The receipts that the next attempt reads ahead.
+    expected: BTreeSet<RowKey>,
+    /// The time for which an idempotency key is kept.
+    key_lifetime: Duration,
+}
+
+enum Receipt {
+    Key(SavedRequest, OwnMethod),
+    Mark { mark: Mark, is_first: bool },
+    Release(Mark),
+}
+
+impl ReceivedAttempt {
+    /// Returns a hash that all attempts of one message at this actor share.
+    pub(crate) fn id(&self, actor: &Header) -> u64 {
+        let hasher = BuildHasherDefault::<DefaultHasher>::new();
+        match self {
+            Self::Call(request, ..) => {
+                let name = actor.named().map(|it| it.name.parts()).ok_or(actor.id);
+                hasher.hash_one((name, &request.key))
+            }
+            Self::Durable(attempt) => hasher.hash_one((attempt.life, attempt.number)),
+        }
+    }
+}
+
+impl Default for Receipts {
+    fn default() -> Self {
+        Self {
+            open: None,
+            saves_reply: false,
+            expected: BTreeSet::new(),
+            key_lifetime: REQUEST_LIFETIME,
+        }
+    }
+}
+
+impl Receipts {
+    /// Sets the time for which new idempotency keys are kept.
+    pub(crate) fn keep_keys(&mut self, time: Duration) {
+        self.key_lifetime = time.max(KEY_LIFETIME_MIN);
+    }
+
+    /// Notes the attempts behind one that begins, so that one request reads all their receipts.
+    pub(crate) fn expect<'a>(
+        &mut self,
+        record: &OpenRecord,
+        first: &'a ReceivedAttempt,
+        others: &mut dyn FnMut() -> Option<&'a ReceivedAttempt>,
+    ) {
+        let Some(entries) = record.entries() else {
+            return;
+        };
+        let passed = ClockReading::at_once(&*record.store().clock()).passed;
+        if entries.needs_store(&receipt_keys(record, first, passed)) {
+            self.expected = std::iter::from_fn(others)
+                .chain([first])
+                .flat_map(|it| receipt_keys(record, it, passed))
+                .collect();
+        }
+    }
+
+    /// Notes that an attempt begins. Returns the answer if it must change nothing.
+    pub(crate) async fn begin(
+        &mut self,
+        record: &OpenRecord,
+        attempt: &ReceivedAttempt,
+    ) -> Result<(), AttemptAnswer> {
+        let now = ClockReading::of(&*record.store().clock()).await;
+        let receipts = self
+            .read(record, attempt, now.passed)
+            .await
+            .map_err(AttemptAnswer::NotSaved)?;
+        let receipt = match attempt {
+            ReceivedAttempt::Call(request, age, at) => self.admit_call(
+                record,
+                now,
+                request,
+                age.saturating_add(at.elapsed()),
+                &receipts,
+            )?,
+            ReceivedAttempt::Durable(attempt) => {
+                if let Some(why) = record
+                    .store()
+                    .restore_hold()
+                    .and_then(|it| it.refusal(attempt))
+                {
+                    return Err(AttemptAnswer::NotSaved(SaveError::Failed(why.to_owned())));
+                }
+                admit_durable(record, now, attempt, &receipts)?
+            }
+        };
+        (self.open, self.saves_reply) = (Some(receipt), false);
+        Ok(())
+    }
+
+    /// Returns whether an attempt has begun whose receipt may not be saved.
+    pub(crate) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// Returns whether the open attempt is a call with an idempotency key.
+    pub(crate) fn is_call(&self) -> bool {
+        matches!(self.open, Some(Receipt::Key(..)))
+    }
+
+    /// Returns the receipt for a write of the method.
+    pub(crate) fn receipt(&mut self) -> Option<Change> {
+        Some(match self.open.as_mut()? {
+            Receipt::Key(saved, method) => Change::Request(saved.clone(), *method),
+            Receipt::Mark { mark, is_first } => Change::Entry(EntryChange::Mark {
+                mark: *mark,
+                is_first: std::mem::take(is_first),
+            }),
+            Receipt::Release(mark) => Change::Entry(EntryChange::Release(*mark)),
+        })
+    }
+
+    /// Notes that the method has asked for its reply to be saved.
+    pub(crate) fn save_reply(&mut self) {
+        self.saves_reply = true;
+    }
+
+    /// Notes the reply of the method. Returns whether the method has asked for it to be saved.
+    pub(crate) fn finish(&mut self, reply: Option<Body>) -> bool {
+        if let Some(Receipt::Key(saved, method)) = &mut self.open {
+            let shape = StoredState::shape_for(method.shape);
+            saved.reply = reply.map(|it| StoredState {
+                shape,
+                bytes: it.as_bytes().to_vec(),
+            });
+        }
+        self.is_open() && self.saves_reply
+    }
+
+    /// Ends the open attempt, so that later writes do not have its receipt.
+    pub(crate) fn close(&mut self) {
+        self.open = None;
+    }
+
+    async fn read(
+        &mut self,
+        record: &OpenRecord,
+        attempt: &ReceivedAttempt,
+        passed: u64,
+    ) -> Result<Vec<Option<Bytes>>, SaveError> {
+        let expected = std::mem::take(&mut self.expected);
+        let Some(entries) = record.entries() else {
+            return Ok(Vec::new());
+        };
+        let keys = receipt_keys(record, attempt, passed);
+        if !expected.is_empty() {
+            entries.read_ahead(expected).await?;
+        }
+        entries.get_all(&keys).await
+    }
+
+    fn admit_call(
+        &self,
+        record: &OpenRecord,
+        now: ClockReading,
+        request: &ReceivedRequest,
+        age: Duration,
+        receipts: &[Option<Bytes>],
+    ) -> Result<Receipt, AttemptAnswer> {
+        let (requests, entries) = (
+            &record.contents().extras.requests,
+            decode(receipts, SavedRequest::decode)?,
+        );
+        let in_record = || requests.handled.iter().filter(|it| it.expires > now.passed);
+        let first = in_record().find(|it| it.key == request.key);
+        match first.or_else(|| entries.iter().find(|it| it.expires > now.passed)) {
+            Some(first) => Err(request.answer(first, &requests.signatures)),
+            // The rest of the lifetime is for the errors of clocks.
+            None if age >= self.key_lifetime / 24 * 23 => Err(AttemptAnswer::TooOld),
+            None if in_record().count() >= REQUESTS_MAX && !record.may_get_rows() => {
+                Err(AttemptAnswer::TooManyKeys)
+            }
+            None => {
+                let saved = SavedRequest {
+                    key: request.key.clone(),
+                    digest: request.own_digest(),
+                    expires: now.latest.saturating_add(millis(self.key_lifetime)),
+                    reply: None,
+                };
+                Ok(Receipt::Key(saved, request.method))
+            }
+        }
+    }
+}
+
+/// Returns the entries that may have the receipt: among the marks, and then newest first.
+fn receipt_keys(record: &OpenRecord, attempt: &ReceivedAttempt, passed: u64) -> Vec<RowKey> {
+    let spaces = &record.contents().extras.spaces;
+    let (marks, key) = match attempt {
+        ReceivedAttempt::Call(request, ..) => (None, SavedRequest::entry_key(&request.key)),
+        ReceivedAttempt::Durable(attempt) => (spaces.marks(), attempt.mark().key()),
+    };
+    let spaces = marks
+        .into_iter()
+        .chain(spaces.expiring(passed).map(|it| it.id));
+    spaces.map(|space| (space, key.clone())).collect()
+}
+
+fn admit_durable(
+    record: &OpenRecord,
+    now: ClockReading,
+    attempt: &DurableAttempt,
+    receipts: &[Option<Bytes>],
+) -> Result<Receipt, AttemptAnswer> {
+    let highest = decode(receipts, |it| PackedInput(it).number())?
+        .into_iter()
+        .max()
+        .unwrap_or(0);
+    let is_counted =
+        record.contents().extras.spaces.marks().is_some() && matches!(receipts, [Some(_), ..]);
+    let mark = attempt.mark();
+    if attempt.is_release {
+        let is_last = is_counted && highest <= mark.number;
+        return is_last
+            .then_some(Receipt::Release(mark))
+            .ok_or(AttemptAnswer::AlreadyHandled);
+    }
+    if mark.number <= highest && !EntryFault::IgnoresMark.is_planted() {
+        return Err(AttemptAnswer::AlreadyHandled);
+    }
+    let is_early = attempt.previous > highest && !EntryFault::IgnoresOrder.is_planted();
+    let is_late = attempt.valid_until < now.latest && !EntryFault::TakesLateAttempts.is_planted();
+    if is_early || is_late {
+        return Err(AttemptAnswer::TooOld);
+    }
+    Ok(Receipt::Mark {
+        mark,
+        is_first: !is_counted,
+    })
+}
+
+fn decode<T>(
+    receipts: &[Option<Bytes>],
+    decode: fn(&[u8]) -> Option<T>,
+) -> Result<Vec<T>, AttemptAnswer> {
+    let all: Option<_> = receipts.iter().flatten().map(|it| decode(it)).collect();
+    let why = "the saved result of an earlier attempt is damaged";
+    all.ok_or_else(|| AttemptAnswer::NotSaved(SaveError::Failed(why.to_owned())))
+}

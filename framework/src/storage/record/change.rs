@@ -1,0 +1,174 @@
+//! [`Change`]: a part of one write, and its effect on the saved contents. Times are milliseconds by
+//! the clock of the store.
+
+use std::time::Duration;
+
+use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
+use super::period::Period;
+use super::requests::SavedRequest;
+use super::risk::Risk;
+use crate::message::schema::OwnMethod;
+use crate::storage::clock::ClockReading;
+use crate::storage::{EntryChange, StoredState, millis};
+
+/// A part of one write.
+pub(crate) enum Change {
+    State(StoredState),
+    Forget,
+    Remind(String, SavedMessage, DueTime),
+    Cancel(String),
+    /// Removes the reminder that is served, or gives it the next time of its period.
+    Done,
+    /// Gives the reminder that is served a later time.
+    Postpone {
+        pause: Duration,
+        is_stuck: bool,
+    },
+    /// Counts an attempt of the reminder with this number before it begins.
+    CountAttempt {
+        number: u64,
+        /// The pause before the next attempt, should this one never end.
+        pause: Duration,
+    },
+    /// Notes that the process has outlived the counted attempt of the reminder with this number.
+    Survived(u64),
+    Request(SavedRequest, OwnMethod),
+    Entry(EntryChange),
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum DueTime {
+    At(u64),
+    After(Duration),
+    /// The length of a period, at least 1.
+    Every(u64),
+}
+
+impl Change {
+    pub(crate) fn remind(name: &str, message: SavedMessage, due: DueTime) -> Self {
+        let message = match due {
+            // Its trace would never end, and each start would have to save it again.
+            DueTime::Every(_) => message,
+            DueTime::At(_) | DueTime::After(_) => message.traced(),
+        };
+        Self::Remind(name.to_owned(), message, due)
+    }
+
+    pub(crate) fn needs_time(&self, saved: &Contents) -> bool {
+        match self {
+            Self::Remind(.., DueTime::After(_) | DueTime::Every(_))
+            | Self::Postpone { .. }
+            | Self::CountAttempt { .. } => true,
+            Self::Done => saved.extras.reminders.iter().any(|it| it.period.is_some()),
+            _ => false,
+        }
+    }
+
+    /// Returns whether this sets a periodic reminder that is saved already.
+    pub(crate) fn is_in(&self, saved: &Contents) -> bool {
+        let Self::Remind(name, message, DueTime::Every(length)) = self else {
+            return false;
+        };
+        let mut reminders = saved.extras.reminders.iter();
+        reminders.any(|it| it.name == *name && it.has_period(*length) && it.message == *message)
+    }
+
+    /// `serving` is the number of the reminder whose handler runs.
+    ///
+    /// The next run of a reminder that has come counts from the time that has passed. Otherwise one
+    /// clock that is ahead could put it off by its whole error.
+    pub(crate) fn apply(self, to: &mut Contents, now: ClockReading, serving: Option<u64>) {
+        let reminders = &mut to.extras.reminders;
+        match self {
+            Self::State(state) => to.state = Some(state),
+            Self::Forget => to.forget(),
+            Self::Entry(_) => unreachable!("a write with entries has a draft"),
+            Self::Request(request, method) => to.extras.requests.insert(request, &method),
+            Self::Remind(name, message, DueTime::At(due)) => {
+                set(reminders, serving, Reminder::new(name, message, due, None));
+            }
+            Self::Remind(name, message, DueTime::After(delay)) => {
+                let due = now.latest.saturating_add(millis(delay));
+                set(reminders, serving, Reminder::new(name, message, due, None));
+            }
+            Self::Remind(name, message, DueTime::Every(length)) => {
+                let mut first = now.latest.saturating_add(length);
+                match reminders.iter_mut().find(|it| it.name == name) {
+                    Some(old) if old.has_period(length) => return old.message = message,
+                    Some(old) if Some(old.number) != serving => first = first.min(old.due),
+                    _ => {}
+                }
+                let period = Some(Period { first, length });
+                set(
+                    reminders,
+                    serving,
+                    Reminder::new(name, message, first, period),
+                );
+            }
+            Self::Cancel(name) => reminders.retain(|it| it.name != name),
+            Self::Done => {
+                let served = |it: &mut Reminder| Some(it.number) == serving;
+                let done = reminders.extract_if(.., served).next();
+                if let Some(done) = done
+                    && let Some(period) = done.period
+                {
+                    let due = period.next_after(now.passed.max(done.due));
+                    let next = Reminder::new(done.name, done.message, due, Some(period));
+                    set(reminders, serving, next);
+                }
+            }
+            Self::Postpone { pause, is_stuck } => {
+                if let Some(failed) = reminders.iter_mut().find(|it| Some(it.number) == serving) {
+                    failed.due = now.passed.saturating_add(millis(pause));
+                    let attempts = failed.unfinished.take().map_or(1, |it| it.attempts);
+                    failed.failures = failed.failures.saturating_add(attempts);
+                    (failed.is_stuck, failed.risk) = (is_stuck, Risk::Ordinary);
+                }
+            }
+            Self::CountAttempt { number, pause } => {
+                if let Some(risky) = reminders.iter_mut().find(|it| it.number == number) {
+                    risky.unfinished = Some(Unfinished {
+                        attempts: risky.unfinished_attempts().saturating_add(1),
+                        retry_at: now.passed.saturating_add(millis(pause)),
+                    });
+                    risky.risk = Risk::Counted;
+                }
+            }
+            Self::Survived(number) => {
+                if let Some(counted) = reminders.iter_mut().find(|it| it.number == number) {
+                    counted.unfinished = None;
+                }
+            }
+        }
+    }
+}
+
+impl Reminder {
+    /// Creates a reminder that has no number yet.
+    fn new(name: String, message: SavedMessage, due: u64, period: Option<Period>) -> Self {
+        Self {
+            number: 0,
+            due,
+            failures: 0,
+            is_stuck: false,
+            name,
+            message,
+            period,
+            unfinished: None,
+            risk: Risk::Ordinary,
+        }
+    }
+
+    fn has_period(&self, length: u64) -> bool {
+        self.period.is_some_and(|it| it.length == length)
+    }
+}
+
+/// Numbers a reminder, and puts it in the place of one with the same name.
+fn set(reminders: &mut Vec<Reminder>, serving: Option<u64>, mut new: Reminder) {
+    // The served reminder may be removed already. Its number must not be used again.
+    let highest = reminders.iter().map(|it| it.number).chain(serving).max();
+    new.number = highest.unwrap_or(0).wrapping_add(1);
+    reminders.retain(|it| it.name != new.name);
+    reminders.push(new);
+}

@@ -1,0 +1,56 @@
+//! The numbers, bytes and states of which the [packed form](super::packed) consists.
+
+use crate::storage::StoredState;
+
+/// The shape and the bytes of a state.
+pub(super) type BorrowedState<'a> = (u64, &'a [u8]);
+
+pub(crate) fn owned((shape, bytes): BorrowedState<'_>) -> StoredState {
+    let bytes = bytes.to_vec();
+    StoredState { shape, bytes }
+}
+
+pub(crate) fn put_state(out: &mut Vec<u8>, state: &StoredState) {
+    out.extend(state.shape.to_le_bytes());
+    put_bytes(out, &state.bytes);
+}
+
+pub(crate) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    let length = u32::try_from(bytes.len()).expect("the offsets in an archive have 32 bits");
+    out.extend(length.to_le_bytes());
+    out.extend(bytes);
+}
+
+/// The bytes that are not read yet.
+pub(crate) struct PackedInput<'a>(pub(crate) &'a [u8]);
+
+impl<'a> PackedInput<'a> {
+    pub(crate) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+        self.0.split_off(..N)?.try_into().ok()
+    }
+
+    pub(crate) fn number(&mut self) -> Option<u64> {
+        self.array().map(u64::from_le_bytes)
+    }
+
+    pub(crate) fn id(&mut self) -> Option<u128> {
+        self.array().map(u128::from_le_bytes)
+    }
+
+    pub(crate) fn flag(&mut self) -> Option<bool> {
+        Some(self.array()? != [0])
+    }
+
+    pub(crate) fn bytes(&mut self) -> Option<&'a [u8]> {
+        let length = u32::from_le_bytes(self.array()?);
+        self.0.split_off(..usize::try_from(length).ok()?)
+    }
+
+    pub(crate) fn text(&mut self) -> Option<String> {
+        String::from_utf8(self.bytes()?.to_vec()).ok()
+    }
+
+    pub(crate) fn state(&mut self) -> Option<BorrowedState<'a>> {
+        Some((u64::from_le_bytes(self.array()?), self.bytes()?))
+    }
+}

@@ -1,0 +1,66 @@
+//! The reminders of a stored state as an operator sees and cancels them, without the actor.
+
+use std::time::SystemTime;
+
+use super::packed::{Contents, Reminder};
+use crate::storage::{StoredState, time_of};
+
+/// The facts about one saved reminder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReminderFacts {
+    /// The name that the actor has given the reminder.
+    pub name: String,
+    /// The method that handles the reminder.
+    pub method: String,
+    /// The time of the next attempt.
+    pub due: SystemTime,
+    /// The attempts in a row that have failed, or have never ended.
+    pub failures: u32,
+    /// Whether the program of the last attempt could not read the message.
+    pub is_unreadable: bool,
+    /// Whether the last attempt is suspected to have taken its process down.
+    pub is_suspect: bool,
+}
+
+impl From<Reminder> for ReminderFacts {
+    fn from(reminder: Reminder) -> Self {
+        // The newest of the unfinished attempts may still run, and end well.
+        let lost = reminder.unfinished_attempts().saturating_sub(1);
+        Self {
+            due: time_of(reminder.next_attempt()),
+            failures: reminder.failures.saturating_add(lost),
+            is_unreadable: reminder.is_stuck,
+            is_suspect: lost > 0,
+            name: reminder.name,
+            method: reminder.message.method,
+        }
+    }
+}
+
+#[doc(hidden)]
+impl StoredState {
+    /// Lists the reminders. Damaged bytes have none.
+    pub fn reminder_facts(&self) -> Vec<ReminderFacts> {
+        let reminders = self.extras().unwrap_or_default().reminders;
+        reminders.into_iter().map(ReminderFacts::from).collect()
+    }
+
+    /// As [`next_reminder`](Self::next_reminder), but unsent messages do not count.
+    pub fn next_own_reminder(&self) -> Option<SystemTime> {
+        self.extras()?
+            .reminders
+            .iter()
+            .map(|it| time_of(it.due))
+            .min()
+    }
+
+    /// Returns this state without the reminder of this name; `None` if nothing else is left.
+    /// Damaged bytes stay as they are.
+    pub fn without_reminder(self, name: &str) -> Option<Self> {
+        let Some(mut contents) = Contents::unpack(Some(self.clone())) else {
+            return Some(self);
+        };
+        contents.extras.reminders.retain(|it| it.name != name);
+        contents.pack()
+    }
+}

@@ -1,0 +1,37 @@
+//! The contents of a record, their changes and their bytes. Pure code.
+//!
+//! ```text
+//! packed       the bytes of a state with its reminders, receipts and spaces
+//! encoding     the numbers and bytes in the packed form
+//! change       the parts of a write, and their effect
+//! period       the times of a reminder that comes again and again
+//! risk         whether the attempt of a reminder may take its process down
+//! facts        the reminders of a record, for operators
+//! saved_trace  the trace of a reminder or a durable message
+//! requests     the idempotency keys and replies of calls that may be repeated
+//! repetition   tells a repeated call from another one, also across versions of a program
+//! state_end    the end of a state that its receipts outlive
+//! ```
+
+mod change;
+mod encoding;
+mod facts;
+mod packed;
+mod period;
+mod repetition;
+mod requests;
+pub(crate) mod risk;
+mod saved_trace;
+mod state_end;
+
+pub(crate) use self::change::{Change, DueTime};
+pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
+pub use self::facts::ReminderFacts;
+pub(crate) use self::packed::{
+    Contents, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,
+};
+pub(crate) use self::repetition::{ReceivedRequest, digest};
+pub(crate) use self::requests::{
+    REQUEST_KEY_BYTES_MAX, REQUEST_LIFETIME, REQUESTS_MAX, SavedRequest,
+};
+pub(crate) use self::risk::Risk;

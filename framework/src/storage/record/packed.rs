@@ -1,0 +1,435 @@
+//! The packed form: a state, its reminders and its requests as one [`StoredState`], for one write.
+//!
+//! A state without the others is not packed. These bytes are stored for ever; never change them.
+//!
+//! ```text
+//! packed     0 extras  |  1 shape:u64 state:bytes extras
+//! extras     version:u8 (tag:u8 content:bytes)*
+//! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
+//!            method:bytes shape:u64 arguments:bytes                     one reminder
+//! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
+//! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
+//! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of requests
+//! tag 5      see `entries/spaces.rs`                                     the spaces of entries
+//! tag 6      see `entries/tail.rs`                                       the unfiled entries
+//! tag 16     saved_at:u64 end:u64                                       the end of the state
+//! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
+//! tag 32     see `restore_hold.rs`                                      the hold of a restore
+//! bytes      length:u32 and that many bytes
+//! ```
+//! Numbers are little-endian. Entries with unknown tags are kept, so a later release may add tags.
+//! A change that this release must not ignore needs another version: the actor then does not start.
+//! Version 2 is written only with spaces.
+//!
+//! The method of a reminder also has its [period](super::period).
+//!
+//! An entry of tag 3 belongs to the reminder with its number and time. An earlier release keeps the
+//! entry when it changes that reminder, so an entry that fits no reminder is dropped.
+
+use std::time::SystemTime;
+
+use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
+use super::period::Period;
+use super::repetition::SavedSignature;
+use super::requests::{SavedRequest, SavedRequests};
+use super::risk::Risk;
+use crate::message::shape;
+use crate::storage::entries::Spaces;
+use crate::storage::{StoredState, time_of};
+
+const VERSION: u8 = 1;
+pub(crate) const VERSION_WITH_SPACES: u8 = 2;
+const REMINDER_TAG: u8 = 1;
+const REQUEST_TAG: u8 = 2;
+const UNFINISHED_TAG: u8 = 3;
+const SIGNATURE_TAG: u8 = 4;
+const SPACES_TAG: u8 = 5;
+const TAIL_TAG: u8 = 6;
+
+/// The bytes of a tag and of its length.
+pub(crate) const TAG_BYTES: usize = 5;
+
+/// All that an actor has saved.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Contents {
+    pub(crate) state: Option<StoredState>,
+    pub(crate) extras: Extras,
+    /// Counts the saves since the load, and is not saved.
+    pub(crate) number: u64,
+}
+
+/// The data that is saved beside a state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Extras {
+    pub(crate) reminders: Vec<Reminder>,
+    pub(crate) requests: SavedRequests,
+    pub(crate) spaces: Spaces,
+    /// The encoded tail. An incarnation takes it out, and adds the present one to each write.
+    pub(crate) tail: Vec<u8>,
+    /// The entries of the store and of later releases, with their tags.
+    pub(crate) unknown: Vec<(u8, Vec<u8>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Reminder {
+    /// Tells the reminder from a successor of the same name, and orders those of the same time.
+    pub(crate) number: u64,
+    /// The time from which the reminder is due, in milliseconds since 1970.
+    pub(super) due: u64,
+    pub(crate) failures: u32,
+    /// Whether the program of the last attempt could not read the message.
+    pub(super) is_stuck: bool,
+    pub(crate) name: String,
+    pub(crate) message: SavedMessage,
+    pub(super) period: Option<Period>,
+    pub(super) unfinished: Option<Unfinished>,
+    /// Known to one incarnation only, and not saved.
+    pub(crate) risk: Risk,
+}
+
+/// The attempts in a row that were saved before they began, and whose end was not saved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Unfinished {
+    /// Includes an attempt that still runs.
+    pub(super) attempts: u32,
+    /// The time before which no further attempt begins.
+    pub(super) retry_at: u64,
+}
+
+/// A reminder or a durable message. It does not name the actor's type, which may be renamed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SavedMessage {
+    pub(crate) method: String,
+    pub(crate) arguments: StoredState,
+}
+
+impl Contents {
+    /// Returns `None` if the bytes are damaged, or of another version.
+    pub(crate) fn unpack(stored: Option<StoredState>) -> Option<Self> {
+        let (state, extras) = match stored {
+            Some(packed) if packed.is_packed() => {
+                let (state, extras) = packed.split()?;
+                (state.map(owned), Extras::decode(extras)?)
+            }
+            state => (state, Extras::default()),
+        };
+        Some(Self {
+            state,
+            extras,
+            number: 0,
+        })
+    }
+
+    /// Deletes all but the outbox, and the keys and marks, without which late attempts would run.
+    pub(crate) fn forget(&mut self) {
+        let Extras {
+            requests,
+            mut spaces,
+            ..
+        } = std::mem::take(&mut self.extras);
+        spaces.forget();
+        (self.state, self.extras.requests, self.extras.spaces) = (None, requests, spaces);
+    }
+
+    pub(crate) fn pack(&self) -> Option<StoredState> {
+        let extras = (self.extras != Extras::default()).then(|| self.extras.encode());
+        StoredState::from_parts(self.state.clone(), extras)
+    }
+}
+
+impl Extras {
+    /// Returns the reminder that runs first.
+    pub(crate) fn next(&self) -> Option<&Reminder> {
+        self.reminders
+            .iter()
+            .min_by_key(|it| (it.next_attempt(), it.number))
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
+        let requests = self
+            .requests
+            .handled
+            .iter()
+            .map(|it| (REQUEST_TAG, it.encode()));
+        let unfinished = self.reminders.iter();
+        let unfinished =
+            unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
+        let spaces = (!self.spaces.is_empty()).then(|| (SPACES_TAG, self.spaces.encode()));
+        let mut out = vec![if spaces.is_some() {
+            VERSION_WITH_SPACES
+        } else {
+            VERSION
+        }];
+        for (tag, content) in reminders
+            .chain(unfinished)
+            .chain(requests)
+            .chain(
+                self.requests
+                    .signatures
+                    .iter()
+                    .map(|it| (SIGNATURE_TAG, it.encode())),
+            )
+            .chain(spaces)
+            .chain(self.unknown.iter().cloned())
+        {
+            out.push(tag);
+            put_bytes(&mut out, &content);
+        }
+        append_tail(&mut out, &self.tail);
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let [version @ (VERSION | VERSION_WITH_SPACES), tagged @ ..] = bytes else {
+            return None;
+        };
+        let (mut input, mut extras) = (PackedInput(tagged), Self::default());
+        while let Some([tag]) = input.array() {
+            match (tag, input.bytes()?) {
+                (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
+                (REQUEST_TAG, content) => {
+                    extras.requests.handled.push(SavedRequest::decode(content)?);
+                }
+                (SIGNATURE_TAG, content) => extras
+                    .requests
+                    .signatures
+                    .push(SavedSignature::decode(content)?),
+                (SPACES_TAG, content) => extras.spaces = Spaces::decode(content)?,
+                (TAIL_TAG, content) => extras.tail = content.to_vec(),
+                (UNFINISHED_TAG, content) => extras.decode_unfinished(content)?,
+                (tag, content) => extras.unknown.push((tag, content.to_vec())),
+            }
+        }
+        // A record that has lost its spaces must not pass for one whose rows may be deleted.
+        (*version == VERSION || !extras.spaces.is_empty()).then_some(extras)
+    }
+
+    /// Adds an entry to its reminder. Every release writes the reminders before such entries.
+    fn decode_unfinished(&mut self, bytes: &[u8]) -> Option<()> {
+        let mut input = PackedInput(bytes);
+        let number = u64::from_le_bytes(input.array()?);
+        let due = u64::from_le_bytes(input.array()?);
+        let unfinished = Unfinished {
+            attempts: u32::from_le_bytes(input.array()?),
+            retry_at: u64::from_le_bytes(input.array()?),
+        };
+        let mut reminders = self.reminders.iter_mut();
+        if let Some(reminder) = reminders.find(|it| (it.number, it.due) == (number, due)) {
+            reminder.unfinished = Some(unfinished);
+        }
+        input.0.is_empty().then_some(())
+    }
+}
+
+impl Reminder {
+    /// Returns the time before which no attempt begins.
+    pub(crate) fn next_attempt(&self) -> u64 {
+        let earlier = self.unfinished.filter(|_| self.risk != Risk::Counted);
+        earlier.map_or(self.due, |it| it.retry_at)
+    }
+
+    pub(crate) fn unfinished_attempts(&self) -> u32 {
+        self.unfinished.map_or(0, |it| it.attempts)
+    }
+
+    /// Returns the unfinished attempts without one that this incarnation has counted ahead.
+    pub(crate) fn unfinished_before(&self) -> u32 {
+        let own = u32::from(self.risk == Risk::Counted);
+        self.unfinished_attempts().saturating_sub(own)
+    }
+
+    fn encode_unfinished(&self) -> Option<Vec<u8>> {
+        let unfinished = self.unfinished?;
+        let mut out = [self.number, self.due].map(u64::to_le_bytes).concat();
+        out.extend(unfinished.attempts.to_le_bytes());
+        out.extend(unfinished.retry_at.to_le_bytes());
+        Some(out)
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let mut out = Vec::new();
+        out.extend(self.number.to_le_bytes());
+        out.extend(self.due.to_le_bytes());
+        out.extend(self.failures.to_le_bytes());
+        out.push(self.is_stuck.into());
+        put_bytes(&mut out, self.name.as_bytes());
+        let method = &self.message.method;
+        let with_period = self.period.map(|period| period.join(method));
+        put_bytes(&mut out, with_period.as_ref().unwrap_or(method).as_bytes());
+        put_state(&mut out, &self.message.arguments);
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = PackedInput(bytes);
+        let mut reminder = Self {
+            number: u64::from_le_bytes(input.array()?),
+            due: u64::from_le_bytes(input.array()?),
+            failures: u32::from_le_bytes(input.array()?),
+            is_stuck: input.array()? != [0],
+            name: input.text()?,
+            message: SavedMessage {
+                method: input.text()?,
+                arguments: owned(input.state()?),
+            },
+            period: None,
+            unfinished: None,
+            risk: Risk::Ordinary,
+        };
+        if let Some((method, period)) = Period::split(&reminder.message.method) {
+            (reminder.message.method, reminder.period) = (method.to_owned(), Some(period));
+        }
+        input.0.is_empty().then_some(reminder)
+    }
+}
+
+impl SavedRequest {
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let mut out = [self.expires, self.digest].map(u64::to_le_bytes).concat();
+        put_bytes(&mut out, self.key.as_bytes());
+        if let Some(reply) = &self.reply {
+            put_state(&mut out, reply);
+        }
+        out
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = PackedInput(bytes);
+        let mut request = Self {
+            expires: u64::from_le_bytes(input.array()?),
+            digest: u64::from_le_bytes(input.array()?),
+            key: input.text()?,
+            reply: None,
+        };
+        if !input.0.is_empty() {
+            request.reply = Some(owned(input.state()?));
+        }
+        input.0.is_empty().then_some(request)
+    }
+}
+
+impl SavedSignature {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = [self.expires, self.shape].map(u64::to_le_bytes).concat();
+        put_bytes(&mut out, self.method.as_bytes());
+        put_bytes(&mut out, self.text.as_bytes());
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut input = PackedInput(bytes);
+        let signature = Self {
+            expires: u64::from_le_bytes(input.array()?),
+            shape: u64::from_le_bytes(input.array()?),
+            method: input.text()?,
+            text: input.text()?,
+        };
+        input.0.is_empty().then_some(signature)
+    }
+}
+
+#[doc(hidden)]
+impl StoredState {
+    /// The shape of a state that is packed with reminders.
+    pub const PACKED_SHAPE: u64 = shape::start("packed state");
+
+    /// Returns the time from which a reminder is due. A reminder stays due after an attempt that
+    /// never ended, so that each later holder loads it and can report it. Unsent messages count as
+    /// a due reminder (D2).
+    pub fn next_reminder(&self) -> Option<SystemTime> {
+        let Extras {
+            reminders, spaces, ..
+        } = self.extras()?;
+        reminders
+            .iter()
+            .map(|it| it.due)
+            .chain(spaces.unsent_since())
+            .min()
+            .map(time_of)
+    }
+
+    /// Returns the time at which the actor must run for its next reminder. After an attempt that
+    /// never ended, this is later than [`next_reminder`](Self::next_reminder).
+    pub fn next_attempt(&self) -> Option<SystemTime> {
+        Some(time_of(self.extras()?.next()?.next_attempt()))
+    }
+
+    /// Returns the name, the method, the time and the number of failures of each reminder.
+    pub fn reminders(&self) -> Vec<(String, String, SystemTime, u32)> {
+        let facts = self.reminder_facts().into_iter();
+        facts
+            .map(|it| (it.name, it.method, it.due, it.failures))
+            .collect()
+    }
+
+    /// Describes each reminder whose message the actor could not read at the last attempt.
+    pub fn stuck_reminders(&self) -> Vec<String> {
+        let reminders = self.extras().unwrap_or_default().reminders.into_iter();
+        let describe = |it: Reminder| {
+            format!(
+                "the reminder {:?} for the method `{}`",
+                it.name, it.message.method
+            )
+        };
+        reminders.filter(|it| it.is_stuck).map(describe).collect()
+    }
+
+    /// Returns the shape of the actor's own state. `None` if there are only reminders.
+    pub fn state_shape(&self) -> Option<u64> {
+        match self.split() {
+            Some((state, _)) => state.map(|(shape, _)| shape),
+            None => Some(self.shape),
+        }
+    }
+
+    /// Returns the actor's own state and the encoded reminders. Damaged bytes count as a state,
+    /// which no type reads.
+    pub fn into_parts(self) -> (Option<Self>, Option<Vec<u8>>) {
+        match self.split() {
+            Some((state, extras)) => (state.map(owned), Some(extras.to_vec())),
+            None => (Some(self), None),
+        }
+    }
+
+    /// Undoes [`into_parts`](Self::into_parts).
+    pub fn from_parts(state: Option<Self>, reminders: Option<Vec<u8>>) -> Option<Self> {
+        let Some(extras) = reminders else {
+            return state;
+        };
+        let (shape, mut bytes) = (Self::PACKED_SHAPE, vec![state.is_some().into()]);
+        if let Some(state) = &state {
+            put_state(&mut bytes, state);
+        }
+        bytes.reserve_exact(extras.len());
+        bytes.extend(extras);
+        Some(Self { shape, bytes })
+    }
+
+    fn is_packed(&self) -> bool {
+        self.shape == Self::PACKED_SHAPE
+    }
+
+    pub(crate) fn extras(&self) -> Option<Extras> {
+        Extras::decode(self.split()?.1)
+    }
+
+    /// Returns the state and the extras. `None` if this is not packed, or damaged.
+    pub(crate) fn split(&self) -> Option<(Option<BorrowedState<'_>>, &[u8])> {
+        let mut input = self.is_packed().then_some(PackedInput(&self.bytes))?;
+        let state = match input.array()? {
+            [0] => None,
+            [1] => Some(input.state()?),
+            _ => return None,
+        };
+        Some((state, input.0))
+    }
+}
+
+/// Adds an encoded tail to the bytes of extras, or of a packed state.
+pub(crate) fn append_tail(out: &mut Vec<u8>, tail: &[u8]) {
+    if !tail.is_empty() {
+        out.push(TAIL_TAG);
+        put_bytes(out, tail);
+    }
+}

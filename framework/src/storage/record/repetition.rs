@@ -1,0 +1,144 @@
+//! Tells the repetition of a call from another call with the same idempotency key (rule E8).
+//!
+//! A request is saved in the types of the program that has handled it. Its repetition may come from
+//! another version, and reach a third one. So a record keeps the signatures of its requests, once
+//! each. The repeated arguments are converted to the saved signature, and the saved reply back.
+
+use std::sync::Arc;
+
+use super::requests::SavedRequest;
+use crate::message::form::Form;
+use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
+use crate::message::{Body, shape};
+use crate::storage::stored::{StoredData, prefixed};
+use crate::storage::{AttemptAnswer, StoredState};
+
+/// A call with an idempotency key, as its caller has sent it.
+pub(crate) struct ReceivedRequest {
+    pub(crate) key: String,
+    pub(crate) digest: u64,
+    pub(crate) arguments: Body,
+    pub(crate) method: OwnMethod,
+    /// Set if the caller has other types than this program.
+    pub(crate) conversion: Option<Arc<CallConversion>>,
+}
+
+/// The signature of all saved requests of one method and one stored shape.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct SavedSignature {
+    /// The end of the last of these requests.
+    pub(super) expires: u64,
+    pub(super) shape: u64,
+    pub(super) method: String,
+    pub(super) text: String,
+}
+
+/// Returns the hash of a method's name and of its archived arguments.
+pub(crate) fn digest(method: &str, arguments: &[u8]) -> u64 {
+    let add = |hash, byte: &u8| shape::number(hash, u64::from(*byte));
+    arguments.iter().fold(shape::start(method), add)
+}
+
+impl ReceivedRequest {
+    /// Returns the digest that a caller with this program would have sent.
+    pub(crate) fn own_digest(&self) -> u64 {
+        let converted = self
+            .conversion
+            .as_ref()
+            .and_then(|it| self.digest_after(&it.arguments));
+        converted.unwrap_or(self.digest)
+    }
+
+    /// Returns the answer to this request, whose key is that of `first`.
+    pub(crate) fn answer(&self, first: &SavedRequest, saved: &[SavedSignature]) -> AttemptAnswer {
+        let own = self.method.signature();
+        let caller = self.conversion.as_ref().map_or(&own, |it| &it.caller);
+        let reply = first.reply.as_ref().and_then(StoredState::data);
+        let fits_reply = |it: &Signature| {
+            reply.is_none_or(|reply| reply.shape == StoredState::shape_for(it.shape()))
+        };
+
+        let saved = saved
+            .iter()
+            .filter(|it| it.method == self.method.name)
+            .map(|it| &*it.text);
+        let texts = reply.and_then(StoredData::schema).into_iter().chain(saved);
+        // Earlier releases have saved no signatures.
+        let known = texts
+            .filter_map(|it| Signature::parse(it).ok())
+            .chain([own.clone(), caller.clone()]);
+        let mut known = known.filter(fits_reply);
+        let is_repeated = |first_types: &Signature| {
+            let conversion = Conversion::between(&caller.arguments, &first_types.arguments);
+            conversion.is_ok_and(|it| self.digest_after(&it) == Some(first.digest))
+        };
+        let without_reply = |is_repeated| {
+            if is_repeated {
+                AttemptAnswer::AlreadyHandled
+            } else {
+                AttemptAnswer::KeyReused
+            }
+        };
+        let Some(reply) = reply else {
+            return without_reply(known.any(|it| is_repeated(&it)));
+        };
+        match known.next() {
+            None => without_reply(self.digest == first.digest),
+            Some(first_types) if is_repeated(&first_types) => {
+                Conversion::between(&first_types.reply, &caller.reply)
+                    .and_then(|it| it.apply(&reply.body()))
+                    .map_or(AttemptAnswer::AlreadyHandled, |it| {
+                        AttemptAnswer::Reply(it.as_bytes().to_vec())
+                    })
+            }
+            Some(_) => AttemptAnswer::KeyReused,
+        }
+    }
+
+    fn digest_after(&self, conversion: &Conversion) -> Option<u64> {
+        if conversion.is_identity() {
+            return Some(self.digest);
+        }
+        let arguments = conversion.apply_in(Form::Saved, &self.arguments).ok()?;
+        Some(digest(self.method.name, arguments.as_bytes()))
+    }
+}
+
+/// Saves the signature of a new request. If its shape already stands for other archives, as after a
+/// change of the numbers of variants, the reply gets the signature as a prefix.
+pub(super) fn save_signature(
+    saved: &mut Vec<SavedSignature>,
+    request: &mut SavedRequest,
+    own: &OwnMethod,
+) {
+    let (shape, expires) = (StoredState::shape_for(own.shape), request.expires);
+    let looks_prefixed = request
+        .reply
+        .as_ref()
+        .and_then(|it| it.data()?.schema())
+        .is_some();
+    let mut is_listed = true;
+    match saved
+        .iter_mut()
+        .find(|it| it.method == own.name && it.shape == shape)
+    {
+        Some(same) if matches!(own.conversion_for(&same.text), Ok(None)) => {
+            // The own text may have further marks, which let a later version drop those fields.
+            (same.expires, same.text) = (same.expires.max(expires), own.text());
+        }
+        Some(_) => is_listed = false,
+        None => saved.push(SavedSignature {
+            expires,
+            shape,
+            method: own.name.to_owned(),
+            text: own.text(),
+        }),
+    }
+    if let Some(reply) = request
+        .reply
+        .as_mut()
+        .filter(|_| looks_prefixed || !is_listed)
+    {
+        reply.bytes = prefixed(&own.text(), &reply.bytes);
+    }
+}

@@ -1,0 +1,28 @@
+//! [`Risk`]: whether the attempt of a reminder may take its process down, and so must be counted
+//! before it begins.
+
+use super::packed::Reminder;
+use crate::storage::{StateStore, millis_of};
+
+/// The knowledge of one incarnation about the next attempt of a reminder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Risk {
+    Ordinary,
+    /// An earlier process may have died of this reminder.
+    Risky,
+    /// This incarnation has saved that the attempt begins.
+    Counted,
+}
+
+/// Finds the risky ones among reminders that were just loaded.
+pub(crate) fn assess(reminders: &mut [Reminder], store: &dyn StateStore) {
+    if reminders.is_empty() {
+        return;
+    }
+    let taken_over_at = millis_of(store.clock().taken_over_at());
+    for reminder in reminders {
+        if reminder.due < taken_over_at || reminder.unfinished.is_some() {
+            reminder.risk = Risk::Risky;
+        }
+    }
+}

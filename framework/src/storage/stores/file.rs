@@ -1,0 +1,309 @@
+//! [`FileStore`]: the store of an actor that always runs on one machine.
+//!
+//! An operation whose future was dropped may still run. So each takes a number when it is called,
+//! and changes nothing once a later one has begun. The state and the rows each have their own order
+//! and lock, so that a save does not wait for filing.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use bytes::Bytes;
+
+use super::row_folder::RowFolder;
+use super::{
+    RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, checksum,
+    save_number,
+};
+use crate::storage::{SaveError, StoredState};
+
+/// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
+/// use the file.
+///
+/// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed
+/// 4 KiB, they lie in a folder beside the file, with `.rows` at the end of its name. Copy, move and
+/// restore the two only together, and while the actor does not run. A start without the file
+/// deletes the folder, and one with an older file fails. A store reads each file of the folder
+/// once, at its first use, to check it.
+///
+/// All files have checksums. An actor whose state file is damaged does not start, and a read of
+/// damaged entries fails.
+#[derive(Clone, Debug)]
+pub struct FileStore(Arc<StateFile>);
+
+#[derive(Debug)]
+struct StateFile {
+    path: PathBuf,
+    /// The number of the last load or save that began. Locked while the file is used.
+    last: Mutex<u64>,
+    /// The [number](save_number) of the last firm state. It guards no other memory.
+    firm: AtomicU64,
+    /// The spaces that have a file, or are about to get one.
+    spaces: Mutex<BTreeSet<SpaceId>>,
+    /// Set at the first use of rows.
+    folder: OnceLock<Arc<Mutex<RowFolder>>>,
+}
+
+/// The rows of a [`FileStore`].
+struct FileRows(Arc<StateFile>);
+
+impl FileStore {
+    /// Uses the file at `path`, which need not exist. Its directory must. While a state is saved,
+    /// there is a second file with `.new` at the end of its name.
+    pub fn new(path: impl Into<PathBuf>) -> Self {
+        Self(Arc::new(StateFile {
+            path: path.into(),
+            last: Mutex::new(0),
+            firm: AtomicU64::new(0),
+            spaces: Mutex::default(),
+            folder: OnceLock::new(),
+        }))
+    }
+}
+
+impl StateStore for FileStore {
+    fn load(&self) -> Storing<Option<StoredState>> {
+        self.0.run(|file, number| {
+            let mut last = lock(&file.last);
+            begin(&mut last, number)?;
+            // The list comes first, so that it has no space which is newer than the state.
+            let found = file.find_spaces();
+            let mut state = read_file(&file.path)?;
+            let named = state
+                .as_ref()
+                .map(StoredState::row_spaces)
+                .unwrap_or_default();
+            if !found.is_empty() || !named.is_empty() {
+                // The last save may have ended before its sync. A loss of power must not bring an
+                // earlier state back after rows were filed or deleted for this one (T2).
+                sync_directory_of(&file.path)?;
+                // The files may have been restored together with the state.
+                file.folder()?.close();
+            }
+            file.check_age(state.as_mut().and_then(save_number::take), &named)?;
+            // A state that does not fit the files may be damaged, so its next save cleans instead.
+            let fits = !named.is_empty() && named.iter().all(|it| found.contains(&it.id));
+            if state.is_none() || fits {
+                file.clean(state.as_ref(), number);
+            }
+            Ok(state)
+        })
+    }
+
+    fn save(&self, mut state: Option<StoredState>) -> Storing<()> {
+        self.0.run(move |file, number| {
+            let mut last = lock(&file.last);
+            if *last == 0 {
+                let filed = save_number::filed(&file.rows_path(), file.find_spaces().into_iter());
+                file.firm.store(filed, Ordering::Relaxed);
+            }
+            begin(&mut last, number)?;
+            let next = file.firm.load(Ordering::Relaxed).saturating_add(1);
+            if let Some(state) = &mut state {
+                save_number::add(state, next);
+            }
+            write_file(&file.path, state.as_ref())?;
+            file.firm.store(next, Ordering::Relaxed);
+            file.clean(state.as_ref(), number);
+            Ok(())
+        })
+    }
+
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        Some(Arc::new(FileRows(Arc::clone(&self.0))))
+    }
+}
+
+impl RowStore for FileRows {
+    fn create(&self, space: RowSpace) -> Storing<()> {
+        lock(&self.0.spaces).insert(space.id);
+        self.0.run(move |file, number| {
+            let mut folder = file.folder()?;
+            begin(&mut folder.last, number)?;
+            folder.create(space.id)
+        })
+    }
+
+    fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
+        self.0.run(move |file, number| {
+            let mut spaces = BTreeMap::<_, Vec<_>>::new();
+            for ((space, key), value) in rows {
+                spaces.entry(space).or_default().push((key, value));
+            }
+            let mut folder = file.folder()?;
+            begin(&mut folder.last, number)?;
+            spaces.iter().try_for_each(|(space, rows)| {
+                folder.with_file(*space, |it| {
+                    save_number::note_filed(
+                        &file.rows_path(),
+                        *space,
+                        file.firm.load(Ordering::Relaxed),
+                    );
+                    it.write(rows)
+                })
+            })
+        })
+    }
+
+    fn get(&self, keys: Vec<RowKey>) -> Storing<Vec<Option<Bytes>>> {
+        self.0.run(move |file, _| {
+            let (mut folder, mut values) = (file.folder()?, Vec::new());
+            for keys in keys.chunk_by(|a, b| a.0 == b.0) {
+                values.append(&mut folder.read(keys[0].0, |it| {
+                    keys.iter().map(|(_, key)| it.get(key)).collect()
+                })?);
+            }
+            Ok(values)
+        })
+    }
+
+    fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
+        self.0
+            .run(move |file, _| file.folder()?.read(space, |it| it.range(&range)))
+    }
+}
+
+impl StateFile {
+    /// Runs `work` with its number, on a thread that may block.
+    fn run<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self, u64) -> io::Result<T> + Send + 'static,
+    ) -> Storing<T> {
+        static NEXT: AtomicU64 = AtomicU64::new(1);
+        let (file, number) = (Arc::clone(self), NEXT.fetch_add(1, Ordering::Relaxed));
+        Box::pin(async move {
+            let done = crate::runtime::machine::spawn_disk_work(move || work(&file, number)).await;
+            let done = done.unwrap_or_else(|error| Err(io::Error::other(error)));
+            done.map_err(|error| SaveError::Failed(error.to_string()))
+        })
+    }
+
+    fn folder(&self) -> io::Result<MutexGuard<'_, RowFolder>> {
+        if let Some(folder) = self.folder.get() {
+            return Ok(lock(folder));
+        }
+        let folder = RowFolder::shared(&self.rows_path())?;
+        Ok(lock(self.folder.get_or_init(|| folder)))
+    }
+
+    fn rows_path(&self) -> PathBuf {
+        with_suffix(&self.path, ".rows")
+    }
+
+    /// Refuses a state whose spaces have rows of later saves. Earlier releases wrote no number.
+    fn check_age(&self, number: Option<u64>, named: &[RowSpace]) -> io::Result<()> {
+        let filed = save_number::filed(&self.rows_path(), named.iter().map(|it| it.id));
+        if number.is_some_and(|it| it < filed) {
+            return Err(io::Error::other(format!(
+                "the state file is older than the entries in {}; restore both from the same copy, \
+                 or delete the `.save` files in that folder to use them as they are",
+                self.rows_path().display()
+            )));
+        }
+        self.firm.store(number.unwrap_or(filed), Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Notes and returns the spaces that have a file.
+    fn find_spaces(&self) -> Vec<SpaceId> {
+        let found = RowFolder::list(&self.rows_path());
+        lock(&self.spaces).extend(&found);
+        found
+    }
+
+    /// Deletes the spaces that a firm state does not name (T8). The next save repeats a deletion
+    /// that fails.
+    fn clean(&self, state: Option<&StoredState>, number: u64) {
+        let spaces = lock(&self.spaces).clone();
+        for space in spaces {
+            if !state.is_some_and(|it| it.may_name(space))
+                && let Ok(mut folder) = self.folder()
+            {
+                folder.last = folder.last.max(number);
+                if folder.delete(space).is_ok() {
+                    lock(&self.spaces).remove(&space);
+                }
+            }
+        }
+    }
+}
+
+impl Drop for StateFile {
+    fn drop(&mut self) {
+        // The files close while the folder is still shared, so that no new store finds them locked.
+        if let Some(folder) = self.folder.get() {
+            lock(folder).close();
+        }
+    }
+}
+
+/// Notes that an operation begins, unless a later one has begun before it.
+fn begin(last: &mut u64, number: u64) -> io::Result<()> {
+    if number < *last {
+        return Err(io::Error::other("the actor has gone on without it"));
+    }
+    *last = number;
+    Ok(())
+}
+
+fn read_file(path: &Path) -> io::Result<Option<StoredState>> {
+    let file = match std::fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file?,
+    };
+    checksum::decode(&file).map(Some).ok_or_else(|| {
+        io::Error::other(format!(
+            "the file {} is damaged; restore it from a copy, together with its folder `.rows` if \
+             it has one",
+            path.display()
+        ))
+    })
+}
+
+/// Replaces the file as a whole, or removes it. On Unix, the change is on disk afterwards.
+fn write_file(path: &Path, state: Option<&StoredState>) -> io::Result<()> {
+    if let Some(state) = state {
+        let new = with_suffix(path, ".new");
+        let mut file = std::fs::File::create(&new)?;
+        io::Write::write_all(&mut file, &checksum::encode(state))?;
+        file.sync_all()?;
+        drop(file);
+        std::fs::rename(&new, path)?;
+    } else {
+        remove_file(path)?;
+    }
+    sync_directory_of(path)
+}
+
+/// Removes a file, if it exists.
+pub(super) fn remove_file(path: &Path) -> io::Result<()> {
+    match std::fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
+}
+
+pub(super) fn sync_directory_of(path: &Path) -> io::Result<()> {
+    if cfg!(windows) {
+        // Windows refuses to open a directory as a file, so the directory cannot be synced.
+        return Ok(());
+    }
+    std::fs::File::open(directory_of(path))?.sync_all()
+}
+
+pub(super) fn directory_of(path: &Path) -> &Path {
+    let directory = path.parent().filter(|path| !path.as_os_str().is_empty());
+    directory.unwrap_or(Path::new("."))
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut path = path.as_os_str().to_owned();
+    path.push(suffix);
+    path.into()
+}
+
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

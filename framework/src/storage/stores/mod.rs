@@ -1,0 +1,104 @@
+//! [`StateStore`], and the stores that need no cluster.
+//!
+//! ```text
+//! rows        the part of a store that keeps entries outside of the record
+//! memory      the store for tests
+//! file        the store on the disk of this machine
+//! checksum    the bytes of its state file
+//! row_folder  its folder with one file for each space
+//! space_file  the rows in such a file
+//! save_number tells whether a state file is older than its rows
+//! ```
+
+mod checksum;
+mod file;
+mod memory;
+mod row_folder;
+mod rows;
+mod save_number;
+mod space_file;
+
+use std::pin::Pin;
+use std::sync::Arc;
+
+pub use self::file::FileStore;
+pub use self::memory::MemoryStore;
+pub use self::rows::{ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
+use super::SaveError;
+use super::clock::{MachineClock, WallClock};
+use super::restore_hold::RestoreHold;
+use super::stored::StoredState;
+
+/// A step of a [`StateStore`].
+pub type Storing<T> = Pin<Box<dyn Future<Output = Result<T, SaveError>> + Send>>;
+
+/// Keeps the saved state of one actor. Implemented by [`MemoryStore`], by [`FileStore`], and by
+/// code that runs actors on several nodes.
+pub trait StateStore: Send + Sync + 'static {
+    /// Returns the state for an instance that starts, or after a failed save;
+    /// `None` if there is none.
+    fn load(&self) -> Storing<Option<StoredState>>;
+
+    /// Saves a state; `None` deletes it. After `Ok`, every later [`load`](Self::load) returns this
+    /// state or a later one. After an error it may return this one or the one before.
+    fn save(&self, state: Option<StoredState>) -> Storing<()>;
+
+    /// Begins a save of a `#[pipelined]` method. The actor begins its next save when the outer
+    /// future has completed, and the inner future has the result. The default completes only after
+    /// [`save`](Self::save), so that the store gets one save at a time.
+    ///
+    /// A store that takes several at once completes the outer future as soon as this save has its
+    /// place in the order: it must never overwrite a later save, nor take effect after a later
+    /// [`load`](Self::load), even if its future is dropped. The inner futures are awaited one after
+    /// the other, so the save should go on without being polled.
+    fn begin_save(&self, state: Option<StoredState>) -> Storing<Storing<()>> {
+        let saving = self.save(state);
+        Box::pin(async move {
+            saving
+                .await
+                .map(|()| Box::pin(std::future::ready(Ok(()))) as _)
+        })
+    }
+
+    /// Returns the size of the largest state that the store takes. A `#[pipelined]` method that
+    /// saves more gets [`SaveError::TooLarge`] at once, and no other call fails for it.
+    fn bytes_max(&self) -> usize {
+        usize::MAX
+    }
+
+    /// Notes that a save was dropped before its end, by a handler that may go on. A store for an
+    /// actor with a lease ends the lease, so that no reply leaves which rests on this state.
+    fn abandon(&self) {}
+
+    /// Returns the clock by which reminders are due. The default is that of this machine.
+    fn clock(&self) -> Arc<dyn WallClock> {
+        Arc::new(MachineClock)
+    }
+
+    /// Returns whether the owner of the store starts the actor when its next reminder is due.
+    /// Otherwise an actor with a reminder does not end by idleness.
+    #[doc(hidden)]
+    fn wakes_actor(&self) -> bool {
+        false
+    }
+
+    /// Returns the place for the actor's entries. Without one, all of them stay in its state.
+    #[doc(hidden)]
+    fn rows(&self) -> Option<Arc<dyn RowStore>> {
+        None
+    }
+
+    /// Returns the hold by which a restore keeps the actor's messages and reminders back. It must
+    /// be up to date once a [`load`](Self::load) has succeeded.
+    #[doc(hidden)]
+    fn restore_hold(&self) -> Option<&RestoreHold> {
+        None
+    }
+
+    /// Notes why a durable message of the actor does not arrive; `None` when that is over. Returns
+    /// whether the store tells the operator. Otherwise the problem is logged.
+    #[doc(hidden)]
+    fn note_undelivered(&self, _problem: Option<&str>) -> bool {
+        false
+    }
+}
