@@ -154,13 +154,13 @@ mod world;
 
 pub use quorate_macros::{actor, message, supervisor};
 
-pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
-pub use crate::actor::names::Name;
 pub use crate::actor::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
-pub use crate::actor::raw_ref::RawRef;
-pub use crate::actor::recipient::Recipient;
-pub use crate::actor::redirect::Redirector;
+pub use crate::actor::refs::actor_ref::ActorRef;
+pub use crate::actor::refs::names::Name;
+pub use crate::actor::refs::raw_ref::RawRef;
+pub use crate::actor::refs::recipient::Recipient;
+pub use crate::actor::refs::redirect::Redirector;
 pub use crate::actor::request::reply::ReplyPort;
 pub use crate::actor::request::{
     Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, HandlerError, Method,

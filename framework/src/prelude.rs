@@ -5,9 +5,9 @@ pub use std::time::Duration;
 pub use quorate_macros::{actor, message, supervisor};
 
 pub use crate::actor::Actor;
-pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
-pub use crate::actor::names::Name;
+pub use crate::actor::refs::actor_ref::ActorRef;
+pub use crate::actor::refs::names::Name;
 pub use crate::actor::request::reply::ReplyPort;
 pub use crate::actor::request::{CallError, CastError};
 pub use crate::actor::spec::{ChildSpec, Start};

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::system::System;
 use crate::error::Error;
 use crate::header::panics;

@@ -20,13 +20,13 @@ pub use self::values::{
     ArgumentOf, HasArgument, HasArguments, HasReply, OlderArgument, ValueProbe, ValueType,
     decode_reply_of, encode_reply_of,
 };
-pub use crate::actor::actor_ref::ActorRef;
 pub use crate::actor::context::Context;
 pub use crate::actor::handler::Handler;
-pub use crate::actor::raw_ref::RawRef;
-use crate::actor::raw_ref::To;
-pub use crate::actor::redirect::EarlyRedirector;
-pub use crate::actor::request::held_casts::CastLimits;
+pub use crate::actor::refs::actor_ref::ActorRef;
+pub use crate::actor::refs::held_casts::CastLimits;
+pub use crate::actor::refs::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::To;
+pub use crate::actor::refs::redirect::EarlyRedirector;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,

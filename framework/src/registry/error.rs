@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 
 /// An error of `register`. The registry is unchanged, and key and value come back.
 #[non_exhaustive]

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
 use tokio::sync::Notify;
 
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::runtime::sync::{read, write};
 
 /// The greatest number of events that wait for one listener. Further ones are dropped and counted.

@@ -27,10 +27,10 @@ pub use self::error::{RegisterError, UpdateError};
 pub use self::listener::{LISTENER_MAX, RegistryEvent, RegistryListener};
 use self::table::RegistryTable;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::IncarnationId;
 use crate::actor::context::Context;
-pub use crate::actor::names::Name;
+use crate::actor::refs::actor_ref::ActorRef;
+pub use crate::actor::refs::names::Name;
 use crate::runtime::machine::parallelism;
 
 /// The kind of a [`Registry`]: [`Unique`] or [`Duplicate`] keys.

@@ -17,9 +17,9 @@ use super::Entry;
 use super::error::{RegisterError, UpdateError};
 use super::listener::{Listeners, RegistryEvent, RegistryListener};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::exit_hooks::{ExitHook, IncarnationId};
 use crate::actor::context::Context;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::runtime::sync::{read, write};
 
 struct Registration<A: Actor, V> {

@@ -15,9 +15,9 @@ use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
 use super::session_link::SessionLink;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::names::Name;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::names::Name;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::node_link::{NodeLink, RemoteActor};
 use crate::id::NodeId;
 

@@ -18,12 +18,11 @@ use rkyv::string::{ArchivedString, StringResolver};
 use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Deserialize, Place, Serialize};
 
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
-use crate::actor::once::DurableReceiver;
-use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::redirect::RedirectTarget;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::{RawRef, To};
+use crate::actor::refs::redirect::RedirectTarget;
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink, RemoteActor};
 use crate::actor::system::System;
 use crate::actor::{Actor, Addressable};
@@ -35,7 +34,7 @@ use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::runtime::log_limiter::LogLimiter;
-use crate::storage::{CourierPauses, MarkHolder, Receivers};
+use crate::storage::{CourierPauses, DurableReceiver, MarkHolder, Receivers};
 
 /// The address of an actor without its type: a message that can become an [`ActorRef`].
 #[derive(Clone, Debug, PartialEq, Eq, Archive, Serialize, Deserialize)]

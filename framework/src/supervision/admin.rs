@@ -8,7 +8,7 @@ use super::child_info::{ChildCounts, ChildInfo};
 use super::error::{ChildError, RestartError};
 use super::request::{ChildSelector, SupervisorRequest};
 use super::spec::Supervisor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::spec::Spec;
 use crate::actor::start_error::StartError;
 use crate::header::current;

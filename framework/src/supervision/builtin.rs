@@ -46,12 +46,12 @@ macro_rules! builtin_supervisor {
         }
 
         impl<$($generics)*> $crate::actor::ActorHandle<$supervisor> for $handle {
-            fn from_raw(raw: $crate::actor::raw_ref::RawRef<$supervisor>) -> Self {
+            fn from_raw(raw: $crate::actor::refs::raw_ref::RawRef<$supervisor>) -> Self {
                 $(let $children = raw.children();)?
                 Self { raw $(, $children)? }
             }
 
-            fn raw(&self) -> &$crate::actor::raw_ref::RawRef<$supervisor> {
+            fn raw(&self) -> &$crate::actor::refs::raw_ref::RawRef<$supervisor> {
                 &self.raw
             }
         }

@@ -8,8 +8,8 @@ use super::error::ChildError;
 use super::request::ChildSelector;
 use super::spec::{Dynamic, SupervisorSpec};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::spec::Spec;
 use crate::actor::start_error::StartError;
 

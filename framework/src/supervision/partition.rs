@@ -7,8 +7,8 @@ use std::sync::Arc;
 use super::builtin::builtin_supervisor;
 use super::spec::SupervisorSpec;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::spec::ChildSpec;
 use crate::actor::start_error::{SpecProblem, StartError};
 

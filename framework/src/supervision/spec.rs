@@ -15,9 +15,9 @@ use super::server::SupervisorChild;
 use super::state::SupervisorKind;
 use super::{AutoShutdown, Flags};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::child::Child;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::Port;
 use crate::actor::spec::{Built, Spec, type_of};
 use crate::actor::start_error::{SpecProblem, StartError};
@@ -69,7 +69,7 @@ type BuildChildren =
 
 impl<S: Supervisor> SupervisorSpec<S> {
     /// Creates the spec of a supervisor. `children` adds the children in start order, and returns
-    /// their refs for [`RawRef::children`](crate::RawRef::children).
+    /// their refs for [`RawRef::children`](crate::actor::refs::raw_ref::RawRef::children).
     #[doc(hidden)]
     pub fn new<C, F>(children: F) -> Self
     where

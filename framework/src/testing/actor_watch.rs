@@ -8,7 +8,7 @@ use tokio::time::{sleep, timeout};
 
 use super::WAIT_TIMEOUT;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -72,7 +72,7 @@ impl ActorWatch {
 
     /// Waits until the watched incarnation has ended, and returns the reason.
     ///
-    /// Other than with [`ActorRef::exited`](crate::ActorRef::exited), the incarnation may have
+    /// Other than with [`ActorRef::exited`](crate::actor::refs::actor_ref::ActorRef::exited), the incarnation may have
     /// ended before this call. An incarnation that is [`Stuck`](ExitReason::Stuck) counts as ended.
     ///
     /// # Panics

@@ -11,11 +11,11 @@ use tokio::time::timeout;
 
 use super::WAIT_TIMEOUT;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::incarnation::Incarnation;
 use crate::actor::cell::{ActorCell, Inbox};
 use crate::actor::child::{Child, Report, begin_when_vacant, span};
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::Refusal;
 use crate::actor::spec::{Built, Spec, type_of};
 use crate::actor::start_error::StartError;

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::header::{Header, panics};
 use crate::id::ActorId;
 

@@ -6,9 +6,9 @@ use tracing::Instrument as _;
 
 use super::{Context, TooManyTasks};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::{Item, MessageExt};
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{Method, Request};
 use crate::header::open_work::{OpenWork, WorkKind};

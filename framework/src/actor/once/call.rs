@@ -8,7 +8,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use super::{Attempt, ID};
-use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{ReceivedReply, archived};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Request};
 use crate::actor::{Actor, pipeline};

@@ -6,8 +6,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::exit::ExitReason;
 use crate::lease::Lease;

@@ -23,7 +23,6 @@ pub(crate) use self::durable::DURABLE_ID;
 use crate::actor::request::CallError;
 use crate::message::shape;
 use crate::storage::AttemptAnswer;
-pub(crate) use crate::storage::DurableReceiver;
 
 /// The id of an attempt. No method can have this name.
 const ID: u64 = shape::message_id("quorate", "once-only call");

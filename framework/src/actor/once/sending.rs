@@ -6,7 +6,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::actor::Actor;
-use crate::actor::raw_ref::{RawRef, To};
+use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{
     Answer, Encode, MessageHead, ReceivedReply, ReplySender, RequestId, SendError, SentCall,
     archived,

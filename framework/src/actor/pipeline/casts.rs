@@ -16,7 +16,7 @@ use super::gate::HELD_MAX;
 use super::{Pipeline, running};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
-use crate::actor::raw_ref::{RawRef, To, message_of};
+use crate::actor::refs::raw_ref::{RawRef, To, message_of};
 use crate::actor::request::cast::{
     CastNow, CastResult, cast_now, held_by, send_local, wait_for_room,
 };

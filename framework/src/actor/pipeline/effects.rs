@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use super::gate::Dropped;
 use super::running;
 use crate::actor::Actor;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::CallError;
 use crate::header::panics;
 

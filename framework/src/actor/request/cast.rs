@@ -10,14 +10,14 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
 use super::node_link::Reservation;
 use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
 use crate::actor::pipeline::{self, Flushing};
-use crate::actor::raw_ref::{RawRef, To, message_of, method_of};
+use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
+use crate::actor::refs::raw_ref::{RawRef, To, message_of, method_of};
 use crate::header::current;
 use crate::runtime::inline::{self, budget};
 use crate::runtime::mailbox::MessageNode;

@@ -3,7 +3,6 @@
 //! ```text
 //! call, inline_calls, queued  a call: run by its caller, or sent
 //! cast, delayed               a cast that waits for room; a cast after a delay
-//! held_casts                  casts that wait while a redirected ref looks for its actor
 //! reply                       the port that a handler answers through
 //! forward                     passes a reply port on, so that another actor answers the call
 //! call_timer, probe           the deadline of a call; the search for a deadlock on other nodes
@@ -23,7 +22,6 @@ mod error;
 mod failure;
 mod forward;
 pub(crate) mod handler_error;
-pub(crate) mod held_casts;
 mod inline_calls;
 mod method;
 pub(crate) mod node_link;
@@ -42,9 +40,8 @@ pub(crate) use self::failure::{Failure, with_refusal};
 pub use self::handler_error::HandlerError;
 pub(crate) use self::method::Interface;
 pub use self::method::{ActorWire, IncomingMethod, Method, MethodWire, OlderArguments};
-
 use crate::actor::Actor;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 
 /// The timeout of a call that sets none (OTP: `gen_server:call`).
 pub const DEFAULT_CALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::Saving;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::raw_ref::To;
+use crate::actor::refs::raw_ref::To;
 use crate::actor::request::{Method, Request};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;

@@ -32,7 +32,7 @@ pub use self::position::{InvalidPosition, Position};
 use self::relay::{Missed, Relay};
 use self::topic::{SharedPage, Topic};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::{Method, Request};
 use crate::actor::system::System;
 

@@ -8,9 +8,9 @@ use tokio::sync::{oneshot, watch};
 
 use super::{ID, KeyAnswer, KeyReply, KeyRequest};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::To;
-use crate::actor::redirect::{EarlyRedirector, EarlyTarget};
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::To;
+use crate::actor::refs::redirect::{EarlyRedirector, EarlyTarget};
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, RemoteActor, ReplySender, RequestId, SendError, SentCall,
     WaitForRoom,
@@ -18,7 +18,8 @@ use crate::actor::request::node_link::{
 use crate::actor::request::{CallError, Failure, Interface};
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
-use crate::id::{self, NodeId};
+use crate::id;
+use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{Message, decode_reply, encode};
 use crate::runtime::erased::erased;

@@ -17,7 +17,7 @@ pub use self::caller::EarlyCalls;
 pub(super) use self::promises::Promises;
 use super::refs::ActorAddress;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::system::System;
 use crate::message::shape;
 

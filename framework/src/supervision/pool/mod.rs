@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use self::shared::{Checkout, PoolShared};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::DEFAULT_CALL_TIMEOUT;
 use crate::actor::spec::ChildSpec;
 use crate::actor::start_error::{SpecProblem, StartError};

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use super::queue::{Serve, Ticket, WorkerQueue, WorkerState};
 use super::{PoolError, PoolStatus, PooledWorker};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
 use crate::actor::cell::ActorCell;
-use crate::actor::raw_ref::To;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::To;
 use crate::runtime::erased::erased;
 
 /// The time after its return for which a worker that runs counts as free. A caller may get its

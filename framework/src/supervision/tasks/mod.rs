@@ -15,15 +15,14 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
+use self::child::TaskChild;
 pub use self::stream::{TaskError, TaskStream};
 pub use self::task::{LinkedTask, Task};
-
-use self::child::TaskChild;
 use super::builtin::builtin_supervisor;
 use super::child_info::ChildCounts;
 use super::client::SupervisorClient;
 use super::spec::{Dynamic, SupervisorSpec};
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 
 use super::{LinkedTask, Task, TaskSupervisor, start};
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 

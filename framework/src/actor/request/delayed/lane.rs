@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use crate::actor::Actor;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::header::current;
 
 /// The most due casts that wait in a lane whose first cast is late by [`LATE`].

@@ -1,4 +1,4 @@
-//! The address inside an [`ActorRef`](crate::ActorRef), and the way of a cast to its actor.
+//! The address inside an [`ActorRef`](super::actor_ref::ActorRef), and the way of a cast to its actor.
 //!
 //! A ref is local, remote, or redirected: the address of a singleton, whose target changes. The way
 //! of a call is in [`request`](crate::actor::request).
@@ -7,15 +7,14 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use crate::actor::Actor;
+use super::redirect::RedirectTarget;
 use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::cell::{ActorCell, NoRoom};
-use crate::actor::pipeline;
-use crate::actor::redirect::RedirectTarget;
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::spec::type_of;
+use crate::actor::{Actor, pipeline};
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
 use crate::header::monitor::{MonitorId, Watcher};
@@ -24,11 +23,10 @@ use crate::header::signals::Signal;
 use crate::header::{HeaderRef, current};
 use crate::id::ActorId;
 use crate::lease::fencing::FencingToken;
-use crate::metrics;
 use crate::runtime::mailbox::MessageNode;
-use crate::trace;
+use crate::{metrics, trace};
 
-/// The address that generated handles wrap. Programs use [`ActorRef`](crate::ActorRef).
+/// The address that generated handles wrap. Programs use [`ActorRef`](super::actor_ref::ActorRef).
 #[doc(hidden)]
 pub struct RawRef<A: Actor> {
     pub(crate) to: To<A>,

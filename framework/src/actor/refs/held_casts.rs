@@ -15,13 +15,13 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, sleep, timeout_at};
 use tracing::Span;
 
-use super::cast::CastResult;
-use super::{CastError, Refusal};
+use super::raw_ref::{RawRef, To};
+use super::redirect::RedirectTarget;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, refuse};
-use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::redirect::RedirectTarget;
+use crate::actor::request::cast::CastResult;
+use crate::actor::request::{CastError, Refusal};
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
@@ -45,7 +45,7 @@ const HOLD_TIMEOUT: Duration = Duration::from_secs(30);
 /// A location that has no room for a cast of this age counts as congested.
 const CONGESTED_AFTER: Duration = Duration::from_secs(1);
 /// The pause after a location has not accepted a cast.
-pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(5);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(5);
 
 /// Casts a message to a location. It knows the message's method, and so how to encode it.
 type SendCast<A> = fn(&RawRef<A>, <A as Actor>::Message, FencingToken) -> CastResult<A>;
@@ -363,7 +363,7 @@ impl<A: Actor> Queue<A> {
 
 /// Returns whether an actor ends without a failure. After a failure the actor is restarted, and a
 /// cast can wait in its mailbox.
-pub(super) fn is_stopping<A: Actor>(cell: &ActorCell<A>) -> bool {
+pub(crate) fn is_stopping<A: Actor>(cell: &ActorCell<A>) -> bool {
     let reason = cell.header.ending(cell.header.incarnation());
     reason.is_some_and(|it| it.is_expected())
 }

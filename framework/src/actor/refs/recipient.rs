@@ -9,9 +9,9 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::actor_ref::ActorRef;
+use super::raw_ref::To;
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::To;
 use crate::actor::request::{CallError, CastError, Method, Request};
 use crate::header::exit::ExitReason;
 use crate::id::ActorId;

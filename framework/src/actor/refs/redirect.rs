@@ -5,7 +5,7 @@
 //! the message was still in the mailbox at an expected end. Then the call waits for the next
 //! location, or for the restart of an actor that has stopped itself. A message that may have been
 //! handled is never sent again. A cast goes to the present location, or fails, unless the ref
-//! [holds casts](super::request::held_casts).
+//! [holds casts](super::held_casts).
 //!
 //! Casts and monitors cannot wait for a location. So they also use an instance that came with a ref
 //! in a message, if it is newer. Calls do not: that instance may still fail to start.
@@ -22,10 +22,10 @@ use tokio::sync::watch;
 use self::early::Awake;
 pub use self::early::EarlyRedirector;
 pub(crate) use self::early::EarlyTarget;
+use super::actor_ref::ActorRef;
+use super::held_casts::{CastLimits, HeldCasts};
+use super::raw_ref::{RawRef, To};
 use crate::actor::Actor;
-use crate::actor::actor_ref::ActorRef;
-use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::request::held_casts::{CastLimits, HeldCasts};
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::{Named, Rank, RefName};
 use crate::id::ActorId;

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{Located, RedirectTarget, Redirector};
 use crate::actor::Actor;
-use crate::actor::raw_ref::RawRef;
+use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::node_link::RemoteActor;
 
 /// The shortest time for which an actor counts as awake, so that a location gets used at all.

@@ -12,9 +12,9 @@ use std::task::Poll;
 
 use tokio::sync::oneshot;
 
+use super::raw_ref::{RawRef, To};
+use super::redirect::{RedirectTarget, Redirector};
 use crate::actor::context::Context;
-use crate::actor::raw_ref::{RawRef, To};
-use crate::actor::redirect::{RedirectTarget, Redirector};
 use crate::actor::request::CastError;
 use crate::actor::{Actor, ActorHandle};
 use crate::header::exit::ExitReason;

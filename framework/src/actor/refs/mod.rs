@@ -1,0 +1,17 @@
+//! The addresses of actors.
+//!
+//! ```text
+//! actor_ref    the typed address that programs hold
+//! raw_ref      the way by which a request finds its actor
+//! recipient    one method of an actor, without the actor's type
+//! redirect     refs that follow an actor which moves
+//! held_casts   the casts that wait while such a ref has no target
+//! names        names that are unique in a system
+//! ```
+
+pub(crate) mod actor_ref;
+pub(crate) mod held_casts;
+pub(crate) mod names;
+pub(crate) mod raw_ref;
+pub(crate) mod recipient;
+pub(crate) mod redirect;
