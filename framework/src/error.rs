@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::actor::request::{CallError, CastError};
 use crate::actor::saved::ReadError;
-use crate::actor::start_error::StartError;
+use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
 use crate::actor::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;

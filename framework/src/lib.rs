@@ -167,8 +167,8 @@ pub use crate::actor::request::{
     Request,
 };
 pub use crate::actor::saved::{ReadError, Saving, Stateful, Table, TableCursor};
-pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start};
-pub use crate::actor::start_error::StartError;
+pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start};
+pub use crate::actor::start::start_error::StartError;
 pub use crate::actor::stream::{
     ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
 };

@@ -10,7 +10,7 @@ pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::names::Name;
 pub use crate::actor::request::reply::ReplyPort;
 pub use crate::actor::request::{CallError, CastError};
-pub use crate::actor::spec::{ChildSpec, Start};
+pub use crate::actor::start::spec::{ChildSpec, Start};
 pub use crate::actor::system::System;
 pub use crate::header::exit::ExitReason;
 pub use crate::header::link::{Info, LinkError};

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use crate::actor::Actor;
-use crate::actor::spec::{ChildSpec, Spec};
+use crate::actor::start::spec::{ChildSpec, Spec};
 use crate::supervision::Supervisor;
 
 /// Requires an actor. The annotation on a struct calls it, so that a missing annotation on the impl

@@ -31,12 +31,12 @@ pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
 };
-pub use crate::actor::saved::watch::StartWatch;
 pub use crate::actor::saved::{
     HasSavedField, SavedField, StateView, deliver_unsent, load_field, read_state, retry_unsent,
 };
-pub use crate::actor::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
-pub use crate::actor::start_error::StartError;
+pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
+pub use crate::actor::start::start_error::StartError;
+pub use crate::actor::start::watch::StartWatch;
 pub use crate::actor::subscription::NO_SUCH_CHILD;
 pub use crate::actor::turn::{LAST_WRITE_FAILED, PlainReply, end_port_method};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};

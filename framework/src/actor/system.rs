@@ -14,12 +14,12 @@ use std::task::Poll;
 use tokio::sync::oneshot;
 
 use crate::actor::cell::inline_start::LIFE_STEP;
-use crate::actor::child::{Child, RootSupervisor};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::{Name, Names};
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::spec::{Built, Spec};
-use crate::actor::start_error::StartError;
+use crate::actor::start::child::{Child, RootSupervisor};
+use crate::actor::start::spec::{Built, Spec};
+use crate::actor::start::start_error::StartError;
 use crate::actor::turn::Repetitions;
 use crate::actor::{Actor, pipeline};
 use crate::header::current;

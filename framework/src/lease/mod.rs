@@ -45,7 +45,7 @@ pub trait Validity: Send + Sync + 'static {
 /// once a system has heard from a higher epoch, it handles no message and accepts no reply of a
 /// lower one.
 ///
-/// Give the lease to an actor with [`ChildSpec::lease`](crate::ChildSpec::lease). The actor notices
+/// Give the lease to an actor with [`ChildSpec::lease`](crate::actor::start::spec::ChildSpec::lease). The actor notices
 /// its end at the next message or effect, or at once by
 /// [`ActorRef::expire_lease`](crate::actor::refs::actor_ref::ActorRef::expire_lease).
 ///

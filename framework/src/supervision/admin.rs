@@ -9,8 +9,8 @@ use super::error::{ChildError, RestartError};
 use super::request::{ChildSelector, SupervisorRequest};
 use super::spec::Supervisor;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::actor::spec::Spec;
-use crate::actor::start_error::StartError;
+use crate::actor::start::spec::Spec;
+use crate::actor::start::start_error::StartError;
 use crate::header::current;
 
 impl<S: Supervisor> ActorRef<S> {

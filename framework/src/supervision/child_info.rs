@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::state::ChildState;
-use crate::actor::child::{Child, ChildKind};
+use crate::actor::start::child::{Child, ChildKind};
 use crate::id::ActorId;
 
 /// The status of a child, as its supervisor sees it.

@@ -10,8 +10,8 @@ use super::spec::{Dynamic, SupervisorSpec};
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::spec::Spec;
-use crate::actor::start_error::StartError;
+use crate::actor::start::spec::Spec;
+use crate::actor::start::start_error::StartError;
 
 /// A supervisor of any number of `A`s, started while it runs (Elixir: `DynamicSupervisor`, OTP:
 /// simple_one_for_one).

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::actor::start_error::StartError;
+use crate::actor::start::start_error::StartError;
 
 /// An error of a request about a child. Nothing was done, except with [`Stuck`](Self::Stuck) and
 /// [`SelfWait`](Self::SelfWait).

@@ -148,8 +148,8 @@ pub use self::tasks::{
     LinkedTask, Task, TaskError, TaskStream, TaskSupervisor, TaskSupervisorHandle,
 };
 pub use self::unclean_exits::{ShutdownReport, UNCLEAN_EXITS_MAX, UncleanExit};
-pub use crate::actor::child::ChildKind;
-pub use crate::actor::start_error::SpecProblem;
+pub use crate::actor::start::child::ChildKind;
+pub use crate::actor::start::start_error::SpecProblem;
 
 /// The default number of restarts that a supervisor allows within [`DEFAULT_PERIOD`] (Elixir: 3).
 pub const DEFAULT_INTENSITY: u32 = 3;

@@ -9,8 +9,8 @@ use super::spec::SupervisorSpec;
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::spec::ChildSpec;
-use crate::actor::start_error::{SpecProblem, StartError};
+use crate::actor::start::spec::ChildSpec;
+use crate::actor::start::start_error::{SpecProblem, StartError};
 
 /// A supervisor of several `A`s of one spec, which divide keys among them (Elixir:
 /// `PartitionSupervisor`).

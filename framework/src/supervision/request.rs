@@ -6,9 +6,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::child_info::ListedChild;
 use super::error::ChildError;
-use crate::actor::child::Child;
 use crate::actor::pipeline;
-use crate::actor::start_error::StartError;
+use crate::actor::start::child::Child;
+use crate::actor::start::start_error::StartError;
 use crate::header::{HeaderRef, WeakHeaderRef};
 
 /// Requests that wait in a supervisor's queue. As many again wait in the supervisor itself during a

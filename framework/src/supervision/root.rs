@@ -28,7 +28,7 @@ use super::request::{ChildReply, ChildSelector, StartReply};
 use super::server::{next_signal, wait_until};
 use super::state::{Key, SupervisorKind};
 use super::unclean_exits::{ShutdownReport, UncleanExits};
-use crate::actor::child::{Child, Event, ReportTo, RootSupervisor};
+use crate::actor::start::child::{Child, Event, ReportTo, RootSupervisor};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;

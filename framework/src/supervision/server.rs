@@ -19,7 +19,7 @@ use super::spec::Supervisor;
 use super::state::{Ending, SupervisorKind};
 use super::unclean_exits::UncleanExits;
 use crate::actor::cell::ActorCell;
-use crate::actor::child::{
+use crate::actor::start::child::{
     Child, ChildKind, Event, Happened, Report, ReportTo, begin_when_vacant, span,
 };
 use crate::header::exit::ExitReason;

@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use super::client::SupervisorClient;
-use crate::actor::child::ChildKind;
+use crate::actor::start::child::ChildKind;
 use crate::header::exit::ExitReason;
 use crate::lease::Lease;
 use crate::supervision::child_info::{ChildInfo, ChildStatus, ListedChild};

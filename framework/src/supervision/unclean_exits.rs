@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::actor::child::StuckActor;
+use crate::actor::start::child::StuckActor;
 use crate::header::Header;
 
 /// The greatest number of actors that a [`ShutdownReport`] lists. Further ones are only counted.

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use super::ActorCell;
 use super::incarnation::{FirstTurn, Incarnation};
 use crate::actor::Actor;
-use crate::actor::child::{Child, ReportTo};
+use crate::actor::start::child::{Child, ReportTo};
 use crate::actor::system::Starting;
 use crate::runtime::inline::{self, StartTime, budget};
 use crate::runtime::mailbox::Schedule;

@@ -62,7 +62,7 @@ use crate::actor::cell::envelope::Item;
 use crate::actor::cell::incarnation::Incarnation;
 use crate::actor::cell::state::StateCell;
 use crate::actor::request::Refusal;
-use crate::actor::start_fn::StartFn;
+use crate::actor::start::start_fn::StartFn;
 use crate::actor::system::System;
 use crate::header::current::ActingActor;
 use crate::header::exit::ExitReason;

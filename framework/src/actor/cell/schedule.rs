@@ -11,7 +11,7 @@ use std::task::{Context, Poll, Wake, Waker};
 use super::ActorCell;
 use crate::actor::Actor;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
-use crate::actor::child::Report;
+use crate::actor::start::child::Report;
 use crate::header::exit::ExitReason;
 use crate::header::{Begun, panics};
 use crate::runtime::mailbox::Schedule;

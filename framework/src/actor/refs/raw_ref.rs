@@ -13,7 +13,7 @@ use crate::actor::cell::{ActorCell, NoRoom};
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{CastError, Interface, Method};
-use crate::actor::spec::type_of;
+use crate::actor::start::spec::type_of;
 use crate::actor::{Actor, pipeline};
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;

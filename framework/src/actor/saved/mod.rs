@@ -40,7 +40,6 @@ mod saving;
 mod sending;
 mod tables;
 mod view;
-pub(crate) mod watch;
 
 pub(crate) use self::field::reset_field;
 pub use self::field::{HasSavedField, SavedField, load_field};

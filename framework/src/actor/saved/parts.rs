@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use super::reminder_runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
 use super::tables::Feeds;
-use super::watch::HookWatch;
 use crate::actor::pipeline::{self, GateWriter, Pipeline};
+use crate::actor::start::watch::HookWatch;
 use crate::actor::turn::TurnRecord;
 use crate::header::exit::ExitReason;
 use crate::storage::{
@@ -166,7 +166,7 @@ impl Durable {
         &mut self.feeds
     }
 
-    pub(super) fn watch(&mut self) -> &mut HookWatch {
+    pub(crate) fn watch(&mut self) -> &mut HookWatch {
         &mut self.watch
     }
 

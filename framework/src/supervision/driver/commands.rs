@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{ChildEntry, Deferred, Driver};
-use crate::actor::child::{ReportTo, StuckActor};
+use crate::actor::start::child::{ReportTo, StuckActor};
 use crate::header::exit::log_failure;
 use crate::header::policy::Shutdown;
 use crate::header::signals::Signal;

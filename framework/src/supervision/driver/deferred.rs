@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use crate::actor::child::{Child, RootSupervisor};
-use crate::actor::start_error::StartError;
+use crate::actor::start::child::{Child, RootSupervisor};
+use crate::actor::start::start_error::StartError;
 use crate::header::HeaderRef;
 use crate::header::exit::ExitReason;
 use crate::supervision::error::ChildError;

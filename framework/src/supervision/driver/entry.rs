@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::actor::child::Child;
+use crate::actor::start::child::Child;
 use crate::supervision::request::{ChildReply, StartReply};
 
 pub(super) struct ChildEntry {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 use super::{ChildEntry, Deferred, Driver};
-use crate::actor::child::Child;
-use crate::actor::start_error::StartError;
+use crate::actor::start::child::Child;
+use crate::actor::start::start_error::StartError;
 use crate::header::{Header, HeaderRef};
 use crate::supervision::child_info::{ChildInfo, ListedChild};
 use crate::supervision::error::ChildError;

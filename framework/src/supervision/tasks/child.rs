@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tracing::{Instrument, Span};
 
 use super::TaskResult;
-use crate::actor::child::{Child, Report, begin_when_vacant, span};
+use crate::actor::start::child::{Child, Report, begin_when_vacant, span};
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, DEFAULT_SHUTDOWN, Restart, SharedPolicy, Shutdown};

@@ -23,7 +23,7 @@ use super::child_info::ChildCounts;
 use super::client::SupervisorClient;
 use super::spec::{Dynamic, SupervisorSpec};
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::start_error::StartError;
+use crate::actor::start::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::label::Label;
 use crate::header::{Header, HeaderRef, current};

@@ -7,7 +7,7 @@ use std::task::{Context, Poll};
 
 use super::{LinkedTask, Task, TaskSupervisor, start};
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::start_error::StartError;
+use crate::actor::start::start_error::StartError;
 use crate::header::exit::ExitReason;
 
 /// An error in the place of one result of a [`TaskStream`].

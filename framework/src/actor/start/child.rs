@@ -10,10 +10,10 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 
+use super::start_error::StartError;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::incarnation::{Exit, Incarnation};
-use crate::actor::start_error::StartError;
 use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, Policy, SharedPolicy};
 use crate::header::signals::Signal;

@@ -8,9 +8,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 
+use super::start_fn::StartFn;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
-use crate::actor::start_fn::StartFn;
 use crate::runtime::memory::pooled_future::PooledFuture;
 
 /// The runs of `#[continued]` and `#[tick]` that count as a part of the start. Like `#[init]`, they
@@ -25,7 +25,7 @@ pub trait StartWatch: Send + Sync + 'static {
 
 /// The watch of an incarnation, and the number of hooks that it still watches.
 #[derive(Default)]
-pub(super) struct HookWatch(Option<(Arc<dyn StartWatch>, u8)>);
+pub(crate) struct HookWatch(Option<(Arc<dyn StartWatch>, u8)>);
 
 impl<A: Actor> StartFn<A> {
     /// Returns the start that runs under `watch`. Its first hooks do so too, if it has a store.

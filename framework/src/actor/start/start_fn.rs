@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
+use super::spec::{Start, StartFuture};
 use crate::actor::Actor;
 use crate::actor::any_actor::ReadMessage;
 use crate::actor::context::Context;
 use crate::actor::pipeline::GateWriter;
 use crate::actor::saved::attempts;
-use crate::actor::spec::{Start, StartFuture};
 use crate::actor::turn::FieldForm;
 use crate::header::exit::ExitReason;
 use crate::storage::{SavedMessage, StateStore, StoredState};
