@@ -3,8 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::actor::durable::ReadError;
 use crate::actor::request::{CallError, CastError};
-use crate::actor::saved::ReadError;
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
 use crate::actor::subscription::SubscriptionError;

@@ -155,7 +155,10 @@ mod world;
 pub use quorate_macros::{actor, message, supervisor};
 
 pub use crate::actor::context::{Context, TASKS_MAX, TooManyTasks};
-pub use crate::actor::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
+pub use crate::actor::durable::once::{DEFAULT_ONCE_TIMEOUT, OnceCall};
+pub use crate::actor::durable::{
+    Events, InvalidPosition, Position, ReadError, Saving, Stateful, Table, TableCursor,
+};
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::names::Name;
 pub use crate::actor::refs::raw_ref::RawRef;
@@ -166,15 +169,12 @@ pub use crate::actor::request::{
     Call, CallError, CastError, CastWhenRoom, DEFAULT_CALL_TIMEOUT, Delayed, HandlerError, Method,
     Request,
 };
-pub use crate::actor::saved::{ReadError, Saving, Stateful, Table, TableCursor};
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start};
 pub use crate::actor::start::start_error::StartError;
 pub use crate::actor::stream::{
     ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
 };
-pub use crate::actor::subscription::{
-    Events, InvalidPosition, Position, Subscription, SubscriptionError,
-};
+pub use crate::actor::subscription::{Subscription, SubscriptionError};
 pub use crate::actor::system::{Starting, System};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::error::Error;

@@ -28,15 +28,15 @@ const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
 const PURE: [&str; 46] = [
-    "framework/src/actor/pipeline/gate",
+    "framework/src/actor/durable/pipeline/gate",
     "framework/src/storage/entries/spaces",
     "framework/src/storage/entries/tail",
-    "framework/src/actor/saved/repetition",
-    "framework/src/actor/saved/requests",
+    "framework/src/actor/durable/repetition",
+    "framework/src/actor/durable/requests",
     "framework/src/storage/outbox/outbox",
     "framework/src/storage/outbox/room",
     "framework/src/storage/outbox/unsent",
-    "framework/src/actor/saved/tables/key",
+    "framework/src/actor/durable/tables/key",
     "framework/src/actor/stream/queue",
     "framework/src/actor/turn/verdict",
     "framework/src/supervision/pool/queue",

@@ -21,6 +21,9 @@ pub use self::values::{
     decode_reply_of, encode_reply_of,
 };
 pub use crate::actor::context::Context;
+pub use crate::actor::durable::{
+    HasSavedField, SavedField, StateView, deliver_unsent, load_field, read_state, retry_unsent,
+};
 pub use crate::actor::handler::Handler;
 pub use crate::actor::refs::actor_ref::ActorRef;
 pub use crate::actor::refs::held_casts::CastLimits;
@@ -30,9 +33,6 @@ pub use crate::actor::refs::redirect::EarlyRedirector;
 pub use crate::actor::request::reply::{Port, RemotePort, ReplyPort};
 pub use crate::actor::request::{
     ActorWire, IncomingMethod, Method, MethodWire, OlderArguments, Request,
-};
-pub use crate::actor::saved::{
-    HasSavedField, SavedField, StateView, deliver_unsent, load_field, read_state, retry_unsent,
 };
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::StartError;

@@ -13,7 +13,9 @@ use std::task::Poll;
 
 use tokio::sync::oneshot;
 
+use crate::actor::Actor;
 use crate::actor::cell::inline_start::LIFE_STEP;
+use crate::actor::durable::pipeline;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::{Name, Names};
 use crate::actor::refs::raw_ref::RawRef;
@@ -21,7 +23,6 @@ use crate::actor::start::child::{Child, RootSupervisor};
 use crate::actor::start::spec::{Built, Spec};
 use crate::actor::start::start_error::StartError;
 use crate::actor::turn::Repetitions;
-use crate::actor::{Actor, pipeline};
 use crate::header::current;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingTable;

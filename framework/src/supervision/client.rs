@@ -8,13 +8,14 @@ use super::error::ChildError;
 use super::request::{ChildSelector, RequestSender, SupervisorRequest};
 use super::spec::check_child;
 use super::state::SupervisorKind;
+use crate::actor::Actor;
+use crate::actor::durable::pipeline;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::start::child::Child;
 use crate::actor::start::spec::Spec;
 use crate::actor::start::start_error::StartError;
 use crate::actor::system::System;
-use crate::actor::{Actor, pipeline};
 use crate::header::current;
 use crate::header::policy::ChildPolicy;
 

@@ -6,7 +6,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::child_info::ListedChild;
 use super::error::ChildError;
-use crate::actor::pipeline;
+use crate::actor::durable::pipeline;
 use crate::actor::start::child::Child;
 use crate::actor::start::start_error::StartError;
 use crate::header::{HeaderRef, WeakHeaderRef};

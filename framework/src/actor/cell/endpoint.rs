@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{ActorCell, NoRoom};
 use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt, Stamp};
-use crate::actor::once::{self, Attempt, OnceDelivery};
+use crate::actor::durable::once::{self, Attempt, OnceDelivery};
 use crate::actor::request::converted::{CalledMethod, Converter};
 use crate::actor::request::node_link::{Endpoint, MessageHead, Reservation, WaitForRoom};
 use crate::actor::request::reply::RemotePort;

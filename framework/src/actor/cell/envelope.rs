@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use crate::actor::Actor;
-use crate::actor::once::OnceDelivery;
+use crate::actor::durable::once::OnceDelivery;
 use crate::actor::request::Refusal;
 use crate::header::link::ExitSignal;
 use crate::header::monitor::Down;

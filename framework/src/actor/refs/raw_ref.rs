@@ -8,13 +8,14 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use super::redirect::RedirectTarget;
+use crate::actor::Actor;
 use crate::actor::cell::envelope::{Item, MessageExt};
 use crate::actor::cell::{ActorCell, NoRoom};
+use crate::actor::durable::pipeline;
 use crate::actor::request::node_link::{MessageHead, RemoteActor, SendError};
 use crate::actor::request::reply::ReplyPort;
 use crate::actor::request::{CastError, Interface, Method};
 use crate::actor::start::spec::type_of;
-use crate::actor::{Actor, pipeline};
 use crate::header::exit::ExitReason;
 use crate::header::link::ExitError;
 use crate::header::monitor::{MonitorId, Watcher};

@@ -15,7 +15,7 @@ use super::{CastError, LONGEST, Method, Request};
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::cell::envelope::Item;
-use crate::actor::pipeline::{self, Flushing};
+use crate::actor::durable::pipeline::{self, Flushing};
 use crate::actor::refs::held_casts::{HeldCasts, RETRY_PAUSE, is_stopping};
 use crate::actor::refs::raw_ref::{RawRef, To, message_of, method_of};
 use crate::header::current;

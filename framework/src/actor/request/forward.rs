@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use super::{Failure, Method, Request};
 use crate::actor::Actor;
-use crate::actor::pipeline;
+use crate::actor::durable::pipeline;
 use crate::actor::request::reply::{Port, ReplyPort};
 use crate::header::current;
 use crate::runtime::erased::erased;

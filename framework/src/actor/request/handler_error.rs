@@ -5,8 +5,8 @@ use std::error::Error;
 use std::fmt;
 
 use super::CallError;
-use crate::actor::saved::ReadError;
-use crate::actor::subscription::{InvalidPosition, SubscriptionError};
+use crate::actor::durable::{InvalidPosition, ReadError};
+use crate::actor::subscription::SubscriptionError;
 use crate::storage::SaveError;
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.

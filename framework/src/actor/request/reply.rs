@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use crate::actor::pipeline::{Effect, Pipeline};
+use crate::actor::durable::pipeline::{Effect, Pipeline};
 use crate::actor::request::node_link::{Answer, RequestId};
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::header::open_work::OpenWork;

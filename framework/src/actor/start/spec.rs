@@ -13,10 +13,10 @@ use super::watch::StartWatch;
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::context::Context;
+use crate::actor::durable::{self, StateView, Stateful};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::Name;
 use crate::actor::refs::raw_ref::RawRef;
-use crate::actor::saved::{self, StateView, Stateful};
 use crate::actor::system::System;
 use crate::header::Header;
 use crate::header::exit::ExitReason;
@@ -155,7 +155,7 @@ impl<A: Actor> ChildSpec<A> {
         F: for<'c> Fn(&'c mut Context<A>, Option<S>) -> StartFuture<'c, A> + Send + Sync + 'static,
     {
         Self::with_start(StartFn::saved(move |cx, saved| {
-            match saved::decode::<A, S>(cx.system(), saved) {
+            match durable::decode::<A, S>(cx.system(), saved) {
                 Ok(saved) => start(cx, saved),
                 Err(reason) => Box::pin(std::future::ready(Err(reason))),
             }

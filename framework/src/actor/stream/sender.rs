@@ -7,7 +7,7 @@ use tokio::task::coop::consume_budget;
 
 use super::queue::ItemQueue;
 use super::{Channel, StreamError, StreamSendError};
-use crate::actor::pipeline::{self, Effect, Pipeline};
+use crate::actor::durable::pipeline::{self, Effect, Pipeline};
 use crate::actor::request::CallError;
 use crate::actor::request::reply::why_dropped;
 use crate::header::exit::ExitReason;

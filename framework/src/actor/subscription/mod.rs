@@ -11,8 +11,6 @@
 //! `docs/internals/streams.md`.
 
 mod error;
-mod events;
-mod position;
 mod relay;
 mod topic;
 
@@ -26,12 +24,10 @@ use futures_core::{FusedStream, Stream};
 use tokio::task::coop::consume_budget;
 
 pub use self::error::{NO_SUCH_CHILD, SubscriptionError};
-pub use self::events::Events;
-pub(crate) use self::events::{EventPage, LiveEvent, LiveEvents, NoEvents};
-pub use self::position::{InvalidPosition, Position};
 use self::relay::{Missed, Relay};
 use self::topic::{SharedPage, Topic};
 use crate::actor::Actor;
+use crate::actor::durable::{Events, Position};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::{Method, Request};
 use crate::actor::system::System;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use super::{LiveEvent, Position};
+use crate::actor::durable::{LiveEvent, Position};
 use crate::actor::stream::{ReplyStream, StreamError};
 use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::log_limited;

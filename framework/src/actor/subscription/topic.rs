@@ -9,9 +9,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::SubscriptionError;
 use super::relay::{Missed, Relay, WeakRelay};
-use super::{EventPage, Events, Position, SubscriptionError};
 use crate::actor::Actor;
+use crate::actor::durable::{EventPage, Events, Position};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
 use crate::actor::refs::recipient::Recipient;

@@ -13,10 +13,9 @@ use super::verdict::{Continuation, MethodResult, TurnWarning};
 use super::{ActorEnd, DeliveryKind, TurnAnswer, TurnFacts};
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::{Events, reset_field};
 use crate::actor::request::handler_error::text_of;
 use crate::actor::request::reply::{Port, ReplyPort};
-use crate::actor::saved::reset_field;
-use crate::actor::subscription::Events;
 
 /// The port of a reply that cannot be an error. `is_mut` says that the method takes `&mut self`.
 pub trait PlainReply<T> {

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::verdict::{Continuation, MethodResult, SaveFault, TurnVerdict};
 use super::{ActorEnd, DeliveryKind, FieldForm, LastSave, TurnFacts};
 use crate::actor::context::AnyContext;
-use crate::actor::saved::log_not_saved;
+use crate::actor::durable::log_not_saved;
 use crate::storage::SaveError;
 
 /// The answer that a port has taken: the text of an `Err`, or `None` for any other.

@@ -1,7 +1,7 @@
 //! Compares the keys of two versions of a table. Keys are never converted, but some types share
 //! their stored form.
 
-use crate::actor::saved::Table;
+use crate::actor::durable::Table;
 use crate::message::schema::{Layout, Schema};
 use crate::storage::TableKey;
 

@@ -12,7 +12,7 @@ use std::path::Path;
 
 use self::verdict::PresentType;
 use crate::actor::Actor;
-use crate::actor::saved::Table;
+use crate::actor::durable::Table;
 use crate::message::Storable;
 use crate::message::schema::{Schema, SchemaFile, SchemaLine, Subject};
 use crate::storage::{StoredTypes, TableKey};

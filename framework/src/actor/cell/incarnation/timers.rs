@@ -16,8 +16,8 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep, interval_at, sle
 
 use crate::actor::Actor;
 use crate::actor::cell::IdleTimes;
+use crate::actor::durable::Alarm;
 use crate::actor::request::LONGEST;
-use crate::actor::saved::Alarm;
 
 /// The timers of an actor that ticks, has a reminder, or does something when it is idle.
 #[derive(Default)]

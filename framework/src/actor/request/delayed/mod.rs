@@ -25,8 +25,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::lane::LanePlace;
 use super::{CastError, LONGEST, Method, Request};
+use crate::actor::Actor;
+use crate::actor::durable::pipeline;
 use crate::actor::refs::raw_ref::{RawRef, To, method_of};
-use crate::actor::{Actor, pipeline};
 use crate::header::current::{self, Current};
 use crate::metrics;
 use crate::runtime::erased::erased;

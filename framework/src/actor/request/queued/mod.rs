@@ -26,7 +26,7 @@ use tokio::time::Instant;
 
 use self::route::{CallRoute, Need, RouteState};
 use crate::actor::Actor;
-use crate::actor::pipeline::Flushing;
+use crate::actor::durable::pipeline::Flushing;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::actor::request::method::{answer, decode};
 use crate::actor::request::reply::{LocalReply, ReplyPort};

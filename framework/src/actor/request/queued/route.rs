@@ -12,7 +12,7 @@ use super::wait::CallWait;
 use crate::actor::Actor;
 use crate::actor::cell::envelope::Item;
 use crate::actor::cell::{ActorCell, NoRoom, ReserveRoom};
-use crate::actor::pipeline::Flushing;
+use crate::actor::durable::pipeline::Flushing;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::refs::redirect::Locating;
 use crate::actor::request::node_link::{Encode, ReceivedReply, RemoteActor, SendError};

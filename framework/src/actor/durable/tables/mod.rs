@@ -3,19 +3,15 @@
 //! ```text
 //! writing   puts and removals
 //! reading   reads by key and by range
-//! history   the events that a subscriber has missed; `feed` sends the new ones
 //! ```
 //! Their keys and bytes are in `storage/tables/`.
 
-mod feed;
-mod history;
 mod reading;
 mod writing;
 
 use std::fmt;
 use std::marker::PhantomData;
 
-pub(crate) use self::feed::Feeds;
 pub use self::reading::{ReadError, TableCursor};
 use crate::actor::system::System;
 use crate::message::schema::Schema;
@@ -148,7 +144,7 @@ impl<K: TableKey, V: Storable> Table<K, V> {
             .collect()
     }
 
-    fn stored(&self) -> StoredTable<'static> {
+    pub(super) fn stored(&self) -> StoredTable<'static> {
         StoredTable(self.name)
     }
 }

@@ -1,53 +1,41 @@
-//! Saved state and reminders: the part of an actor that outlives its instances.
+//! The methods by which an actor saves, and all that follows from a save.
 //!
 //! ```text
-//! stores, clock    the stores, and their time
-//! parts            the parts that an incarnation with a store has
-//! saving           one write
-//! open_record      the contents that an incarnation knows to be saved
-//! reminder_runner  the reminder that is served, and the timer of the next one
-//! field            the state as a field of the actor
-//! change           the parts of a write
-//! reminders        messages that an actor saves for itself, and their delivery
-//! attempts         the count of attempts that may take their process down
-//! watch            the same danger in the start of an actor that a cluster keeps running
-//! pauses, period   the time between two attempts of a reminder, and between two runs
-//! requests         the keys and replies of calls that may be repeated
-//! receipts         decides whether such a call, or a durable message, runs
-//! repetition       tells a repeated call from another one, also across versions of a program
-//! packed, format   the bytes of a state with reminders and requests; their byte order
-//! encoding         the numbers and bytes in the packed form
-//! entries          data that grows, in the record and in rows beside it
-//! tables, sends    the entries of users; messages that must arrive
-//! unattended       work on entries without their actor
-//! backup           a record and its entries, as a backup keeps them
-//! restore_hold     keeps messages and reminders back during a restore
-//! faults           deliberate faults in all this, for simulations
-//! stored, types    a value with its schema; its conversion for the types of this program
-//! saved_trace      the trace of a reminder or a durable message
-//! facts            the reminders of a stored state, for operators
-//! state_end        the end of a state that its requests outlive
-//! view             a state as JSON text
+//! parts       the parts that an incarnation with a store has
+//! saving      one write
+//! field       the state as a field of the actor
+//! reminders/  messages that an actor saves for itself, and their delivery
+//! tables/     typed and ordered entries
+//! events/     a table as a history that others subscribe to
+//! sends       messages that must arrive
+//! once/       calls that may be repeated, and the attempts of durable messages
+//! pipeline/   methods whose replies and casts wait for their saves
+//! types       the types as which an actor reads its stored data
+//! view        a state as JSON text
 //! ```
+//! The saved data itself, with its bytes and its stores, is in [`storage`](crate::storage).
 
-mod actor_types;
-pub(crate) mod attempts;
+mod events;
 mod field;
+pub(crate) mod once;
 mod parts;
-mod reminder_runner;
+pub(crate) mod pipeline;
 pub(crate) mod reminders;
 mod saving;
-mod sending;
+mod sends;
 mod tables;
+mod types;
 mod view;
 
+pub(crate) use self::events::{EventPage, LiveEvent, NoEvents};
+pub use self::events::{Events, InvalidPosition, Position};
 pub(crate) use self::field::reset_field;
 pub use self::field::{HasSavedField, SavedField, load_field};
 pub(crate) use self::parts::Durable;
-pub(crate) use self::reminder_runner::{Alarm, ErasedReader};
+pub(crate) use self::reminders::{Alarm, ErasedReader};
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
-pub use self::sending::{deliver_unsent, retry_unsent};
+pub use self::sends::{deliver_unsent, retry_unsent};
 pub use self::tables::{ReadError, Table, TableCursor};
 pub use self::view::StateView;
 use crate::actor::Actor;

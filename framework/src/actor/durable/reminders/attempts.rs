@@ -16,9 +16,9 @@
 use std::future::poll_fn;
 use std::pin::pin;
 
-use super::parts::Durable;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
+use crate::actor::durable::Durable;
 use crate::actor::start::spec::{Start, StartFuture};
 use crate::header::exit::{ExitReason, log_failure};
 use crate::header::panics;

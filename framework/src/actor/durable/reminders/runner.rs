@@ -27,7 +27,7 @@ pub(crate) struct Alarm {
 }
 
 impl ReminderRunner {
-    pub(super) fn new(reader: ErasedReader) -> Self {
+    pub(crate) fn new(reader: ErasedReader) -> Self {
         Self {
             reader,
             serving: None,
@@ -39,7 +39,7 @@ impl ReminderRunner {
         self.reader
     }
 
-    pub(super) fn serving(&self) -> Option<u64> {
+    pub(crate) fn serving(&self) -> Option<u64> {
         self.serving
     }
 
@@ -62,7 +62,7 @@ impl ReminderRunner {
     }
 
     /// Returns the timer for the next reminder and for the courier, if there is either.
-    pub(super) fn alarm(&self, record: &OpenRecord) -> Option<Alarm> {
+    pub(crate) fn alarm(&self, record: &OpenRecord) -> Option<Alarm> {
         let (due, sending) = (alarm_causes(record).0, record.sending().cloned());
         let store = (due.is_some() || sending.is_some()).then(|| Arc::clone(record.store()))?;
         let pause = self.unsaved_attempts.checked_sub(1).map(backoff);
@@ -94,7 +94,7 @@ impl ReminderRunner {
 }
 
 /// Returns the time of the next reminder, and whether the courier may ask for a write.
-pub(super) fn alarm_causes(record: &OpenRecord) -> (Option<u64>, bool) {
+pub(crate) fn alarm_causes(record: &OpenRecord) -> (Option<u64>, bool) {
     let due = record.next_reminder().map(Reminder::next_attempt);
     (due, record.sending().is_some())
 }

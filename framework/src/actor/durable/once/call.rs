@@ -8,10 +8,11 @@ use tokio::time::{Instant, timeout_at};
 
 use super::sending::{is_transient, locate, send, unless_moved};
 use super::{Attempt, ID};
+use crate::actor::Actor;
+use crate::actor::durable::pipeline;
 use crate::actor::refs::raw_ref::{RawRef, To};
 use crate::actor::request::node_link::{ReceivedReply, archived};
 use crate::actor::request::{CallError, Failure, LONGEST, Method, Request};
-use crate::actor::{Actor, pipeline};
 use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;

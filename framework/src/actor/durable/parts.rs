@@ -4,9 +4,10 @@
 
 use std::sync::Arc;
 
-use super::reminder_runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
-use super::tables::Feeds;
-use crate::actor::pipeline::{self, GateWriter, Pipeline};
+use super::events::Feeds;
+use super::pipeline::{self, GateWriter, Pipeline};
+use super::reminders::{ReminderRunner, alarm_causes};
+use super::{Alarm, ErasedReader};
 use crate::actor::start::watch::HookWatch;
 use crate::actor::turn::TurnRecord;
 use crate::header::exit::ExitReason;

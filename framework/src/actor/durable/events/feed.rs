@@ -7,8 +7,9 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 
+use super::position::Position;
+use super::reply::LiveEvent;
 use crate::actor::stream::StreamSender;
-use crate::actor::subscription::{LiveEvent, Position};
 use crate::actor::system::System;
 use crate::id::random;
 use crate::message::{Body, Storable};
@@ -92,7 +93,7 @@ impl Feeds {
     }
 
     /// Notes the events among the changes of a save that begins.
-    pub(in crate::actor::saved) fn collect(&mut self, changes: &[Change]) {
+    pub(crate) fn collect(&mut self, changes: &[Change]) {
         for feed in &mut self.0 {
             for change in changes {
                 feed.collect(change);
@@ -101,7 +102,7 @@ impl Feeds {
     }
 
     /// Sends the collected events after their write. A pipelined method sends into its gate.
-    pub(in crate::actor::saved) fn publish(&mut self, history: u64) {
+    pub(crate) fn publish(&mut self, history: u64) {
         self.finish_unless(|feed| feed.publish(history) && !feed.followers.is_empty());
     }
 

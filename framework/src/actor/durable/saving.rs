@@ -5,11 +5,12 @@ use std::pin::Pin;
 use std::task::{self, Poll};
 use std::time::{Duration, SystemTime};
 
+use super::pipeline;
+use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::request::{CallError, Method, Request};
 use crate::actor::turn::LastSave;
-use crate::actor::{Actor, pipeline};
 use crate::header::exit::log_failure;
 use crate::header::{Header, current};
 use crate::message::form::Form;

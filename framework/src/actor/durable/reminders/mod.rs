@@ -2,6 +2,15 @@
 //!
 //! A reminder never waits in the mailbox. The message loop reads it from the saved contents when
 //! its turn begins, so a reminder that was cancelled or replaced cannot run.
+//!
+//! ```text
+//! runner     the reminder that is served, and the timer of the next one
+//! attempts   the count of attempts that may take their process down
+//! ```
+//! The effect of each write on the saved reminders is in `storage/record/change.rs`.
+
+pub(crate) mod attempts;
+mod runner;
 
 use std::future::poll_fn;
 use std::pin::pin;
@@ -11,7 +20,8 @@ use rkyv::util::AlignedVec;
 use tokio::time::Instant;
 use tracing::Instrument as _;
 
-use super::{Saving, attempts};
+pub(crate) use self::runner::{Alarm, ErasedReader, ReminderRunner, alarm_causes};
+use super::Saving;
 use crate::actor::Actor;
 use crate::actor::any_actor::{AnyActor, run_message};
 use crate::actor::context::{AnyContext, Context};

@@ -49,7 +49,7 @@ impl Position {
         }
     }
 
-    pub(super) fn next(self) -> Self {
+    pub(crate) fn next(self) -> Self {
         Self {
             number: self.number.saturating_add(1),
             ..self

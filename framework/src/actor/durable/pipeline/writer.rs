@@ -13,8 +13,8 @@ use tracing::Instrument;
 
 use super::Pipeline;
 use super::effects::{CastTarget, Effect, Sending};
+use crate::actor::durable::log_not_saved;
 use crate::actor::request::CallError;
-use crate::actor::saved::log_not_saved;
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::{HeaderRef, panics};

@@ -2,12 +2,12 @@
 
 use std::ops::Bound;
 
-use super::Table;
 use super::feed::FOLLOWER_EVENTS_MAX;
-use super::reading::ReadError;
+use super::position::Position;
+use super::reply::{EventPage, Events, LiveEvents, NoEvents};
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::subscription::{EventPage, Events, LiveEvents, NoEvents, Position};
+use crate::actor::durable::{ReadError, Table};
 use crate::message::Storable;
 
 /// The bounds of a page. The actor takes no other message while it reads one.
@@ -67,7 +67,12 @@ impl<A: Actor> Context<A> {
             let ((sender, stream), system) =
                 (self.channel(FOLLOWER_EVENTS_MAX), self.system().clone());
             let feeds = self.durable().ok_or_else(no_store)?.feeds();
-            let feed = feeds.follow(table.name, Position::at(history, last), sender, system);
+            let feed = feeds.follow(
+                table.stored().0,
+                Position::at(history, last),
+                sender,
+                system,
+            );
             live = Some(LiveEvents { feed, stream });
         }
         Ok(EventPage {

@@ -1,7 +1,7 @@
 //! [`Events`]: the reply from which a subscription reads. The wire format has these types.
 
-use super::Position;
-use crate::actor::saved::ReadError;
+use super::position::Position;
+use crate::actor::durable::ReadError;
 use crate::actor::stream::ReplyStream;
 
 /// The events after a position, as [`Context::events`](crate::Context::events) returns them. Give

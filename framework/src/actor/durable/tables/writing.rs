@@ -5,7 +5,7 @@ use std::borrow::Borrow;
 use super::Table;
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::saving::Saving;
+use crate::actor::durable::Saving;
 use crate::message::Storable;
 use crate::storage::sealed::Encode;
 use crate::storage::{EntryChange, TableKey};

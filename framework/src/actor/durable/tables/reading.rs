@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::Table;
 use crate::actor::Actor;
 use crate::actor::context::Context;
-use crate::actor::saved::saving::no_store;
+use crate::actor::durable::saving::no_store;
 use crate::actor::system::System;
 use crate::actor::turn::TurnRecord;
 use crate::message::{Body, Storable};
@@ -49,7 +49,7 @@ pub struct TableCursor<'c, K, V> {
     /// Whether the bounds may hide keys of another type, and no key has shown its type yet.
     may_hide_keys: bool,
     /// The stored size of the values so far.
-    pub(super) read_bytes: usize,
+    pub(crate) read_bytes: usize,
 }
 
 /// One table of one actor.
