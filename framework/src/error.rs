@@ -7,7 +7,7 @@ use crate::actor::durable::ReadError;
 use crate::actor::request::{CallError, CastError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
-use crate::actor::subscription::SubscriptionError;
+use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
 use crate::supervision::pool::PoolError;
 

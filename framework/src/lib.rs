@@ -88,6 +88,7 @@
 //! remote/         sessions between nodes
 //! supervision/    supervisors, pools, the tree of a system
 //! registry/       keys of actors
+//! subscription/   the events of an actor, for a subscriber
 //! actor/          one actor with its type: Actor, ActorRef, Context, ChildSpec
 //!   request/        the sender's side: calls, casts, reply ports
 //!   cell/           the receiver's side: state, message loop, incarnations
@@ -130,6 +131,7 @@ pub mod __private;
 mod actor;
 mod checked_file;
 mod error;
+mod subscription;
 /// [Glossary][page], in the manual.
 ///
 /// [page]: https://github.com/quorate/quorate/blob/main/docs/reference/glossary.md
@@ -174,7 +176,6 @@ pub use crate::actor::start::start_error::StartError;
 pub use crate::actor::stream::{
     ReplyStream, STREAMS_MAX, StreamError, StreamSendError, StreamSender,
 };
-pub use crate::actor::subscription::{Subscription, SubscriptionError};
 pub use crate::actor::system::{Starting, System};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy, Addressable};
 pub use crate::error::Error;
@@ -193,6 +194,7 @@ pub use crate::storage::{
     ClockFuture, FileStore, MemoryStore, REMINDERS_MAX, SaveError, StateStore, StoredState,
     Storing, TableKey, WallClock,
 };
+pub use crate::subscription::{Subscription, SubscriptionError};
 pub use crate::supervision::pool::{
     POOL_WAITING_MAX, Pool, PoolError, PoolHandle, PoolStatus, PooledWorker,
 };

@@ -37,7 +37,6 @@ pub use crate::actor::request::{
 pub use crate::actor::start::spec::{ChildSpec, IntoStart, Spec, Start, StartFuture};
 pub use crate::actor::start::start_error::StartError;
 pub use crate::actor::start::watch::StartWatch;
-pub use crate::actor::subscription::NO_SUCH_CHILD;
 pub use crate::actor::turn::{LAST_WRITE_FAILED, PlainReply, end_port_method};
 pub use crate::actor::{Actor, ActorHandle, ActorPolicy};
 pub use crate::checked_file::{CheckedFile, DamagedPage};
@@ -64,6 +63,7 @@ pub use crate::storage::{
     RowPage, RowRange, RowSpace, RowStore, SavedEntries, SpaceId, StoredTypes, UnsentFacts,
     drop_unsent, pause_after_death, read_mark, release_mark,
 };
+pub use crate::subscription::NO_SUCH_CHILD;
 pub use crate::supervision::{
     Children, Flags, Strategy, Supervisor, SupervisorMessage, SupervisorSpec,
 };

@@ -15,6 +15,7 @@ const LAYERS: &[&str] = &[
     "header",
     "storage",
     "actor",
+    "subscription",
     "registry",
     "supervision",
     "remote",

@@ -6,8 +6,8 @@ use std::fmt;
 
 use super::CallError;
 use crate::actor::durable::{InvalidPosition, ReadError};
-use crate::actor::subscription::SubscriptionError;
 use crate::storage::SaveError;
+use crate::subscription::SubscriptionError;
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///

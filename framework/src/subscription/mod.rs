@@ -1,14 +1,13 @@
 //! [`Subscription`]: the events of an actor, across its moves, restarts and fail-overs.
 //!
+//! A subscriber is only a client of its actor. The actor's side is in `actor/durable/events/`, and
+//! the rules S13 to S16 are in `docs/internals/streams.md`.
+//!
 //! ```text
-//! position   the place of an event in a history
-//! events     the reply of the user's method: a page, and then a stream
-//! topic      the calls that the equal subscriptions of a node share
-//! relay      the stream that they share
-//! error      the ends of a subscription
+//! topic   the calls that the equal subscriptions of a node share
+//! relay   the stream that they share
+//! error   the ends of a subscription
 //! ```
-//! The actor's side is in `saved/tables/feed.rs`. The rules S13 to S16 are in
-//! `docs/internals/streams.md`.
 
 mod error;
 mod relay;

@@ -10,7 +10,7 @@ use crate::header::exit::ExitReason;
 /// The failure of a ref to a stopped child of a cluster supervisor. All releases send this text.
 pub const NO_SUCH_CHILD: &str = "there is no child with this id";
 
-/// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
+/// The reason why a [`Subscription`](super::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
