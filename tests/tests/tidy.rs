@@ -45,7 +45,7 @@ const PURE: [&str; 46] = [
     "framework/src/remote/action",
     "framework/src/remote/code",
     "framework/src/remote/convert",
-    "framework/src/remote/flow",
+    "framework/src/remote/protocol/flow",
     "framework/src/remote/frame",
     "framework/src/remote/handshake",
     "framework/src/remote/header",
@@ -150,7 +150,10 @@ fn what_decides_reads_no_clock_and_does_nothing() {
                 "framework/src/supervision/state.rs",
                 "let now = tokio::time::Instant::now();",
             ),
-            ("framework/src/remote/session.rs", "async fn send() {}"),
+            (
+                "framework/src/remote/protocol/session.rs",
+                "async fn send() {}",
+            ),
             (
                 "regions/src/formation/cluster.rs",
                 "let id = random::u128();",

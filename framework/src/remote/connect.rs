@@ -11,18 +11,16 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use super::driver;
-use super::frame::{FrameError, Kind};
-use super::handshake::Features;
-use super::handshake::{self, Hello, HelloError};
-use super::peer::Peer;
-use super::peer_check::{PeerCheck, PeerInfo};
-use super::session::Heartbeat;
-use super::session_link::SessionLink;
-use super::socket::{Connection, OptionalTls, Socket, untrusted_reason};
-use super::tcp::{self, HelloIoError};
 #[cfg(feature = "tls")]
-use super::tls::Tls;
+use super::Tls;
+use super::driver::session_link::SessionLink;
+use super::frame::{FrameError, Kind};
+use super::handshake::{self, Features, Hello, HelloError};
+use super::peer::Peer;
+use super::session::Heartbeat;
+use super::transport::socket::{Connection, OptionalTls, Socket, untrusted_reason};
+use super::transport::tcp::{self, HelloIoError};
+use super::{PeerCheck, PeerInfo, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;

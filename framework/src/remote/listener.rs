@@ -23,17 +23,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
-use super::driver;
+#[cfg(feature = "tls")]
+use super::Tls;
+use super::driver::session_link::SessionLink;
 use super::frame::Kind;
 use super::handshake::{self, Hello, HelloError, LABEL_BYTES_MAX};
-use super::peer_check::{PeerCheck, PeerInfo};
-use super::refusal_log::RefusalLog;
 use super::session::Heartbeat;
-use super::session_link::SessionLink;
-use super::socket::{Connection, ListeningSocket, OptionalTls, Socket};
-use super::tcp::{self, HelloIoError};
-#[cfg(feature = "tls")]
-use super::tls::Tls;
+use super::transport::refusal_log::RefusalLog;
+use super::transport::socket::{Connection, ListeningSocket, OptionalTls, Socket};
+use super::transport::tcp::{self, HelloIoError};
+use super::{PeerCheck, PeerInfo, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;

@@ -69,82 +69,50 @@
 //! # Modules
 //!
 //! ```text
-//! wire_format                      the specification: bytes, and the rules of a session
-//! connect, listener, tcp           connecting, accepting, and the exchange of hellos
-//! peer                             looking up actors on another node
-//! refs, node_table                 refs in messages, and the sessions that they lead through
-//! schemas                          the types of methods, which the ends tell each other
-//! streams/                         the items of streams, and the credit for them
-//! by_key                           calls that travel with the request for their actor
-//! tls, socket, peer_check          certificates, the connection below a session, who may connect
-//! refusal_log, tls_name            the log of refused peers, and the names in their certificates
-//! driver, reader, writer           the tasks of an open session
-//! open_session, session_link       the parts of a session that refs share with these tasks
-//! delivery, ended_sessions         requests on their way to mailboxes, also after a session's end
-//! flow/                            credit for casts, and messages that wait for room     (pure)
-//! session, action, handshake       the protocol                                          (pure)
-//! busy_poll                        whether a reader polls before its thread sleeps       (pure)
-//! frame, header, code, convert     frames as bytes, and failures as codes                (pure)
-//! incoming, outgoing, series       the two buffers, and casts that share a frame         (pure)
+//! wire_format         the specification: bytes, and the rules of a session
+//! connect, listener   connecting and accepting
+//! peer                looking up actors on another node
+//! refs, node_table    refs in messages, and the sessions that they lead through
+//! streams/            the items of streams, and the credit for them
+//! by_key/             calls that travel with the request for their actor
+//! driver/             the tasks of an open session, and the way of a request to its mailbox
+//! transport/          the connection below a session: sockets, certificates, who may connect
+//! protocol/           the rules of an open session                                       (pure)
+//! wire/               frames and hellos as bytes                                         (pure)
 //! ```
 //!
 //! The pure modules read no clock and no socket. They are public for tests and tools; programs need
 //! the listener and the peer only.
 
-mod action;
-mod busy_poll;
 pub(crate) mod by_key;
-pub mod code;
 mod connect;
-mod convert;
-mod delivery;
 mod driver;
-mod ended_sessions;
-mod flow;
-pub mod frame;
-pub mod handshake;
-mod header;
-pub mod incoming;
-mod large_writes;
 mod listener;
-mod liveness;
 pub(crate) mod node_table;
-mod number_map;
-mod open_session;
-pub mod outgoing;
 mod peer;
-mod peer_check;
-mod reader;
+mod protocol;
 pub(crate) mod refs;
-mod refusal_log;
-mod schemas;
-mod series;
-pub mod session;
-mod session_link;
-mod socket;
 mod streams;
-mod tcp;
-#[cfg(feature = "tls")]
-mod tls;
-#[cfg(feature = "tls")]
-mod tls_name;
+mod transport;
+mod wire;
 pub mod wire_format;
-mod writer;
 
-pub use self::busy_poll::BUSY_POLL;
 pub use self::connect::{ConnectError, ConnectOptions};
+pub use self::driver::busy_poll::BUSY_POLL;
+pub use self::driver::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
+#[allow(deprecated)]
+pub use self::driver::reader::FULL_MAILBOX_TIMEOUT;
 pub use self::handshake::HelloError;
 pub use self::listener::{BindError, HANDSHAKES_MAX, ListenOptions, Listener, ServeError};
 pub use self::node_table::{NodeFinder, SESSIONS_MAX};
-pub use self::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
 pub use self::peer::{LOOKUP_TIMEOUT, LookupError, Peer};
-pub use self::peer_check::{PeerCheck, PeerInfo};
-#[allow(deprecated)]
-pub use self::reader::FULL_MAILBOX_TIMEOUT;
+pub use self::protocol::session;
 pub use self::refs::ActorAddress;
 pub use self::session::{CloseReason, Heartbeat};
+pub use self::transport::peer_check::{PeerCheck, PeerInfo};
 #[cfg(feature = "tls")]
-pub use self::tls::{Pem, Tls, TlsError};
+pub use self::transport::tls::{Pem, Tls, TlsError};
+pub use self::wire::{code, frame, handshake, incoming, outgoing};
 pub use crate::header::ref_name::RefName;
 #[doc(inline)]
 pub use crate::message::{fingerprint, shape};

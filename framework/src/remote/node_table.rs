@@ -13,19 +13,17 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use super::busy_poll::BUSY_POLL;
 use super::by_key::KeyOpener;
 use super::connect::{ConnectOptions, Connected, connect_first};
-use super::driver;
-use super::ended_sessions::EndedSessions;
+use super::driver::ended_sessions::EndedSessions;
+use super::driver::session_link::SessionLink;
 use super::handshake::Features;
-use super::number_map::NumberMap;
-use super::open_session::{CLOSE_TIMEOUT, FLUSH_TIMEOUT};
+use super::protocol::NumberMap;
 use super::refs::Resolvers;
 use super::session::Heartbeat;
-use super::session_link::SessionLink;
-use super::socket::Connection;
 use super::streams::Offers;
+use super::transport::socket::Connection;
+use super::{BUSY_POLL, CLOSE_TIMEOUT, FLUSH_TIMEOUT, driver};
 use crate::actor::request::node_link::{DeadEnd, Endpoint, NodeLink};
 use crate::actor::system::System;
 use crate::header::exit::ExitReason;

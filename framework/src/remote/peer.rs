@@ -8,12 +8,12 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::code;
+use super::driver::session_link::SessionLink;
 use super::frame::NAME_BYTES_MAX;
 use super::refs::ActorAddress;
 #[cfg(doc)]
 use super::session::Heartbeat;
 use super::session::{CloseReason, LOOKUPS_MAX, NotEntered};
-use super::session_link::SessionLink;
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::names::Name;

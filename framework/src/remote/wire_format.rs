@@ -28,7 +28,7 @@ mod tests {
     fn the_specification_has_each_code() {
         let mut module = "";
         let mut codes = 0;
-        for line in include_str!("code.rs").lines() {
+        for line in include_str!("wire/code.rs").lines() {
             if let Some(name) = line.strip_prefix("pub mod ") {
                 module = name.trim_end_matches(" {");
             } else if let Some(code) = line.strip_prefix("    pub const ") {

@@ -24,8 +24,8 @@ mod window;
 use std::sync::Arc;
 
 pub(super) use self::offers::Offers;
+use super::driver::open_session::OpenSession;
 use super::frame::RequestHead;
-use super::open_session::OpenSession;
 use super::session::{CALLS_MAX, CloseReason};
 use crate::actor::system::System;
 use crate::message::shape;

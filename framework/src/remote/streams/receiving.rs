@@ -24,9 +24,9 @@ use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::codec::Codec;
 use crate::message::{Body, Encodable};
+use crate::remote::driver::open_session::OpenSession;
+use crate::remote::driver::session_link::SessionLink;
 use crate::remote::frame::{Frame, RequestHead};
-use crate::remote::open_session::OpenSession;
-use crate::remote::session_link::SessionLink;
 use crate::runtime::sync::lock;
 
 const NODE_DOWN: StreamError = StreamError::Interrupted(ExitReason::NodeDown);

@@ -25,7 +25,7 @@ use tokio::task::coop;
 
 use super::large_writes::{LargeWrites, SMALL_WRITE_BYTES};
 use super::open_session::OpenSession;
-use super::socket::Connection;
+use crate::remote::transport::socket::Connection;
 
 /// Fewer calls than this do not pay for a write of their own.
 const HALF_MIN: usize = 16;

@@ -4,6 +4,25 @@
 //! socket -> Incoming -> Session -> Action -> the actor's mailbox, a waiting caller, a watcher
 //! refs, reply ports, the reader -> Outgoing -> socket
 //! ```
+//!
+//! ```text
+//! reader, writer               the two tasks
+//! open_session, session_link   the parts of a session that refs share with these tasks
+//! delivery, ended_sessions     requests on their way to mailboxes, also after a session's end
+//! schemas                      the types of methods, which the ends tell each other
+//! busy_poll                    whether a reader polls before its thread sleeps             (pure)
+//! large_writes                 when the send buffers that a large write has grown are freed
+//! ```
+
+pub(super) mod busy_poll;
+pub(super) mod delivery;
+pub(super) mod ended_sessions;
+mod large_writes;
+pub(super) mod open_session;
+pub(super) mod reader;
+pub(super) mod schemas;
+pub(super) mod session_link;
+pub(super) mod writer;
 
 use std::io;
 use std::sync::Arc;
@@ -12,12 +31,12 @@ use std::time::Instant;
 use tokio::io::{AsyncReadExt, ReadHalf};
 use tokio::task::JoinHandle;
 
+use self::open_session::{FLUSH_TIMEOUT, OpenSession};
+use self::reader::Reader;
 use super::handshake::Features;
 use super::incoming::Incoming;
-use super::open_session::{FLUSH_TIMEOUT, OpenSession};
-use super::reader::Reader;
 use super::session::{CloseReason, Heartbeat};
-use super::socket::Connection;
+use super::transport::socket::Connection;
 use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;

@@ -7,7 +7,7 @@
 //!                                                                           `-> Leftovers
 //! ```
 //!
-//! The rules that both ends keep are W15 to W38 of the [wire format](super::wire_format). This
+//! The rules that both ends keep are W15 to W38 of the [wire format](crate::remote::wire_format). This
 //! module applies them: it numbers requests, matches answers with their callers, and ends the
 //! session after a violation. Each table has a bound with a name.
 //!
@@ -21,10 +21,10 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
 pub use super::action::{Action, CloseReason, Leftovers, Pulse};
-use super::code;
-use super::frame::{Frame, Outcome, Refused};
 use super::liveness::{Liveness, Silence};
 use super::number_map::NumberMap;
+use crate::remote::code;
+use crate::remote::wire::frame::{Frame, Outcome, Refused};
 
 /// Calls of one end that may wait for their replies in one session.
 pub const CALLS_MAX: usize = 65_536;

@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::code;
-use super::frame::{Frame, FrameError, Outcome, Refused, Reply, RequestHead};
 use super::session::Handles;
 #[cfg(doc)]
 use super::session::{Heartbeat, Session};
+use crate::remote::code;
+use crate::remote::wire::frame::{Frame, Outcome, Refused, Reply, RequestHead};
+use crate::remote::wire::header::FrameError;
 
 /// Precedes the number in the goodbye of a shutdown (W45).
 const LAST_CALL: &str = "; last call read: ";

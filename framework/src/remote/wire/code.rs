@@ -1,6 +1,6 @@
 //! The codes in answers, refusals, `Down`s and goodbyes.
 //!
-//! They are part of the [wire format](super::wire_format): a number is never given a second
+//! They are part of the [wire format](crate::remote::wire_format): a number is never given a second
 //! meaning. A code that a version does not know keeps its number and its text, because a newer peer
 //! may send more codes.
 

@@ -12,7 +12,7 @@
 //!       v
 //!      dead
 //! ```
-//! These are the rules W34 to W36 and W47 of the [wire format](super::wire_format). Pure.
+//! These are the rules W34 to W36 and W47 of the [wire format](crate::remote::wire_format). Pure.
 
 use std::time::{Duration, Instant};
 

@@ -12,14 +12,7 @@ use std::time::{Duration, Instant};
 use rkyv::util::AlignedVec;
 use tokio::sync::{Notify, oneshot, watch};
 
-use super::convert;
-use super::flow::{Credit, NoCredit};
-use super::frame::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX, Frame, Outcome, Reply, RequestHead};
-use super::handshake::Features;
-use super::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
-use super::session::{CloseReason, Handles, Heartbeat, NotEntered, Session};
 use super::session_link::SessionLink;
-use super::streams::SessionStreams;
 use super::writer::Writer;
 use crate::actor::request::node_link::{
     Answer, Encode, Endpoint, ReplySender, RequestId, SendError,
@@ -32,6 +25,15 @@ use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
 use crate::message::{EncodeError, FrameBuf, TooLong};
 use crate::metrics::SessionMetrics;
+use crate::remote::protocol::flow::{Credit, NoCredit};
+use crate::remote::protocol::session::{Handles, NotEntered, Session};
+use crate::remote::streams::SessionStreams;
+use crate::remote::wire::convert;
+use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
+use crate::remote::wire::handshake::Features;
+use crate::remote::wire::header::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX};
+use crate::remote::wire::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
+use crate::remote::{CloseReason, Heartbeat};
 
 /// The longest time for which an end waits for a silent peer after its last frame. After a failure,
 /// it is also the longest time for writing the last frames.
@@ -75,7 +77,7 @@ pub(crate) struct OpenSession {
     /// Until then: the frames of `outgoing` in [`Form::Address`]. Locked after `outgoing`.
     fallback: Mutex<Outgoing>,
     pub(super) writer: Writer,
-    pub(super) streams: SessionStreams,
+    pub(crate) streams: SessionStreams,
     pub(super) metrics: SessionMetrics,
     /// Wakes senders that wait for room: bytes were written, or the session has got credit.
     pub(crate) written: Notify,
@@ -189,8 +191,8 @@ impl OpenSession {
         (self.ended.borrow().as_ref()).is_some_and(CloseReason::is_orderly)
     }
 
-    /// Waits until the session has room for a cast: see [`Peer::ready`](super::Peer::ready).
-    pub(super) async fn ready(&self) {
+    /// Waits until the session has room for a cast: see [`Peer::ready`](crate::remote::Peer::ready).
+    pub(crate) async fn ready(&self) {
         let mut waiting_bytes_max = OUTGOING_BYTES_MAX - 1;
         loop {
             let mut written = std::pin::pin!(self.written.notified());
@@ -390,7 +392,7 @@ impl OpenSession {
         })
     }
 
-    pub(super) fn append<E>(
+    pub(crate) fn append<E>(
         &self,
         mut append: impl FnMut(&mut Outgoing) -> Result<(), E>,
     ) -> Result<(), E> {

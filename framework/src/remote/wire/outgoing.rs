@@ -13,9 +13,9 @@
 
 use rkyv::util::AlignedVec;
 
-use super::flow::Credits;
 use super::frame::{FRAME_ALIGN, Frame, FrameHeader, HEADER_BYTES, Kind, Reply, RequestHead};
 use super::series::{self, PREFIX_BYTES, SERIES_BYTES};
+use crate::remote::protocol::flow::Credits;
 
 /// Requests and replies are refused while this many bytes wait for one peer: 16 MiB.
 pub const OUTGOING_BYTES_MAX: usize = 16 << 20;
@@ -57,7 +57,7 @@ pub struct Outgoing {
     /// The offset of the last frame of the batch, if that is a series without its header.
     open_series: Option<usize>,
     /// The credit for casts. It lies here so that a cast takes no second lock.
-    pub(super) credits: Credits,
+    pub(crate) credits: Credits,
 }
 
 impl Outgoing {
@@ -72,7 +72,7 @@ impl Outgoing {
     }
 
     /// Lets casts share a frame from now on, because the peer reads that (rule W46).
-    pub(super) fn allow_series(&mut self) {
+    pub(crate) fn allow_series(&mut self) {
         self.writes_series = true;
     }
 
@@ -82,7 +82,7 @@ impl Outgoing {
     }
 
     /// Returns the bytes that were written since the start.
-    pub(super) fn written_bytes(&self) -> u64 {
+    pub(crate) fn written_bytes(&self) -> u64 {
         self.written
     }
 
@@ -103,7 +103,7 @@ impl Outgoing {
     /// # Panics
     /// When the archive and a whole series are longer than the longest body.
     #[inline]
-    pub(super) fn short_request<E>(
+    pub(crate) fn short_request<E>(
         &mut self,
         head: &RequestHead,
         encode: impl FnOnce(&mut AlignedVec<16>) -> Result<(), E>,
@@ -171,7 +171,7 @@ impl Outgoing {
     }
 
     /// Frees the buffer of the next batch, unless frames wait in it.
-    pub(super) fn free_buffer(&mut self) {
+    pub(crate) fn free_buffer(&mut self) {
         if self.batch.is_empty() {
             self.batch = AlignedVec::new();
         }

@@ -11,14 +11,8 @@ use std::time::{Duration, Instant};
 
 use tokio::task::JoinSet;
 
-use super::by_key::{self, KeyAnswer, Promises};
-use super::convert;
-use super::flow::{Backlogs, Parked, RefusedCasts};
-use super::frame::{Frame, Refused, RequestHead};
 use super::open_session::OpenSession;
-use super::outgoing::OUTGOING_BYTES_MAX;
 use super::schemas::{self, PeerSchemas};
-use super::session::CloseReason;
 use crate::actor::request::node_link::{Answer, Endpoint, MessageHead, RequestId, Reservation};
 use crate::actor::request::reply::RemotePort;
 use crate::actor::request::{Failure, Refusal, probe};
@@ -29,6 +23,12 @@ use crate::lease::fencing::FencingToken;
 use crate::message::Body;
 use crate::message::schema::CallConversions;
 use crate::metrics;
+use crate::remote::CloseReason;
+use crate::remote::by_key::{self, KeyAnswer, Promises};
+use crate::remote::protocol::flow::{Backlogs, Parked, RefusedCasts};
+use crate::remote::wire::convert;
+use crate::remote::wire::frame::{Frame, Refused, RequestHead};
+use crate::remote::wire::outgoing::OUTGOING_BYTES_MAX;
 use crate::runtime::erased::erased;
 use crate::runtime::log_limiter::LogLimiter;
 

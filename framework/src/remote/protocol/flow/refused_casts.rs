@@ -12,7 +12,7 @@ const REFUSALS_MAX: usize = 1_024;
 
 /// The number of refused casts for each target, id and code.
 #[derive(Default)]
-pub(in crate::remote) struct RefusedCasts(BTreeMap<(u64, u64, u32), u64>);
+pub(crate) struct RefusedCasts(BTreeMap<(u64, u64, u32), u64>);
 
 impl RefusedCasts {
     /// Returns the number of casts that a refusal stands for.

@@ -19,8 +19,8 @@ use rkyv::util::AlignedVec;
 
 use super::{Credit, UNREAD_BYTES_MAX, cost};
 use crate::remote::frame::RequestHead;
-use crate::remote::header::u32_at;
-use crate::remote::series::SERIES_BYTES;
+use crate::remote::wire::SERIES_BYTES;
+use crate::remote::wire::header::u32_at;
 
 /// The most cost of the casts that wait in one session, and the same for its calls.
 const SESSION_BYTES_MAX: i64 = 128 << 20;
@@ -41,7 +41,7 @@ const LENGTH_BYTES: usize = 4;
 
 /// The result of [`Backlogs::park`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::remote) enum Parked {
+pub(crate) enum Parked {
     /// The message begins a backlog. The driver must wait for room in the mailbox.
     First,
     Behind,
@@ -50,7 +50,7 @@ pub(in crate::remote) enum Parked {
 }
 
 /// The backlogs of the receiving end.
-pub(in crate::remote) struct Backlogs {
+pub(crate) struct Backlogs {
     by_target: BTreeMap<u64, Backlog>,
     load: Load,
     /// The peer's credit for the session, less the casts that were read. `None` for a peer without

@@ -9,9 +9,10 @@ use std::io;
 use bytes::Bytes;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::frame::{Frame, FrameError, FrameHeader, HEADER_BYTES, Kind};
-use super::outgoing::Outgoing;
 use super::socket::{Connection, untrusted_reason};
+use crate::remote::wire::frame::Frame;
+use crate::remote::wire::header::{FrameError, FrameHeader, HEADER_BYTES, Kind};
+use crate::remote::wire::outgoing::Outgoing;
 
 /// No hello was exchanged.
 #[derive(Debug)]
@@ -72,7 +73,7 @@ pub(crate) async fn send_hello(
 }
 
 /// Reads a frame of the handshake, whose body has at most
-/// [`CONTROL_BYTES_MAX`](super::frame::CONTROL_BYTES_MAX) bytes.
+/// [`CONTROL_BYTES_MAX`](crate::remote::wire::header::CONTROL_BYTES_MAX) bytes.
 pub(crate) async fn read_hello(stream: &mut Connection) -> Result<(Kind, Bytes), HelloIoError> {
     let mut header = [0; HEADER_BYTES];
     stream.read_exact(&mut header).await?;

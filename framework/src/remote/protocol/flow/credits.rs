@@ -16,13 +16,13 @@ const ACTOR_BYTES_MAX: i64 = 1 << 20;
 
 /// The reason why a cast may not be sent now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::remote) enum NoCredit {
+pub(crate) enum NoCredit {
     Actor,
     Session,
 }
 
 /// The credit of the sending end.
-pub(in crate::remote) struct Credits {
+pub(crate) struct Credits {
     /// `None` for a peer without flow control.
     session: Option<i64>,
     limited: BTreeMap<u64, Limited>,

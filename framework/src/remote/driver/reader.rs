@@ -11,13 +11,7 @@ use tokio::io::{AsyncReadExt, ReadHalf};
 
 use super::busy_poll::BusyPoll;
 use super::delivery::Delivery;
-use super::flow::{CREDIT_ID, Credit};
-use super::frame::{Frame, Outcome, Reply, RequestHead};
-use super::incoming::Incoming;
 use super::open_session::{OpenSession, PeerWatch};
-use super::session::{Action, CloseReason, Pulse};
-use super::socket::Connection;
-use super::{code, convert, streams};
 use crate::actor::request::node_link::ReplySender;
 use crate::actor::request::{CallError, Failure, Refusal};
 use crate::actor::system::System;
@@ -25,6 +19,13 @@ use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
 use crate::message::Body;
+use crate::remote::protocol::action::{Action, Pulse};
+use crate::remote::protocol::flow::{CREDIT_ID, Credit};
+use crate::remote::transport::socket::Connection;
+use crate::remote::wire::convert;
+use crate::remote::wire::frame::{Frame, Outcome, Reply, RequestHead};
+use crate::remote::wire::incoming::Incoming;
+use crate::remote::{CloseReason, code, streams};
 
 /// The time for which a session of an earlier release stopped reading at a full mailbox.
 #[deprecated(note = "a message now waits for room without a timeout of its own")]

@@ -9,7 +9,7 @@
 //!
 //! Each refusal carries the values of the end that refuses. So the log of either node shows both
 //! ends' values, and an operator sees what to change. The layout of the three bodies is in
-//! [`wire_format`](super::wire_format).
+//! [`wire_format`](crate::remote::wire_format).
 //!
 //! Pure: bytes in, decisions out. It proves the identity of neither end: TLS does that before.
 
@@ -100,7 +100,7 @@ impl Hello {
 }
 
 /// Puts the features of this end into the body of a `Hello` or a `HelloAck` (W40, W46 and W48).
-pub(super) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
+pub(crate) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
     body[FEATURES_AT] |= REF_NAMES | SERIES | FLOW_CONTROL;
     body
 }
@@ -108,14 +108,14 @@ pub(super) fn with_features(mut body: Vec<u8>) -> Vec<u8> {
 /// The optional parts of the protocol that a peer reads.
 #[derive(Clone, Copy)]
 pub(crate) struct Features {
-    pub(super) ref_form: Form,
-    pub(super) reads_series: bool,
-    pub(super) has_flow_control: bool,
+    pub(crate) ref_form: Form,
+    pub(crate) reads_series: bool,
+    pub(crate) has_flow_control: bool,
 }
 
 impl Features {
     /// Returns the features of the sender of this `Hello` or `HelloAck`.
-    pub(super) fn of(body: &[u8]) -> Self {
+    pub(crate) fn of(body: &[u8]) -> Self {
         let has = |feature| body.get(FEATURES_AT).is_some_and(|it| it & feature != 0);
         Self {
             ref_form: if has(REF_NAMES) {

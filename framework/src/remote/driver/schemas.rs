@@ -7,11 +7,11 @@ use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::frame::{Frame, RequestHead};
 use super::open_session::OpenSession;
 use crate::actor::request::Interface;
 use crate::message::schema::{CallConversion, CallConversions, Mismatch, OwnMethod};
 use crate::message::{Archive, Body, Message, decode_reply, shape};
+use crate::remote::wire::frame::{Frame, RequestHead};
 
 /// The id of an [`Announcement`].
 pub(super) const ID: u64 = shape::message_id("quorate", "schemas");

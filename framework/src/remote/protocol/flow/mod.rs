@@ -11,7 +11,7 @@
 //! ```
 //! The credit of the session bounds the receiver's memory. An actor has a credit of its own only
 //! while its backlog is long, so neither end keeps anything for an actor that keeps up. These are
-//! the rules W23 and W48 to W52 of the [wire format](super::wire_format). Pure.
+//! the rules W23 and W48 to W52 of the [wire format](crate::remote::wire_format). Pure.
 
 mod backlogs;
 mod credits;
@@ -19,14 +19,14 @@ mod refused_casts;
 #[cfg(test)]
 mod tests;
 
-pub(super) use self::backlogs::{Backlogs, Parked};
-pub(super) use self::credits::{Credits, NoCredit};
-pub(super) use self::refused_casts::RefusedCasts;
-use super::frame::{Frame, RequestHead};
+pub(crate) use self::backlogs::{Backlogs, Parked};
+pub(crate) use self::credits::{Credits, NoCredit};
+pub(crate) use self::refused_casts::RefusedCasts;
 use crate::message::shape;
+use crate::remote::wire::frame::{Frame, RequestHead};
 
 /// The id of the cast that carries a [`Credit`]. No method can have this name.
-pub(super) const CREDIT_ID: u64 = shape::message_id("quorate", "credit");
+pub(crate) const CREDIT_ID: u64 = shape::message_id("quorate", "credit");
 
 /// The cost of the casts that may be on their way: 32 MiB, or 220 MB/s at a round trip of 150 ms.
 const UNREAD_BYTES_MAX: i64 = 32 << 20;
@@ -41,7 +41,7 @@ fn cost(archive_bytes: usize) -> i64 {
 
 /// A change of the credit for casts, which their receiver sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Credit {
+pub(crate) enum Credit {
     /// Adds to the credit of the session.
     Session { bytes: i64 },
     /// Adds to the credit of one actor, and limits the actor if it was not limited.
@@ -52,7 +52,7 @@ pub(super) enum Credit {
 
 impl Credit {
     /// Reads a cast with [`CREDIT_ID`]. `None` when it is no valid credit.
-    pub(super) fn parse(head: &RequestHead, archive: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(head: &RequestHead, archive: &[u8]) -> Option<Self> {
         let value = u64::from_le_bytes(archive.try_into().ok()?);
         let (target, bytes) = (head.target, i64::try_from(value).ok());
         Some(match target {
@@ -65,7 +65,7 @@ impl Credit {
         })
     }
 
-    pub(super) fn to_frame(self) -> Frame {
+    pub(crate) fn to_frame(self) -> Frame {
         let (target, value) = match self {
             Self::Session { bytes } => (0, bytes.unsigned_abs()),
             Self::Actor { target, bytes } => (target, bytes.unsigned_abs()),

@@ -20,7 +20,7 @@ type Check = dyn Fn(&PeerInfo) -> Result<(), String> + Send + Sync;
 /// Decides whether another node may open a session. By default all nodes may.
 ///
 /// An error is the reason of the refusal, which both ends log. After the check, the name of the
-/// node is what [`Peer::node`](super::Peer::node) and [`ReplyPort::peer`](crate::ReplyPort::peer)
+/// node is what [`Peer::node`](crate::remote::Peer::node) and [`ReplyPort::peer`](crate::ReplyPort::peer)
 /// return.
 #[derive(Clone, Default)]
 pub struct PeerCheck(Option<Arc<Check>>);
@@ -31,7 +31,7 @@ impl PeerCheck {
         Self(Some(Arc::new(check)))
     }
 
-    pub(super) fn check(&self, peer: &PeerInfo) -> Result<(), String> {
+    pub(crate) fn check(&self, peer: &PeerInfo) -> Result<(), String> {
         self.0.as_ref().map_or(Ok(()), |check| check(peer))
     }
 }

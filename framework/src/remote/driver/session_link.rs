@@ -6,10 +6,8 @@
 use std::future::poll_fn;
 use std::sync::{Arc, Weak};
 
-use super::frame::RequestHead;
 use super::open_session::{Head, LinkedWatcher, OpenSession};
 use super::schemas::Announced;
-use super::session::{CloseReason, NotEntered};
 use crate::actor::request::Interface;
 use crate::actor::request::node_link::{
     Encode, MessageHead, NodeLink, ReplySender, RequestId, Reservation, SendError, WaitForRoom,
@@ -17,6 +15,9 @@ use crate::actor::request::node_link::{
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::id::NodeId;
+use crate::remote::CloseReason;
+use crate::remote::protocol::session::NotEntered;
+use crate::remote::wire::frame::RequestHead;
 use crate::trace;
 
 /// A counted handle on a session that this end opened. Dropping the last one closes the session.

@@ -27,7 +27,7 @@ impl Delivered {
 }
 
 /// The ended sessions of one system that have backlogs.
-pub(super) struct EndedSessions {
+pub(crate) struct EndedSessions {
     bytes: Arc<Semaphore>,
     /// The last backlog of each node for each target.
     backlogs: Mutex<HashMap<NodeId, BTreeMap<u64, Delivered>>>,

@@ -19,7 +19,7 @@ type RefusalKey = (IpAddr, Option<String>, String);
 
 /// Logs the refusals of one listener.
 #[derive(Default)]
-pub(super) struct RefusalLog {
+pub(crate) struct RefusalLog {
     known: Mutex<HashMap<RefusalKey, Warned>>,
     others: LogLimiter,
 }
@@ -32,7 +32,7 @@ struct Warned {
 
 impl RefusalLog {
     /// Logs a refusal. `node` is the name in the peer's hello, if it got that far.
-    pub(super) fn log(&self, from: SocketAddr, node: Option<&str>, why: &str) {
+    pub(crate) fn log(&self, from: SocketAddr, node: Option<&str>, why: &str) {
         let key = (from.ip(), node.map(str::to_owned), why.to_owned());
         if let Some(times) = self.count(key, Instant::now()) {
             tracing::warn!(target: "quorate::remote", times, %from, node, why, "a connection was refused");

@@ -1,6 +1,6 @@
 //! The header of a frame: its kinds, the bounds of their bodies, and the errors of a stream.
 //!
-//! The layout is in [`wire_format`](super::wire_format). Pure: reads no socket and keeps no state.
+//! The layout is in [`wire_format`](crate::remote::wire_format). Pure: reads no socket and keeps no state.
 
 /// Bytes of a frame's header.
 pub const HEADER_BYTES: usize = 16;
@@ -55,7 +55,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    pub(super) fn from_byte(byte: u8) -> Option<Self> {
+    pub(crate) fn from_byte(byte: u8) -> Option<Self> {
         Some(match byte {
             1 => Self::Hello,
             2 => Self::HelloAck,
@@ -264,7 +264,7 @@ impl FrameHeader {
     }
 
     /// Checks the header before any memory is reserved for its body (rule W6 of the [wire
-    /// format](super::wire_format)).
+    /// format](crate::remote::wire_format)).
     ///
     /// # Errors
     /// Every [`FrameError`] but those about the body's content. The magic is checked first, so that

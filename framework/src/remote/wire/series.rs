@@ -1,5 +1,5 @@
 //! A series: casts with the same head, which share one frame and its checksums (rule W46 of the
-//! [wire format](super::wire_format)).
+//! [wire format](crate::remote::wire_format)).
 //!
 //! Pure. [`Outgoing`](super::outgoing::Outgoing) writes a series, and
 //! [`Incoming`](super::incoming::Incoming) returns each of its casts as a frame of its own.
@@ -13,7 +13,7 @@ use super::header::u32_at;
 pub(super) const PREFIX_BYTES: usize = 16;
 /// The sender ends a series at this length. A longer one would more often be split between two
 /// reads, and its first part is then copied.
-pub(super) const SERIES_BYTES: usize = 4 << 10;
+pub(crate) const SERIES_BYTES: usize = 4 << 10;
 
 /// The offset and the value of the field that marks a request as a series.
 const MARK_AT: usize = 56;

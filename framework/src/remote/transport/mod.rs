@@ -1,0 +1,18 @@
+//! The connection below a session, and who may have one.
+//!
+//! ```text
+//! socket         a connection with or without TLS
+//! tcp            the exchange of hellos
+//! tls, tls_name  certificates, and the names in them
+//! peer_check     the decision who may connect
+//! refusal_log    the log of refused peers
+//! ```
+
+pub(super) mod peer_check;
+pub(super) mod refusal_log;
+pub(super) mod socket;
+pub(super) mod tcp;
+#[cfg(feature = "tls")]
+pub(super) mod tls;
+#[cfg(feature = "tls")]
+mod tls_name;

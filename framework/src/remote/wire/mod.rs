@@ -1,0 +1,20 @@
+//! The bytes of a session. Pure code; [`wire_format`](super::wire_format) is its specification.
+//!
+//! ```text
+//! frame, header        the kinds of frames, and their bytes
+//! code, convert        failures as codes
+//! handshake            the hellos
+//! incoming, outgoing   the two buffers
+//! series               casts that share a frame
+//! ```
+
+pub mod code;
+pub(super) mod convert;
+pub mod frame;
+pub mod handshake;
+pub(super) mod header;
+pub mod incoming;
+pub mod outgoing;
+mod series;
+
+pub(crate) use self::series::SERIES_BYTES;
