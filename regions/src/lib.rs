@@ -98,8 +98,11 @@
 //! sharding     keyed actors and supervised children, and the refs to them
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
-//! admin        answers operators and their command, and serves backups
+//! terminal     lines, tables and colours for the command
+//! backup       the file of a backup, and the part of a node in backups and restores
+//! admin        answers operators and their command
 //! node         starts and stops all parts of a node; the types that a user holds
+//! backup/client  the part of the command in backups and restores
 //! cli          the command `quorate`
 //! ```
 //!
@@ -127,6 +130,8 @@
 #[cfg(feature = "admin")]
 mod admin;
 mod backoff;
+#[cfg(feature = "admin")]
+mod backup;
 mod certificates;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
@@ -178,6 +183,8 @@ mod singleton;
 pub mod singleton;
 #[doc(hidden)]
 pub mod store;
+#[cfg(feature = "cli")]
+mod terminal;
 #[cfg(feature = "test-util")]
 pub mod testing;
 

@@ -57,7 +57,7 @@ const PURE: [&str; 46] = [
     "framework/src/message/shape",
     "regions/src/admin/scope_plan",
     "regions/src/backoff",
-    "regions/src/cli/backup/selection",
+    "regions/src/backup/client/selection",
     "regions/src/config/check",
     "regions/src/config/schema",
     "regions/src/config/values",

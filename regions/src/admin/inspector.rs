@@ -197,7 +197,7 @@ impl Inspector {
         );
     }
 
-    /// Answers a request of a backup or a restore; see [`protocol`](super::backup::protocol).
+    /// Answers a request of a backup or a restore; see [`protocol`](crate::backup::protocol).
     pub(crate) fn backup(&mut self, run: u64, request: Vec<u8>, reply: ReplyPort<Vec<u8>>) {
         let node = self.node.clone();
         tokio::spawn(erased(async move {

@@ -4,7 +4,7 @@
 //! - `names`: finds the name that an operator has typed.
 //! - `records`: amounts, disks and keys; `move_records` moves a name to another store.
 //! - `state`: the saved state, the tables and the unsent messages of one actor.
-//! - `backup`: reads and writes all saved data for the commands `backup` and `restore`.
+//! - `backup`: passes the requests of the commands `backup` and `restore` on.
 //! - `regions`: adds and removes regions; `scopes` changes the scope of a name, by `scope_plan`.
 //! - `http`: gives them out over HTTP; `server` accepts connections and checks the token.
 //! - `inspector`: gives them to other nodes, and to the command `quorate`.

@@ -9,6 +9,10 @@ use quorate::{ActorRef, System};
 use serde::Serialize;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
+use super::inspector::{INSPECTOR, Inspector};
+use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
+use super::{names, recorder, tree};
+use crate::backup::node::NodeBackups;
 use crate::formation::RegionChange;
 use crate::id::{ConfigVersion, MemberName, ProcessId, ResourceId};
 use crate::replica::Replica;
@@ -16,11 +20,6 @@ use crate::report::{HandOffError, HandOffTarget, Status, last_home, losses_by_a_
 use crate::rpc::{OwnReplica, RemoteRegions, Sessions};
 use crate::sharding::NamedRecords;
 use crate::singleton::{Event, Readiness};
-
-use super::backup::NodeBackups;
-use super::inspector::{INSPECTOR, Inspector};
-use super::json::{JsonMove, JsonSettling, JsonStatus, recovery_of};
-use super::{names, recorder, tree};
 
 /// A text, or the HTTP status code and the reason why there is none.
 pub(crate) type AdminReply = Result<String, (u16, String)>;

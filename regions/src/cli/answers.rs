@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use super::Exit;
-use super::print::Printer;
 use crate::admin::json::{JsonActor, JsonMove, JsonPlan, JsonStatus, JsonTree};
 use crate::id::{ShardName, ShardSets};
 use crate::report::printable;
+use crate::terminal::Printer;
 
 pub(super) fn status(printer: &mut Printer<'_>, status: &JsonStatus) -> Exit {
     let wanted = status.singletons.iter().filter(|it| !it.home.is_empty());

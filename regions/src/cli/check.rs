@@ -1,8 +1,8 @@
 //! `quorate check`: what a valid file means.
 
 use super::Exit;
-use super::print::Printer;
 use crate::config::{Config, SingletonScope, SurvivalGoal};
+use crate::terminal::Printer;
 
 pub(super) fn check(config: &Config, printer: &mut Printer<'_>) -> Exit {
     let name = &config.cluster.name;

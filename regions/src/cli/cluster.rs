@@ -10,7 +10,6 @@ use serde::de::DeserializeOwned;
 use super::answers::{history, plan, status, tree};
 use super::arguments::Question;
 use super::messages::MessageChoice;
-use super::print::Printer;
 use super::{Exit, disks, keys, move_records, records, regions};
 use crate::admin::json::JsonStatus;
 use crate::admin::{
@@ -18,9 +17,11 @@ use crate::admin::{
     more_helpful, no_answer,
 };
 use crate::hosting::UnsentRequest;
+use crate::node::no_inspector;
 use crate::sharding::KeyAction;
 use crate::singleton::MOVE_TIMEOUT;
-use crate::{Client, ClientError, Config, FindError};
+use crate::terminal::Printer;
+use crate::{Client, ClientError, Config};
 
 /// The time between two answers with `--watch`.
 const WATCH_EVERY: Duration = Duration::from_secs(1);
@@ -393,16 +394,6 @@ async fn first_inspector(
         }
     }
     Err(format!("no node can be asked: {last}"))
-}
-
-/// Returns why a node's inspector was not found.
-pub(super) fn no_inspector(error: &FindError) -> String {
-    match error {
-        FindError::Lookup(_) => {
-            format!("{error}; its program needs the feature `admin` of quorate-regions")
-        }
-        _ => error.to_string(),
-    }
 }
 
 /// Returns the text of an answer, or the reason why there is none.

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::Exit;
-use super::print::Printer;
 use crate::Config;
 use crate::node::Explorer;
+use crate::terminal::Printer;
 
 /// Time limit for the first answer about a region.
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);

@@ -9,7 +9,6 @@ use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::print::Printer;
 use crate::Config;
 use crate::admin::json::{JsonRegion, JsonStatus};
 use crate::config::HostPort;
@@ -17,6 +16,7 @@ use crate::discovery::Contacts;
 use crate::node::Explorer;
 use crate::report::{CHECK_NETWORK, printable};
 use crate::rpc::DISK_REPORTER;
+use crate::terminal::Printer;
 
 /// Time limit for the discovery of a region, and for the answers of its nodes.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);

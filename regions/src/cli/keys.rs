@@ -2,8 +2,8 @@
 
 use std::io::{self, BufRead as _};
 
-use super::print::Printer;
 use crate::sharding::KeyAction;
+use crate::terminal::Printer;
 
 /// Lets the operator confirm that a key is deleted.
 pub(super) fn confirm_deletion(

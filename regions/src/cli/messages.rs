@@ -8,10 +8,10 @@ use futures_util::future::BoxFuture;
 
 use super::Exit;
 use super::keys::typed_line;
-use super::print::Printer;
 use super::records::message_line;
 use crate::hosting::{ShownMessage, UnsentAnswer, UnsentRequest};
 use crate::id::{SHARDS, short};
+use crate::terminal::Printer;
 
 /// More messages than an outbox holds. The list of a sender that keeps sending ends here.
 const LISTED_MAX: usize = 65_536;

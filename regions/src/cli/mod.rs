@@ -12,7 +12,6 @@
 //! - `keys`: the commands that act on one key; `messages` acts on many unsent messages.
 //! - `regions`: follows the addition and the removal of regions.
 //! - `backup`: takes, checks, exports and restores backups.
-//! - `print`: tables and colours, on a terminal.
 
 mod answers;
 mod arguments;
@@ -24,7 +23,6 @@ mod disks;
 mod keys;
 mod messages;
 mod move_records;
-mod print;
 mod records;
 mod regions;
 
@@ -36,10 +34,10 @@ use clap::{CommandFactory as _, Parser as _};
 use futures_util::future::BoxFuture;
 
 use self::arguments::{Arguments, CliCommand};
-use self::print::Printer;
 #[cfg(doc)]
 use crate::Client;
 use crate::Config;
+use crate::terminal::Printer;
 
 /// How the command ended, as its exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,5 +133,13 @@ async fn parse_and_run(arguments: Vec<OsString>, mut printer: Printer<'_>) -> Ex
             Ok(config) => cluster::ask(config, question, &mut printer).await,
             Err(error) => printer.fail(error),
         },
+    }
+}
+
+impl Printer<'_> {
+    /// Prints why the command has failed.
+    fn fail(&mut self, reason: impl std::fmt::Display) -> Exit {
+        self.bad(reason);
+        Exit::Problem
     }
 }

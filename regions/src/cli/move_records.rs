@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::Exit;
-use super::print::Printer;
 use crate::admin::MoveProgress;
 use crate::config::StoreKind;
+use crate::terminal::Printer;
 
 /// The time between two requests.
 const ASK_EVERY: Duration = Duration::from_secs(1);

@@ -1,14 +1,12 @@
 //! The answers about records as text.
 
 use std::fmt::Write as _;
-use std::time::SystemTime;
 
 use super::Exit;
-use super::print::Printer;
 use crate::admin::{JsonRecord, JsonRecords};
 use crate::hosting::{ShownEntries, ShownMessage, TablePosition};
-use crate::records::WallTime;
 use crate::report::printable;
+use crate::terminal::{Printer, printable_json, size, time};
 
 /// The bytes in one line of a dump.
 const LINE_BYTES: usize = 16;
@@ -181,24 +179,6 @@ fn value(json: Option<&str>) -> String {
     printable_json(json.unwrap_or("(cannot be shown as JSON)"))
 }
 
-/// Returns the same JSON value in one line, without characters that steer a terminal or reorder
-/// its text. The escapes of [`printable`] are Rust's, which JSON does not allow.
-pub(super) fn printable_json(json: &str) -> String {
-    let mut line = String::with_capacity(json.len());
-    for letter in json.chars() {
-        let moves_text = matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-        // Valid JSON has these three only between its tokens, and the others only in strings.
-        if matches!(letter, '\n' | '\r' | '\t') {
-            line.push(' ');
-        } else if letter.is_control() || moves_text {
-            let _ = write!(line, "\\u{:04x}", u32::from(letter));
-        } else {
-            line.push(letter);
-        }
-    }
-    line
-}
-
 /// Prints an archive in the manner of `hexdump -C`.
 fn dump(printer: &mut Printer<'_>, label: &str, bytes: &[u8]) {
     printer.line(format_args!("{label}: {} bytes", bytes.len()));
@@ -214,20 +194,5 @@ fn dump(printer: &mut Printer<'_>, label: &str, bytes: &[u8]) {
         }
         let (offset, width) = (number * LINE_BYTES, 3 * LINE_BYTES);
         printer.line(format_args!("{offset:08x}  {hex:width$} |{text}|"));
-    }
-}
-
-pub(super) fn time(millis: u64) -> String {
-    /// The end of the year 9999, beyond which RFC 3339 has no dates.
-    const LAST: u64 = 253_402_300_799_000;
-    let time = SystemTime::from(WallTime(millis.min(LAST)));
-    humantime::format_rfc3339_seconds(time).to_string()
-}
-
-pub(super) fn size(bytes: u64) -> String {
-    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
-    match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
-        Some((shift, unit)) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << shift) as f64),
-        None => format!("{bytes} B"),
     }
 }

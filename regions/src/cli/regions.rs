@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use super::Exit;
 use super::keys::typed_line;
-use super::print::Printer;
 use crate::Config;
 use crate::admin::{ChangeOrder, ChangeProgress, ChangeStage};
 use crate::config::{RegionName, RegionSection};
 use crate::formation::RegionGoal;
+use crate::terminal::Printer;
 
 /// The time between two requests.
 const ASK_EVERY: Duration = Duration::from_millis(250);

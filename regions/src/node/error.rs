@@ -204,3 +204,14 @@ impl std::error::Error for JoinError {
         }
     }
 }
+
+/// Returns why a node's inspector was not found.
+#[cfg(feature = "cli")]
+pub(crate) fn no_inspector(error: &FindError) -> String {
+    match error {
+        FindError::Lookup(_) => {
+            format!("{error}; its program needs the feature `admin` of quorate-regions")
+        }
+        _ => error.to_string(),
+    }
+}

@@ -44,3 +44,6 @@ pub use in_cluster::{InCluster, InGroup, InPlace};
 pub use main_error::MainError;
 #[cfg(feature = "test-util")]
 pub(crate) use runtime::JoinOptions;
+
+#[cfg(feature = "cli")]
+pub(crate) use self::error::no_inspector;

@@ -25,8 +25,11 @@ const REGION_LAYERS: &[&str] = &[
     "sharding",
     "singleton",
     "groups",
+    "terminal",
+    "backup",
     "admin",
     "node",
+    "backup/client",
     "cli",
     "testing",
 ];

@@ -59,7 +59,7 @@ impl Admin {
             sessions: Arc::clone(&node.app_sessions),
             fail_over_max: config.fail_over_max(),
             names: node.names.clone(),
-            backups: crate::admin::backup::NodeBackups::new(config, resources),
+            backups: crate::backup::node::NodeBackups::new(config, resources),
             regions: Arc::downgrade(&node.regions),
             process: crate::id::ProcessId::new(&node.own_node.name, crate::os::random::u64()),
             replica: Arc::downgrade(self.replica.insert(Arc::new(node.replica.clone()))),

@@ -9,14 +9,14 @@ use tempfile::NamedTempFile;
 
 use super::is_standard;
 use super::lines::{MAGIC, checksum_line};
-use crate::cli::print::Printer;
+use crate::terminal::Printer;
 
 /// Takes the lines before the checksum.
-pub(super) struct BackupWriter<'a, 'b> {
-    pub(super) printer: &'a mut Printer<'b>,
+pub(crate) struct BackupWriter<'a, 'b> {
+    pub(crate) printer: &'a mut Printer<'b>,
     target: Target,
     digest: Context,
-    pub(super) bytes: u64,
+    pub(crate) bytes: u64,
 }
 
 enum Target {
@@ -32,7 +32,7 @@ enum Target {
 
 impl<'a, 'b> BackupWriter<'a, 'b> {
     /// Begins a backup, which may replace an earlier one.
-    pub(super) fn open(path: &Path, printer: &'a mut Printer<'b>) -> Result<Self, String> {
+    pub(crate) fn open(path: &Path, printer: &'a mut Printer<'b>) -> Result<Self, String> {
         let target = match path.metadata() {
             _ if is_standard(path) && printer.is_terminal() => Err(io::Error::other(
                 "it is a terminal; name a file, or use a pipe",
@@ -50,7 +50,7 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
     }
 
     /// Begins a backup in a file that must not exist.
-    pub(super) fn create(path: &Path, printer: &'a mut Printer<'b>) -> Result<Self, String> {
+    pub(crate) fn create(path: &Path, printer: &'a mut Printer<'b>) -> Result<Self, String> {
         Self::new(path, Target::file(path, true), printer)
     }
 
@@ -70,7 +70,7 @@ impl<'a, 'b> BackupWriter<'a, 'b> {
     }
 
     /// Adds the checksum. Returns the size of the backup.
-    pub(super) fn finish(mut self) -> io::Result<u64> {
+    pub(crate) fn finish(mut self) -> io::Result<u64> {
         let line = checksum_line(self.digest.clone());
         self.write_all((line + "\n").as_bytes())?;
         if let Target::File {

@@ -8,15 +8,14 @@ use std::time::Duration;
 
 use quorate::__private::EntryContent;
 
-use super::lines::{Counts, FileHeader};
-use super::reader::{BackupReader, open_stream};
-use crate::admin::backup::protocol::BackupItem;
-use crate::cli::print::Printer;
-use crate::cli::records::time;
+use crate::backup::format::lines::{Counts, FileHeader};
+use crate::backup::format::reader::{BackupReader, open_stream};
+use crate::backup::protocol::BackupItem;
 use crate::id::{Ballot, ConfigVersion};
 use crate::os::wall_clock;
 use crate::persistence::stored;
 use crate::records::WallTime;
+use crate::terminal::{Printer, time};
 
 /// The delay from which a reminder needs the operator's decision (B10).
 const OVERDUE: Duration = Duration::from_hours(1);
@@ -108,7 +107,7 @@ impl BackupContents {
 }
 
 /// Runs `quorate verify`.
-pub(super) fn verify(path: &Path, printer: &mut Printer<'_>) -> Result<(), String> {
+pub(crate) fn verify(path: &Path, printer: &mut Printer<'_>) -> Result<(), String> {
     let (mut reader, mut contents) = (
         BackupReader::new(open_stream(path)?)?,
         BackupContents::new(),

@@ -8,12 +8,12 @@ use futures_util::{StreamExt as _, stream};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use crate::admin::backup::protocol::{BackupError, BackupRequest, BusyActor, HoldReport, Part};
-use crate::cli::backup::arguments::Selection;
-use crate::cli::backup::holders::{ClusterData, Holders, SURVEY_TIMEOUT};
-use crate::cli::backup::lines::FileHeader;
-use crate::cli::backup::take::jobs;
-use crate::cli::print::Printer;
+use crate::backup::client::arguments::Selection;
+use crate::backup::client::holders::{ClusterData, Holders, SURVEY_TIMEOUT};
+use crate::backup::client::take::jobs;
+use crate::backup::format::lines::FileHeader;
+use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, HoldReport, Part};
+use crate::terminal::Printer;
 
 /// The most parts that are asked at once.
 const REQUESTS_MAX: usize = 128;

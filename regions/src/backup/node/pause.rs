@@ -12,8 +12,8 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::NodeBackups;
-use super::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
 use super::runs::{CommandRuns, MarkedCut};
+use crate::backup::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
 use crate::hosting::{Cut, HeldData};
 use crate::lease::Mutation;
 

@@ -14,37 +14,37 @@ use bytes::Bytes;
 use ring::digest::Context;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::backup::protocol::{BackupItem, NameKind, SavedActor, SavedEntry};
+use crate::backup::protocol::{BackupItem, NameKind, SavedActor, SavedEntry};
 use crate::lease::State;
 use crate::records::WallTime;
 
-pub(super) const VERSION: u32 = 1;
+pub(crate) const VERSION: u32 = 1;
 
 /// The bytes with which each version begins.
-pub(super) const MAGIC: &[u8] = br#"{"quorate_backup":"#;
+pub(crate) const MAGIC: &[u8] = br#"{"quorate_backup":"#;
 
 /// The longest line. The largest record takes two thirds of it.
-pub(super) const LINE_BYTES_MAX: usize = 2 << 20;
+pub(crate) const LINE_BYTES_MAX: usize = 2 << 20;
 
 /// The first line.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct FileHeader {
-    pub(super) quorate_backup: u32,
-    pub(super) cluster: String,
+pub(crate) struct FileHeader {
+    pub(crate) quorate_backup: u32,
+    pub(crate) cluster: String,
     /// The version of the set of regions, and their groups (B12).
-    pub(super) config_version: u32,
-    pub(super) groups: BTreeSet<String>,
-    pub(super) began_at: WallTime,
-    pub(super) exact: bool,
-    pub(super) names: BTreeMap<String, NameKind>,
+    pub(crate) config_version: u32,
+    pub(crate) groups: BTreeSet<String>,
+    pub(crate) began_at: WallTime,
+    pub(crate) exact: bool,
+    pub(crate) names: BTreeMap<String, NameKind>,
     /// The keys to which the backup was limited, if there are any.
-    pub(super) keys: BTreeSet<String>,
+    pub(crate) keys: BTreeSet<String>,
 }
 
 /// A line between the header and the checksum.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Line {
+pub(crate) enum Line {
     Actor {
         name: String,
         key: String,
@@ -65,19 +65,19 @@ pub(super) enum Line {
 
 /// A stored value. Its shape is hexadecimal, because JavaScript would round the number.
 #[derive(Serialize, Deserialize)]
-pub(super) struct ShapedText {
+pub(crate) struct ShapedText {
     shape: String,
     base64: String,
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Counts {
-    pub(super) actors: u64,
-    pub(super) entries: u64,
+pub(crate) struct Counts {
+    pub(crate) actors: u64,
+    pub(crate) entries: u64,
 }
 
 impl Line {
-    pub(super) fn of(name: &str, item: BackupItem) -> Self {
+    pub(crate) fn of(name: &str, item: BackupItem) -> Self {
         match item {
             BackupItem::Actor(it) => Self::Actor {
                 name: name.to_owned(),
@@ -95,7 +95,7 @@ impl Line {
     }
 
     /// Returns `None` for the end, and for bytes that are not encoded as they must be.
-    pub(super) fn into_item(self) -> Option<BackupItem> {
+    pub(crate) fn into_item(self) -> Option<BackupItem> {
         let part = |text: Option<ShapedText>| text.map_or(Some(None), |it| it.decode().map(Some));
         match self {
             Self::Actor {
@@ -121,7 +121,7 @@ impl Line {
 }
 
 impl ShapedText {
-    pub(super) fn new(shape: u64, bytes: &[u8]) -> Self {
+    pub(crate) fn new(shape: u64, bytes: &[u8]) -> Self {
         Self {
             shape: format!("{shape:016x}"),
             base64: STANDARD.encode(bytes),
@@ -137,7 +137,7 @@ impl ShapedText {
 }
 
 impl Counts {
-    pub(super) fn count(&mut self, item: &BackupItem) {
+    pub(crate) fn count(&mut self, item: &BackupItem) {
         match item {
             BackupItem::Actor(_) => self.actors += 1,
             BackupItem::Entry(_) => self.entries += 1,
@@ -146,7 +146,7 @@ impl Counts {
 }
 
 /// Writes one line, unless no reader would take it.
-pub(super) fn write_line(to: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
+pub(crate) fn write_line(to: &mut impl Write, line: &impl Serialize) -> io::Result<()> {
     let mut text = serde_json::to_vec(line)?;
     if text.len() > LINE_BYTES_MAX {
         return Err(io::Error::other(
@@ -158,7 +158,7 @@ pub(super) fn write_line(to: &mut impl Write, line: &impl Serialize) -> io::Resu
 }
 
 /// Returns the last line, without its line end, for the digest of all lines before it.
-pub(super) fn checksum_line(digest: Context) -> String {
+pub(crate) fn checksum_line(digest: Context) -> String {
     let mut line = r#"{"sha256":""#.to_owned();
     for byte in digest.finish().as_ref() {
         let _ = write!(line, "{byte:02x}");

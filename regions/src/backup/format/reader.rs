@@ -12,7 +12,7 @@ use ring::digest::{Context, SHA256};
 
 use super::is_standard;
 use super::lines::{Counts, FileHeader, LINE_BYTES_MAX, Line, MAGIC, VERSION, checksum_line};
-use crate::admin::backup::protocol::{BackupItem, NameKind, Part};
+use crate::backup::protocol::{BackupItem, NameKind, Part};
 use crate::lease::STATE_BYTES_MAX;
 use crate::persistence::stored;
 
@@ -33,38 +33,38 @@ const WRAPPINGS: [(&[u8], &str, &str); 11] = [
 
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) struct BackupReader<R> {
+pub(crate) struct BackupReader<R> {
     lines: Lines<R>,
     digest: Context,
-    pub(super) header: FileHeader,
+    pub(crate) header: FileHeader,
     /// The part of the last actor.
-    pub(super) part: Part,
-    pub(super) items: ItemCheck,
+    pub(crate) part: Part,
+    pub(crate) items: ItemCheck,
 }
 
 /// Counts items, and checks that each may follow those before it.
 #[derive(Default)]
-pub(super) struct ItemCheck {
-    pub(super) counts: Counts,
+pub(crate) struct ItemCheck {
+    pub(crate) counts: Counts,
     /// Explains the entries of the last actor.
-    pub(super) entries: EntryReader,
+    pub(crate) entries: EntryReader,
     last_entry: Option<(usize, Bytes)>,
     /// The last key of each part. Keys rise, so none occurs twice.
-    pub(super) last_keys: BTreeMap<Part, String>,
+    pub(crate) last_keys: BTreeMap<Part, String>,
 }
 
 /// The lines of a file, of which none takes more memory than the longest valid one.
-pub(super) struct Lines<R> {
+pub(crate) struct Lines<R> {
     input: BufReader<R>,
     /// The last line, without its line end.
     text: Vec<u8>,
     number: u64,
     /// The bytes of the last line in the input.
-    pub(super) span: Range<u64>,
+    pub(crate) span: Range<u64>,
 }
 
 impl<R: Read> BackupReader<R> {
-    pub(super) fn new(input: R) -> Result<Self, String> {
+    pub(crate) fn new(input: R) -> Result<Self, String> {
         let mut lines = Lines::new(input);
         let first = lines.advance();
         if lines.text.starts_with(BYTE_ORDER_MARK) {
@@ -116,7 +116,7 @@ impl<R: Read> BackupReader<R> {
     }
 
     /// Returns the next item; `None` once, when the whole file has proved to be sound.
-    pub(super) fn next(&mut self) -> Result<Option<BackupItem>, String> {
+    pub(crate) fn next(&mut self) -> Result<Option<BackupItem>, String> {
         self.lines.expect_line()?;
         self.lines.add_to(&mut self.digest);
         let line = self.lines.parse()?;
@@ -130,7 +130,7 @@ impl<R: Read> BackupReader<R> {
     }
 
     /// Returns the bytes of the last item in the file.
-    pub(super) fn span(&self) -> Range<u64> {
+    pub(crate) fn span(&self) -> Range<u64> {
         self.lines.span.clone()
     }
 
@@ -169,7 +169,7 @@ impl<R: Read> BackupReader<R> {
 }
 
 impl ItemCheck {
-    pub(super) fn admit(&mut self, part: &Part, kind: NameKind, item: &BackupItem) -> bool {
+    pub(crate) fn admit(&mut self, part: &Part, kind: NameKind, item: &BackupItem) -> bool {
         self.counts.count(item);
         match item {
             BackupItem::Actor(actor) => {
@@ -191,13 +191,13 @@ impl ItemCheck {
         }
     }
 
-    pub(super) fn last_key(&self, part: &Part) -> &str {
+    pub(crate) fn last_key(&self, part: &Part) -> &str {
         self.last_keys.get(part).map_or("", String::as_str)
     }
 }
 
 impl<R: Read> Lines<R> {
-    pub(super) fn new(input: R) -> Self {
+    pub(crate) fn new(input: R) -> Self {
         Self {
             input: BufReader::new(input),
             text: Vec::new(),
@@ -207,7 +207,7 @@ impl<R: Read> Lines<R> {
     }
 
     /// Returns the next item of a file that has been checked.
-    pub(super) fn next_item(&mut self) -> Result<Option<BackupItem>, String> {
+    pub(crate) fn next_item(&mut self) -> Result<Option<BackupItem>, String> {
         if !self.advance()? {
             return Ok(None);
         }
@@ -276,7 +276,7 @@ impl<R: Read> Lines<R> {
 }
 
 /// Opens a file or the standard input, for one pass.
-pub(super) fn open_stream(path: &Path) -> Result<Box<dyn Read>, String> {
+pub(crate) fn open_stream(path: &Path) -> Result<Box<dyn Read>, String> {
     Ok(if is_standard(path) {
         Box::new(io::stdin())
     } else {
@@ -286,7 +286,7 @@ pub(super) fn open_stream(path: &Path) -> Result<Box<dyn Read>, String> {
 
 /// Opens a backup for several passes. A pipe is copied to a file without a name, and is checked on
 /// the way so that endless input of another kind fills no disk.
-pub(super) fn open_for_passes(path: &Path) -> Result<File, String> {
+pub(crate) fn open_for_passes(path: &Path) -> Result<File, String> {
     if !is_standard(path) && path.is_file() {
         return open_file(path);
     }
@@ -297,16 +297,16 @@ pub(super) fn open_for_passes(path: &Path) -> Result<File, String> {
 }
 
 /// Begins a pass over a file.
-pub(super) fn from_start(mut file: &File) -> Result<BackupReader<&File>, String> {
+pub(crate) fn from_start(mut file: &File) -> Result<BackupReader<&File>, String> {
     file.rewind().map_err(|it| unread(&it))?;
     BackupReader::new(file)
 }
 
-pub(super) fn unread(error: &io::Error) -> String {
+pub(crate) fn unread(error: &io::Error) -> String {
     format!("the backup cannot be read: {error}")
 }
 
-pub(super) fn no_temporary(error: &io::Error) -> io::Error {
+pub(crate) fn no_temporary(error: &io::Error) -> io::Error {
     io::Error::other(format!(
         "a temporary file cannot be written ({error}); set TMPDIR to a folder with room"
     ))

@@ -7,8 +7,8 @@ use std::ops::Range;
 
 use super::arguments::{PendingWork, RestoreArguments};
 use super::contents::BackupContents;
-use super::reader::from_start;
-use crate::admin::backup::protocol::{BackupItem, Part, SavedActor};
+use crate::backup::format::reader::from_start;
+use crate::backup::protocol::{BackupItem, Part, SavedActor};
 use crate::os::wall_clock;
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;

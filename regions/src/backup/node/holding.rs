@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
-use super::{AdminNode, NodeBackups};
+use super::{NodeBackups, OwnRegion};
+use crate::backup::protocol::{BackupError, HoldReport, ItemWrite, Part, WriteReport};
 use crate::hosting::{HoldForm, KILL_AFTER, SavedHold};
 use crate::persistence::{Marker, stored};
 
@@ -15,7 +15,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(5);
 
 impl NodeBackups {
     /// Returns the names with a hold, as the node's replica has them.
-    pub(super) fn holds(&self, node: &AdminNode) -> Result<BTreeSet<String>, BackupError> {
+    pub(super) fn holds(&self, node: &dyn OwnRegion) -> Result<BTreeSet<String>, BackupError> {
         let states: Vec<_> = Self::replica(node)?.read(|acceptor, _, _| {
             let with_states = acceptor.with_states();
             with_states

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use quorate::__private::erased;
 use tokio::time::{Instant, sleep_until};
 
-use super::protocol::{BackupError, Part, SILENCE_MAX};
 use super::writing::IncomingActor;
+use crate::backup::protocol::{BackupError, Part, SILENCE_MAX};
 use crate::hosting::Cut;
 
 /// The most commands at once.

@@ -10,14 +10,12 @@ use quorate::__private::EntryContent;
 use quorate::StoredState;
 
 use super::plan::RestorePlan;
-use crate::admin::backup::protocol::{
-    BackupItem, BackupRequest, Part, SavedActor, TypeReport, ValueKind,
-};
-use crate::cli::backup::holders::{ClusterData, Holders};
-use crate::cli::backup::reader::from_start;
-use crate::cli::print::Printer;
+use crate::backup::client::holders::{ClusterData, Holders};
+use crate::backup::format::reader::from_start;
+use crate::backup::protocol::{BackupItem, BackupRequest, Part, SavedActor, TypeReport, ValueKind};
 use crate::lease::State;
 use crate::persistence::stored;
+use crate::terminal::Printer;
 
 /// The size from which the values that wait are sent.
 const WAITING_BYTES_MAX: usize = 512 << 10;

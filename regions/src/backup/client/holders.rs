@@ -11,15 +11,13 @@ use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
-use crate::admin::backup::protocol::{
-    BackupError, BackupRequest, NameKind, NodeData, Part, SILENCE_MAX,
-};
 use crate::admin::{INSPECTOR, Inspector};
-use crate::cli::cluster::no_inspector;
-use crate::format::{self, FormatVersion};
+use crate::backup::protocol::{BackupError, BackupRequest, NameKind, NodeData, Part, SILENCE_MAX};
+use crate::format::FormatVersion;
 use crate::lease::RegionSet;
+use crate::node::no_inspector;
 use crate::os::{random, wall_clock};
-use crate::{Client, Config, MemberStatus};
+use crate::{Client, Config, MemberStatus, format};
 
 /// Time limit for one request, which may have to stop actors.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(40);
@@ -38,7 +36,7 @@ const ATTEMPTS_MIN: u32 = 4;
 const UNHELD_MAX: Duration = Duration::from_secs(80);
 
 /// The way to the holders, for one run of a command.
-pub(super) struct Holders {
+pub(crate) struct Holders {
     client: Client,
     pub(super) config: Config,
     run: u64,
@@ -79,7 +77,7 @@ pub(super) struct AskedNode {
 pub(super) struct Failures(Option<Instant>, u32);
 
 impl Holders {
-    pub(super) fn new(client: Client, config: Config) -> Arc<Self> {
+    pub(crate) fn new(client: Client, config: Config) -> Arc<Self> {
         let holders = Arc::new(Self {
             client,
             config,
@@ -202,7 +200,7 @@ impl Holders {
     }
 
     /// Tells the nodes that the command ends, with a whole backup of these names.
-    pub(super) async fn end(&self, names: BTreeSet<String>) {
+    pub(crate) async fn end(&self, names: BTreeSet<String>) {
         self.tell_all(&BackupRequest::End(wall_clock::now().into(), names))
             .await;
     }

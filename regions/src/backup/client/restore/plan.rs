@@ -5,16 +5,17 @@ use std::fs::File;
 
 use super::types::TypeCheck;
 use super::{hold, present};
-use crate::cli::backup::arguments::RestoreArguments;
-use crate::cli::backup::contents::epochs_after;
-use crate::cli::backup::holders::{ClusterData, Holders};
-use crate::cli::backup::index::{FileIndex, ReminderFilter};
-use crate::cli::backup::lines::FileHeader;
-use crate::cli::backup::reader::from_start;
-use crate::cli::backup::selection::receiver_name;
-use crate::cli::backup::{is_standard, take};
-use crate::cli::print::Printer;
+use crate::backup::client::arguments::RestoreArguments;
+use crate::backup::client::contents::epochs_after;
+use crate::backup::client::holders::{ClusterData, Holders};
+use crate::backup::client::index::{FileIndex, ReminderFilter};
+use crate::backup::client::selection::receiver_name;
+use crate::backup::client::take;
+use crate::backup::format::is_standard;
+use crate::backup::format::lines::FileHeader;
+use crate::backup::format::reader::from_start;
 use crate::lease::RegionSet;
+use crate::terminal::Printer;
 
 /// A restore that has passed all checks.
 pub(super) struct RestorePlan {

@@ -19,17 +19,17 @@ use self::plan::RestorePlan;
 use super::arguments::{PendingWork, RestoreArguments};
 use super::holders::Holders;
 use super::index::{FileIndex, ReminderFilter};
-use super::reader::open_for_passes;
 use super::take;
 use super::transfer::{Transfer, Transferred};
-use super::writer::BackupWriter;
-use crate::admin::backup::protocol::RestoreRules;
-use crate::cli::print::Printer;
+use crate::backup::format::reader::open_for_passes;
+use crate::backup::format::writer::BackupWriter;
+use crate::backup::protocol::RestoreRules;
+use crate::terminal::Printer;
 
 /// Ends the error of a restore that has left its hold.
 const STILL_HELD: &str = "If `quorate status` shows a hold, the durable messages and reminders of its names wait until a restore of them has finished, or until `quorate restore --abandon`.";
 
-pub(super) async fn restore(
+pub(crate) async fn restore(
     holders: &Arc<Holders>,
     arguments: RestoreArguments,
     printer: &mut Printer<'_>,

@@ -9,7 +9,7 @@ use quorate::__private::{Readability, RestoredRecord, RowKey};
 use quorate::{SaveError, StoredState};
 
 use super::NodeBackups;
-use super::protocol::{
+use crate::backup::protocol::{
     BackupError, BackupItem, ItemWrite, Part, RestoreRules, SavedActor, SavedEntry, TypeReport,
     ValueKind, WriteReport,
 };

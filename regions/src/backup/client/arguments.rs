@@ -3,32 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgGroup, Args, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 
-use crate::admin::backup::protocol::PAUSE_MAX;
-
-#[derive(Subcommand)]
-pub(in crate::cli) enum BackupCommand {
-    /// Write the saved data of the running cluster to a file
-    Backup(BackupArguments),
-    /// Check a backup, and say what it has; needs no cluster
-    Verify {
-        /// The backup, or - for standard input
-        file: PathBuf,
-    },
-    /// Print the states and tables of a backup as JSON Lines; needs no cluster
-    Export {
-        /// The backup, or - for standard input
-        file: PathBuf,
-        #[command(flatten)]
-        selection: Selection,
-    },
-    /// Save actors of a backup in the running cluster
-    Restore(RestoreArguments),
-}
+use crate::backup::protocol::PAUSE_MAX;
 
 #[derive(Args)]
-pub(in crate::cli) struct Selection {
+pub(crate) struct Selection {
     /// Take only this name, such as carts or carts@eu; may be repeated
     #[arg(long = "name", value_name = "NAME")]
     pub(super) names: Vec<String>,
@@ -46,9 +26,9 @@ pub(in crate::cli) struct Selection {
 }
 
 #[derive(Args)]
-pub(in crate::cli) struct BackupArguments {
+pub(crate) struct BackupArguments {
     /// The file, or - for standard output
-    pub(super) file: PathBuf,
+    pub(crate) file: PathBuf,
     #[command(flatten)]
     pub(super) selection: Selection,
     /// Take the names that are not regional
@@ -77,7 +57,7 @@ pub(in crate::cli) struct BackupArguments {
 #[derive(Args)]
 #[allow(clippy::struct_excessive_bools, reason = "each is a flag")]
 #[command(group(ArgGroup::new("chosen").args(["names", "all", "abandon"]).required(true).multiple(true)))]
-pub(in crate::cli) struct RestoreArguments {
+pub(crate) struct RestoreArguments {
     /// The backup, or - for standard input
     #[arg(required_unless_present = "abandon")]
     pub(super) file: Option<PathBuf>,

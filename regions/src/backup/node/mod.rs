@@ -1,7 +1,6 @@
 //! The part of a node in backups and restores. The command asks each holder directly, so data
-//! passes through no third node. The rules B1 to B16 are in `docs/internals/backup.md`.
+//! passes through no third node.
 //!
-//! - `protocol`: the requests and their answers.
 //! - `runs`: the cuts and the half-written actors of each command, until it ends or is silent.
 //! - `reading`: makes pages of a cut; `pause` marks the cuts of one moment.
 //! - `writing`: fills new spaces, and then saves their records.
@@ -9,8 +8,6 @@
 
 mod holding;
 mod pause;
-#[cfg_attr(not(feature = "cli"), allow(dead_code))]
-pub(crate) mod protocol;
 mod reading;
 mod runs;
 mod writing;
@@ -23,13 +20,14 @@ use serde::Serialize;
 use tokio::sync::Semaphore;
 
 use self::pause::OpenPause;
-use self::protocol::{BackupError, BackupRequest, NameKind, NodeData, Part, ServedName};
 use self::runs::CommandRuns;
-use super::node::AdminNode;
+use super::protocol::{BackupError, BackupRequest, NameKind, NodeData, Part, ServedName};
 use crate::config::Config;
-use crate::format::{self, FormatVersion};
+use crate::format;
+use crate::format::FormatVersion;
 use crate::hosting::{HeldData, KEPT_BYTES_MAX, SingletonHost};
 use crate::id::{ResourceId, name_of};
+use crate::lease::RegionSet;
 use crate::persistence::{record_of, stored};
 use crate::records::WallTime;
 use crate::replica::Replica;
@@ -45,6 +43,14 @@ pub(crate) struct NodeBackups {
     room: Arc<Semaphore>,
     runs: CommandRuns,
     pause: Mutex<Option<OpenPause>>,
+}
+
+/// The knowledge that a node has from its region.
+pub(crate) trait OwnRegion: Sync {
+    /// Returns the set that the replica uses, or the reason why there is none yet.
+    fn region_set(&self) -> Result<RegionSet, String>;
+
+    fn own_replica(&self) -> Option<Replica>;
 }
 
 struct HostedParts {
@@ -95,10 +101,12 @@ impl NodeBackups {
         data.ok_or(BackupError::NotHeld)
     }
 
-    fn survey(&self, node: &AdminNode, wanted: &BTreeSet<String>) -> Result<NodeData, BackupError> {
-        let (_, regions) = node
-            .regions()
-            .map_err(|(_, why)| BackupError::Transient(why))?;
+    fn survey(
+        &self,
+        node: &dyn OwnRegion,
+        wanted: &BTreeSet<String>,
+    ) -> Result<NodeData, BackupError> {
+        let regions = node.region_set().map_err(BackupError::Transient)?;
         let mut names = BTreeMap::new();
         for (name, parts) in &self.names {
             let mut held = BTreeSet::new();
@@ -133,8 +141,8 @@ impl NodeBackups {
         })
     }
 
-    fn replica(node: &AdminNode) -> Result<Replica, BackupError> {
-        node.replica()
+    fn replica(node: &dyn OwnRegion) -> Result<Replica, BackupError> {
+        node.own_replica()
             .ok_or_else(|| BackupError::Transient("it has no replica yet".to_owned()))
     }
 
@@ -155,59 +163,63 @@ impl NodeBackups {
             gauge!(LAST_BACKUP, "name" => name).set(seconds as f64);
         }
     }
-}
 
-impl AdminNode {
     /// Answers an encoded [`BackupRequest`] of the command with this number.
-    pub(super) async fn backup(&self, run: u64, request: &[u8]) -> Vec<u8> {
-        let answer = self.answer_backup(run, request).await;
+    pub(crate) async fn answer(&self, node: &dyn OwnRegion, run: u64, request: &[u8]) -> Vec<u8> {
+        let answer = self.try_answer(node, run, request).await;
         answer.unwrap_or_else(|error| encoded::<()>(&Err(error)))
     }
 
-    async fn answer_backup(&self, run: u64, request: &[u8]) -> Result<Vec<u8>, BackupError> {
-        let own = &self
-            .parts()
-            .map_err(|(_, why)| BackupError::Transient(why))?
-            .backups;
+    /// Returns the answer of a node that is not ready, for this reason.
+    pub(crate) fn not_ready(why: String) -> Vec<u8> {
+        encoded::<()>(&Err(BackupError::Transient(why)))
+    }
+
+    async fn try_answer(
+        &self,
+        node: &dyn OwnRegion,
+        run: u64,
+        request: &[u8],
+    ) -> Result<Vec<u8>, BackupError> {
         let unknown = |_| {
             BackupError::Refused("the node has an earlier release than this command".to_owned())
         };
-        own.runs.keep_alive(run);
+        self.runs.keep_alive(run);
         Ok(match format::decode(request).map_err(unknown)?.1 {
-            BackupRequest::Survey(wanted) => encoded(&own.survey(self, &wanted)),
+            BackupRequest::Survey(wanted) => encoded(&self.survey(node, &wanted)),
             BackupRequest::KeepAlive => encoded(&Ok(())),
             BackupRequest::End(time, names) => {
-                own.runs.end(run);
-                own.note_backup(time, names);
+                self.runs.end(run);
+                self.note_backup(time, names);
                 encoded(&Ok(()))
             }
             BackupRequest::Pause(number, parts, limit) => {
-                encoded(&own.begin_pause(run, number, parts, limit).await)
+                encoded(&self.begin_pause(run, number, parts, limit).await)
             }
-            BackupRequest::Step(number, step) => encoded(&own.step(number, step).await),
-            BackupRequest::Read(part, page) => encoded(&own.read(run, part, page).await),
+            BackupRequest::Step(number, step) => encoded(&self.step(number, step).await),
+            BackupRequest::Read(part, page) => encoded(&self.read(run, part, page).await),
             BackupRequest::Close(part) => {
-                encoded(&own.runs.with(run, |it| drop(it.cuts.remove(&part))))
+                encoded(&self.runs.with(run, |it| drop(it.cuts.remove(&part))))
             }
             BackupRequest::Reads(part, actor) => {
                 let record = record_of(actor.state.map(stored), actor.arguments);
-                encoded(&Ok(own.held(&part)?.types.reads(&record)))
+                encoded(&Ok(self.held(&part)?.types.reads(&record)))
             }
             BackupRequest::Write(part, items) => {
-                let data = own.held(&part)?;
-                encoded(&own.write(run, part, data, items, false).await)
+                let data = self.held(&part)?;
+                encoded(&self.write(run, part, data, items, false).await)
             }
-            BackupRequest::Holds => encoded(&own.holds(self)),
+            BackupRequest::Holds => encoded(&self.holds(node)),
             BackupRequest::Hold { part, is_total } => {
-                encoded(&own.hold(run, &part, is_total).await)
+                encoded(&self.hold(run, &part, is_total).await)
             }
             BackupRequest::HeldWrite(part, items) => {
-                encoded(&own.write_held(run, part, items).await)
+                encoded(&self.write_held(run, part, items).await)
             }
             BackupRequest::EndHold { part, abandons } => {
-                encoded(&own.end_hold(run, &part, abandons).await)
+                encoded(&self.end_hold(run, &part, abandons).await)
             }
-            BackupRequest::Check(part, kind, values) => encoded(&own.check(&part, &kind, values)),
+            BackupRequest::Check(part, kind, values) => encoded(&self.check(&part, &kind, values)),
         })
     }
 }

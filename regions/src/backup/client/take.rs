@@ -12,22 +12,22 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
+use super::PROGRESS_EVERY;
 use super::arguments::BackupArguments;
 use super::holders::{ClusterData, Failures, Holders};
-use super::lines::{Counts, FileHeader, Line, VERSION, write_line};
-use super::moment::PausePlan;
-use super::reader::{BackupReader, ItemCheck, no_temporary, open_stream};
-use super::writer::BackupWriter;
-use super::{PROGRESS_EVERY, is_standard, moment};
+use super::moment::{self, PausePlan};
 use crate::Config;
-use crate::admin::backup::protocol::{
+use crate::backup::format::is_standard;
+use crate::backup::format::lines::{Counts, FileHeader, Line, VERSION, write_line};
+use crate::backup::format::reader::{BackupReader, ItemCheck, no_temporary, open_stream};
+use crate::backup::format::writer::BackupWriter;
+use crate::backup::protocol::{
     BackupError, BackupItem, BackupRequest, ItemPage, NameKind, PageRequest, Part,
 };
-use crate::cli::print::Printer;
-use crate::cli::records::size;
 use crate::id::SingletonScope;
 use crate::lease::RegionSet;
 use crate::os::wall_clock;
+use crate::terminal::{Printer, size};
 
 /// The most parts that are read at once.
 pub(super) const READERS_MAX: usize = 8;
@@ -57,7 +57,7 @@ struct PartReader {
 }
 
 /// Runs `quorate backup`. Returns the names of which it has all keys.
-pub(super) async fn backup(
+pub(crate) async fn backup(
     holders: &Arc<Holders>,
     arguments: &BackupArguments,
     printer: &mut Printer<'_>,

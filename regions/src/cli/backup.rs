@@ -1,41 +1,39 @@
-//! The commands `backup`, `verify`, `export` and `restore`.
-//!
-//! - `arguments`: their command lines; `selection` applies those to names.
-//! - `lines`: the file; `writer` writes it, and `reader` reads and checks it.
-//! - `holders`: finds the node that holds each lease, and asks it.
-//! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
-//! - `contents`: counts what a file has, for `verify` and `restore`; `export` prints it.
-//! - `restore`: decides whether a file may be restored, and takes the steps of that.
-//! - `index`: finds the chosen actors in a file; `transfer` sends them to their holders.
-
-mod arguments;
-mod contents;
-mod export;
-mod holders;
-mod index;
-mod lines;
-mod moment;
-mod reader;
-mod restore;
-mod selection;
-mod take;
-mod transfer;
-mod writer;
+//! The commands `backup`, `verify`, `export` and `restore`. Their steps are in `backup::client`.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
 
-pub(super) use self::arguments::BackupCommand;
-use self::holders::Holders;
+use clap::Subcommand;
+
 use super::Exit;
 use super::cluster::connect;
-use super::print::Printer;
 use crate::Config;
+use crate::backup::client::arguments::{BackupArguments, RestoreArguments, Selection};
+use crate::backup::client::holders::Holders;
+use crate::backup::client::{contents, export, restore, take};
+use crate::backup::format::is_standard;
+use crate::terminal::Printer;
 
-/// The time between two lines of progress.
-const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+#[derive(Subcommand)]
+pub(super) enum BackupCommand {
+    /// Write the saved data of the running cluster to a file
+    Backup(BackupArguments),
+    /// Check a backup, and say what it has; needs no cluster
+    Verify {
+        /// The backup, or - for standard input
+        file: PathBuf,
+    },
+    /// Print the states and tables of a backup as JSON Lines; needs no cluster
+    Export {
+        /// The backup, or - for standard input
+        file: PathBuf,
+        #[command(flatten)]
+        selection: Selection,
+    },
+    /// Save actors of a backup in the running cluster
+    Restore(RestoreArguments),
+}
 
 pub(super) async fn run(
     command: BackupCommand,
@@ -86,11 +84,4 @@ async fn outcome(
 async fn holders(config: PathBuf, printer: &mut Printer<'_>) -> Result<Arc<Holders>, Exit> {
     let config = Config::load(config).map_err(|error| printer.fail(error))?;
     Ok(Holders::new(connect(&config, printer).await?, config))
-}
-
-/// Returns whether a path stands for the standard input or output.
-fn is_standard(path: &Path) -> bool {
-    ["-", "/dev/stdin", "/dev/stdout"]
-        .iter()
-        .any(|it| path == Path::new(it))
 }

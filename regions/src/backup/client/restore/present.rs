@@ -2,10 +2,10 @@
 
 use futures_util::{StreamExt as _, stream};
 
-use crate::admin::backup::protocol::{BackupItem, BackupRequest, ItemPage, PageRequest, Part};
-use crate::cli::backup::holders::Holders;
-use crate::cli::backup::lines::FileHeader;
-use crate::cli::backup::take::{READERS_MAX, jobs};
+use crate::backup::client::holders::Holders;
+use crate::backup::client::take::{READERS_MAX, jobs};
+use crate::backup::format::lines::FileHeader;
+use crate::backup::protocol::{BackupItem, BackupRequest, ItemPage, PageRequest, Part};
 
 /// Calls `found` with the name and the key of each actor that has saved data.
 pub(super) async fn for_each_key(

@@ -8,18 +8,17 @@ use quorate::StoredState;
 use serde_json::json;
 
 use super::arguments::Selection;
-use super::lines::ShapedText;
-use super::reader::{from_start, open_for_passes};
-use crate::admin::backup::protocol::{BackupItem, SavedActor};
-use crate::cli::print::Printer;
-use crate::cli::records::{printable_json, time};
+use crate::backup::format::lines::ShapedText;
+use crate::backup::format::reader::{from_start, open_for_passes};
+use crate::backup::protocol::{BackupItem, SavedActor};
 use crate::persistence::stored;
 use crate::records::WallTime;
+use crate::terminal::{Printer, printable_json, time};
 
 /// The size from which lines are written.
 const BUFFER_BYTES: usize = 64 << 10;
 
-pub(super) fn export(
+pub(crate) fn export(
     path: &Path,
     selection: &Selection,
     printer: &mut Printer<'_>,

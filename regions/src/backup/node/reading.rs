@@ -12,10 +12,10 @@ use quorate::{SaveError, StoredState, Storing};
 use tokio::time::Instant;
 
 use super::NodeBackups;
-use super::protocol::{
+use super::runs::MarkedCut;
+use crate::backup::protocol::{
     BackupError, BackupItem, ItemPage, PageRequest, Part, SavedActor, SavedEntry,
 };
-use super::runs::MarkedCut;
 use crate::hosting::{Cut, HeldData};
 use crate::os::random;
 use crate::persistence::{is_blank, record_of, stored};

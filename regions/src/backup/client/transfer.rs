@@ -13,12 +13,12 @@ use tokio::time::{Instant, sleep_until};
 use super::PROGRESS_EVERY;
 use super::holders::{Failures, Holders};
 use super::index::{CHUNK_BYTES, Chunk, ReminderFilter};
-use super::reader::{Lines, unread};
-use crate::admin::backup::protocol::{
+use crate::backup::format::reader::{Lines, unread};
+use crate::backup::protocol::{
     BackupError, BackupItem, BackupRequest, ItemWrite, RestoreRules, WriteReport,
 };
-use crate::cli::print::Printer;
 use crate::persistence::stored;
+use crate::terminal::Printer;
 
 /// The most chunks that are under way.
 const JOBS_MAX: usize = 16;

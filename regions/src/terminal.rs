@@ -1,9 +1,10 @@
 //! Prints for people on a terminal, and for programs elsewhere.
 
-use std::fmt::Display;
+use std::fmt::{Display, Write as _};
 use std::io::Write;
+use std::time::SystemTime;
 
-use super::Exit;
+use crate::records::WallTime;
 
 const RED: &str = "\x1b[31m";
 const GREEN: &str = "\x1b[32m";
@@ -14,7 +15,7 @@ const CLEAR: &str = "\x1b[2J\x1b[H";
 
 /// Writes lines and tables. A reader that has gone away, as `head` does, is no error.
 #[allow(clippy::struct_excessive_bools, reason = "they are independent")]
-pub(super) struct Printer<'a> {
+pub(crate) struct Printer<'a> {
     output: &'a mut (dyn Write + Send),
     is_terminal: bool,
     has_colours: bool,
@@ -24,7 +25,7 @@ pub(super) struct Printer<'a> {
 }
 
 impl<'a> Printer<'a> {
-    pub(super) fn new(output: &'a mut (dyn Write + Send), is_terminal: bool) -> Self {
+    pub(crate) fn new(output: &'a mut (dyn Write + Send), is_terminal: bool) -> Self {
         Self {
             output,
             is_terminal,
@@ -34,7 +35,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    pub(super) fn text(&mut self, text: &str) {
+    pub(crate) fn text(&mut self, text: &str) {
         if self.is_for_data {
             let _ = std::io::stderr().write_all(text.as_bytes());
         } else {
@@ -42,46 +43,40 @@ impl<'a> Printer<'a> {
         }
     }
 
-    pub(super) fn reserve_for_data(&mut self) {
+    pub(crate) fn reserve_for_data(&mut self) {
         self.is_for_data = true;
     }
 
-    pub(super) fn data(&mut self, bytes: &[u8]) -> std::io::Result<()> {
+    pub(crate) fn data(&mut self, bytes: &[u8]) -> std::io::Result<()> {
         self.output.write_all(bytes)?;
         self.output.flush()
     }
 
-    pub(super) fn is_terminal(&self) -> bool {
+    pub(crate) fn is_terminal(&self) -> bool {
         self.is_terminal
     }
 
     /// Returns whether the reader has gone away.
-    pub(super) fn is_closed(&self) -> bool {
+    pub(crate) fn is_closed(&self) -> bool {
         self.is_closed
     }
 
-    pub(super) fn line(&mut self, line: impl Display) {
+    pub(crate) fn line(&mut self, line: impl Display) {
         self.text(&format!("{line}\n"));
     }
 
     /// Prints a line that says that all is well.
-    pub(super) fn good(&mut self, line: impl Display) {
+    pub(crate) fn good(&mut self, line: impl Display) {
         self.coloured(GREEN, &line);
     }
 
     /// Prints a line about a problem.
-    pub(super) fn bad(&mut self, line: impl Display) {
+    pub(crate) fn bad(&mut self, line: impl Display) {
         self.coloured(RED, &line);
     }
 
-    /// Prints why the command has failed.
-    pub(super) fn fail(&mut self, reason: impl Display) -> Exit {
-        self.bad(reason);
-        Exit::Problem
-    }
-
     /// Shows that the command still works. Programs that read the output do not get this line.
-    pub(super) fn progress(&mut self, line: impl Display) {
+    pub(crate) fn progress(&mut self, line: impl Display) {
         if self.is_terminal {
             self.line(line);
         } else {
@@ -97,7 +92,7 @@ impl<'a> Printer<'a> {
         }
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         if self.is_terminal {
             self.text(CLEAR);
         }
@@ -105,7 +100,7 @@ impl<'a> Printer<'a> {
 
     /// Prints a table: with aligned columns on a terminal, and else with a tab between two cells
     /// and without the head.
-    pub(super) fn table<const N: usize>(&mut self, head: [&str; N], rows: &[[String; N]]) {
+    pub(crate) fn table<const N: usize>(&mut self, head: [&str; N], rows: &[[String; N]]) {
         if !self.is_terminal {
             for row in rows {
                 self.line(row.join("\t"));
@@ -134,5 +129,38 @@ impl<'a> Printer<'a> {
         for row in rows {
             self.line(aligned(row.each_ref().map(String::as_str)));
         }
+    }
+}
+
+/// Returns the same JSON value in one line, without characters that steer a terminal or reorder
+/// its text. The escapes of `printable` are Rust's, which JSON does not allow.
+pub(crate) fn printable_json(json: &str) -> String {
+    let mut line = String::with_capacity(json.len());
+    for letter in json.chars() {
+        let moves_text = matches!(letter, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        // Valid JSON has these three only between its tokens, and the others only in strings.
+        if matches!(letter, '\n' | '\r' | '\t') {
+            line.push(' ');
+        } else if letter.is_control() || moves_text {
+            let _ = write!(line, "\\u{:04x}", u32::from(letter));
+        } else {
+            line.push(letter);
+        }
+    }
+    line
+}
+
+pub(crate) fn time(millis: u64) -> String {
+    /// The end of the year 9999, beyond which RFC 3339 has no dates.
+    const LAST: u64 = 253_402_300_799_000;
+    let time = SystemTime::from(WallTime(millis.min(LAST)));
+    humantime::format_rfc3339_seconds(time).to_string()
+}
+
+pub(crate) fn size(bytes: u64) -> String {
+    let units = [(40, "TiB"), (30, "GiB"), (20, "MiB"), (10, "KiB")];
+    match units.into_iter().find(|(shift, _)| bytes >> shift > 0) {
+        Some((shift, unit)) => format!("{:.1} {unit}", bytes as f64 / (1_u64 << shift) as f64),
+        None => format!("{bytes} B"),
     }
 }

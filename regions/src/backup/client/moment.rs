@@ -7,9 +7,9 @@ use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::holders::{AskedNode, Holders};
-use crate::admin::backup::protocol::{BackupError, BackupRequest, BusyActor, Part, PauseStep};
-use crate::cli::print::Printer;
+use crate::backup::protocol::{BackupError, BackupRequest, BusyActor, Part, PauseStep};
 use crate::os::random;
+use crate::terminal::Printer;
 
 /// The most pauses of one backup.
 const ATTEMPTS_MAX: u32 = 3;

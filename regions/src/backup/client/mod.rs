@@ -1,0 +1,24 @@
+//! The steps of the commands `backup`, `verify`, `export` and `restore`.
+//!
+//! - `arguments`: their command lines; `selection` applies those to names.
+//! - `holders`: finds the node that holds each lease, and asks it.
+//! - `take`: reads all parts into a file; `moment` pauses the cluster for `--exact`.
+//! - `contents`: counts what a file has, for `verify` and `restore`; `export` prints it.
+//! - `restore`: decides whether a file may be restored, and takes the steps of that.
+//! - `index`: finds the chosen actors in a file; `transfer` sends them to their holders.
+
+pub(crate) mod arguments;
+pub(crate) mod contents;
+pub(crate) mod export;
+pub(crate) mod holders;
+mod index;
+mod moment;
+pub(crate) mod restore;
+mod selection;
+pub(crate) mod take;
+mod transfer;
+
+use std::time::Duration;
+
+/// The time between two lines of progress.
+const PROGRESS_EVERY: Duration = Duration::from_secs(2);
