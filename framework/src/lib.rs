@@ -83,6 +83,7 @@
 //! Each module uses only those below it.
 //!
 //! ```text
+//! host/           all that `quorate-regions` uses beyond the public API, with its contract
 //! testing/        tools for tests (feature `test-util`)
 //! system, error   the start and the shutdown of a system; the error that holds any other
 //! remote/         sessions between nodes
@@ -137,6 +138,8 @@ mod subscription;
 /// [page]: https://github.com/quorate/quorate/blob/main/docs/reference/glossary.md
 pub mod glossary {}
 mod header;
+#[doc(hidden)]
+pub mod host;
 mod id;
 mod lease;
 pub mod message;

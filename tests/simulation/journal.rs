@@ -2,7 +2,7 @@
 
 use std::time::UNIX_EPOCH;
 
-use quorate::__private::world::elapsed;
+use quorate::host::world::elapsed;
 use quorate::testing::random_below;
 use quorate_regions::ClusterSupervisor;
 use quorate_regions::prelude::*;

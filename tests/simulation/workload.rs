@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
-use quorate::__private::world::elapsed;
+use quorate::host::world::elapsed;
 use quorate::testing::{note, random_below};
 use quorate_regions::ClusterBuilder;
 use quorate_regions::prelude::*;

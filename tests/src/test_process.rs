@@ -63,7 +63,7 @@ fn wait_for_harness() {
 
 /// Asserts that [`run_alone`] or a simulation has started this process.
 pub(crate) fn assert_alone() {
-    let is_alone = env::var_os(ALONE_VAR).is_some() || quorate::__private::is_simulated();
+    let is_alone = env::var_os(ALONE_VAR).is_some() || quorate::host::is_simulated();
     assert!(is_alone, "this test must call `run_alone` first");
 }
 

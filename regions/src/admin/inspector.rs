@@ -1,6 +1,6 @@
 //! The actor through which each node answers operators at other nodes, and the command `quorate`.
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::prelude::*;
 
 use crate::hosting::UnsentRequest;

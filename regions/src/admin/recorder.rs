@@ -21,7 +21,7 @@ static RECORDER: OnceLock<Option<PrometheusHandle>> = OnceLock::new();
 /// Records the metrics of this process, unless its program has a recorder of its own.
 pub(crate) fn install() {
     // The recorder needs a thread, and measures the real clock when it starts.
-    if quorate::__private::is_simulated() {
+    if quorate::host::is_simulated() {
         return;
     }
     RECORDER.get_or_init(|| {

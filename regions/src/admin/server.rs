@@ -14,7 +14,7 @@ use axum::response::{IntoResponse, Response};
 use hyper::server::conn::http1;
 use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
-use quorate::__private::erased;
+use quorate::host::erased;
 use ring::digest::{Digest, SHA256, digest};
 use tokio::net::TcpListener;
 use tokio::task::{AbortHandle, JoinSet};

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::retry_unsent;
+use quorate::host::retry_unsent;
 use quorate::{CallError, StoredState, System, message};
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::remote::{Pem, Tls, TlsError};
 use tokio::task::AbortHandle;
 

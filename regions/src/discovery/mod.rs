@@ -31,7 +31,7 @@ mod fixed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 

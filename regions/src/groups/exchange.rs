@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use quorate::__private::erased;
 use quorate::StartError;
+use quorate::host::erased;
 use quorate::prelude::*;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};

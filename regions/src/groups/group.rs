@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{Actor, ActorRef, ExitReason, Method, Redirector, Request, System};
 
 use crate::os::random;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef};
 use tokio::runtime::Handle;

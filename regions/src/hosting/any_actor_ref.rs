@@ -6,7 +6,7 @@
 use std::any::Any;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{DurableAttempt, Released, is_busy, set_evicted, waits_for_open_work};
+use quorate::host::{DurableAttempt, Released, is_busy, set_evicted, waits_for_open_work};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
 

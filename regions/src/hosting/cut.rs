@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
-use quorate::__private::{RowKey, RowPage, RowRange, SpaceId};
+use quorate::host::{RowKey, RowPage, RowRange, SpaceId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use crate::records::{PageRoom, Record, RecordPage, WallTime};

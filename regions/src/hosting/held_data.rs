@@ -4,7 +4,7 @@ use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::__private::{RowStore, SpaceId};
+use quorate::host::{RowStore, SpaceId};
 use quorate::{Lease, SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 

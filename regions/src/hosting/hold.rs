@@ -7,7 +7,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::RestoreHold;
+use quorate::host::RestoreHold;
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedRwLockReadGuard, RwLock, RwLockReadGuard};

@@ -10,7 +10,7 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::{RowStore, StoredTypes, drop_unsent, erased};
+use quorate::host::{RowStore, StoredTypes, drop_unsent, erased};
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StateStore as _, StoredState,

@@ -5,7 +5,7 @@
 //! A few fixed numbers among the states are *capabilities*: they stand for a store that a node can
 //! use, or for reminders. So one search finds a node with the right program and the right file.
 
-use quorate::__private::StoredTypes;
+use quorate::host::StoredTypes;
 use quorate::{StoredState, message};
 
 use crate::config::StoreKind;

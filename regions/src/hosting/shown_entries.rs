@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate::__private::{RowStore, SavedEntries, UnsentFacts};
+use quorate::host::{RowStore, SavedEntries, UnsentFacts};
 use quorate::{SaveError, StoredState, message};
 use serde::{Deserialize, Serialize};
 

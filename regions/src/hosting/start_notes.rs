@@ -23,7 +23,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{StartWatch, pause_after_death};
+use quorate::host::{StartWatch, pause_after_death};
 use tokio::time::Instant;
 
 use crate::id::hash;

@@ -4,7 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::SystemTime;
 
-use quorate::__private::{RestoreHold, RowStore};
+use quorate::host::{RestoreHold, RowStore};
 use quorate::{ClockFuture, SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::oneshot;
 

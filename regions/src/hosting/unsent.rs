@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use quorate::__private::{RowStore, SavedEntries};
+use quorate::host::{RowStore, SavedEntries};
 use quorate::{SaveError, StoredState, message};
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{SchemaFile, SharedLog, StoredTypes};
+use quorate::host::{SchemaFile, SharedLog, StoredTypes};
 use quorate::message::Storable;
 use quorate::{Actor, ChildSpec, Name, Spec, StartError, System};
 

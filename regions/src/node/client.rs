@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::message::Storable;
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name, System};

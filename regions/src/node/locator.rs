@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::__private::{CastLimits, erased};
+use quorate::host::{CastLimits, erased};
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Redirector, System};
 use tokio::runtime::Handle;

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 #[cfg(feature = "test-util")]
-use quorate::__private::world::SimulatedHost;
+use quorate::host::world::SimulatedHost;
 use rustix::time::{ClockId, clock_gettime};
 
 use super::platform;

@@ -7,7 +7,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 use std::sync::Arc;
 
-use quorate::__private::world::random_below;
+use quorate::host::world::random_below;
 
 const PAGE_BYTES: usize = 4_096;
 /// The most overwritten pages that a disk remembers, for [`DiskDamage::StalePage`].

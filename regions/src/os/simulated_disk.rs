@@ -13,7 +13,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use quorate::__private::world::{SimulatedHost, random_below};
+use quorate::host::world::{SimulatedHost, random_below};
 
 use super::disk_faults::{DiskDamage, DiskFailure, DiskFaults};
 

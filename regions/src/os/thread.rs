@@ -17,7 +17,7 @@ pub(crate) struct Thread {
 impl Thread {
     /// Starts a thread with this name. A simulated machine has only one runtime, and shares that.
     pub(crate) fn start(name: &str) -> io::Result<Self> {
-        if quorate::__private::is_simulated() {
+        if quorate::host::is_simulated() {
             return Ok(Self {
                 handle: Handle::current(),
                 end: None,

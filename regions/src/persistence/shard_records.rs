@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{SaveError, StateStore, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{Fatal, LinearizableReadError, RaftError};
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 

@@ -6,7 +6,7 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::metrics::RaftServerMetrics;
 use openraft::type_config::alias::WatchReceiverOf;
 use openraft::{RaftMetrics, ServerState};
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::sync::watch;
 
 use crate::id::{RaftId, RaftNode};

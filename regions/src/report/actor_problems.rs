@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use quorate::__private::ReminderFacts;
+use quorate::host::ReminderFacts;
 
 use crate::records::WallTime;
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{Actor, ActorRef, Name};
 
 use crate::config::HostPort;

@@ -10,8 +10,8 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
-use quorate::__private::erased;
 use quorate::System;
+use quorate::host::erased;
 use quorate::remote::{ConnectError, ConnectOptions, HelloError, LookupError, Peer};
 use tokio::sync::Mutex as AsyncMutex;
 

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{ExitReason, Restart, StartError, System};
 use tokio::sync::{Notify, watch};
 

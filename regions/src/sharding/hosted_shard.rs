@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{ActorRef, Lease, Name, StartError, System};
 use tokio::runtime::Handle;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::{StartWatch, StateView};
+use quorate::host::{StartWatch, StateView};
 use quorate::{Actor, ChildSpec, Lease, Policy, Spec, StartError, Starting, StateStore, System};
 
 use crate::hosting::AnyActorRef;

@@ -4,7 +4,7 @@ use std::any::Any;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{RestoreHold, RowStore};
+use quorate::host::{RestoreHold, RowStore};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 

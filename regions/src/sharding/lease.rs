@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::SharedLog;
+use quorate::host::SharedLog;
 use quorate::{Lease, Validity};
 
 use crate::os::clock::ValidityCell;

@@ -108,7 +108,7 @@ impl BackgroundLimits {
 
 impl Default for BackgroundLimits {
     fn default() -> Self {
-        let cores = quorate::__private::parallelism().get() as u32;
+        let cores = quorate::host::parallelism().get() as u32;
         let interval = Duration::from_secs(1) / (AGENDA_KEYS_A_SECOND * cores);
         Self {
             agendas: Mutex::default(),

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{Lease, SaveError};
 use tokio::sync::Mutex;
 use tokio::time::Instant;

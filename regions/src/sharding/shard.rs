@@ -12,7 +12,7 @@ mod unsent;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{DurableAttempt, KeyAnswer, MarkQuery, Released, SharedLog, erased};
+use quorate::host::{DurableAttempt, KeyAnswer, MarkQuery, Released, SharedLog, erased};
 use quorate::prelude::*;
 use quorate::{CallError, SaveError};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! [`ShownRecord`]: a record with its values as JSON, for operators.
 
-use quorate::__private::StoredTypes;
+use quorate::host::StoredTypes;
 use serde::{Deserialize, Serialize};
 
 use crate::hosting::RecordTypes;

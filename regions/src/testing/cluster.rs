@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::__private::world::{is_simulated, note, random_below};
+use quorate::host::world::{is_simulated, note, random_below};
 use rustix::process::{Resource, getrlimit, setrlimit};
 use tokio::time::Instant;
 

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::__private::erased;
-use quorate::__private::world::{is_simulated, note, random_below, random_time};
+use quorate::host::erased;
+use quorate::host::world::{is_simulated, note, random_below, random_time};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 

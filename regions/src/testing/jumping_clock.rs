@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use quorate::__private::world::{random_below, random_time};
+use quorate::host::world::{random_below, random_time};
 
 use crate::id::SingletonScope;
 

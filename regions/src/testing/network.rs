@@ -13,8 +13,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU16, AtomicU64, Ordering};
 use std::time::Duration;
 
-use quorate::__private::erased;
-use quorate::__private::world::{LinkQuality, SimulatedHost};
+use quorate::host::erased;
+use quorate::host::world::{LinkQuality, SimulatedHost};
 use quorate::remote::frame::{FrameHeader, HEADER_BYTES};
 use quorate::remote::handshake::Hello;
 use tokio::io::AsyncReadExt;
@@ -69,7 +69,7 @@ impl Network {
 
     /// Starts the proxy of a node, and returns its address.
     pub fn add(&self, node: String) -> io::Result<SocketAddr> {
-        if quorate::__private::is_simulated() {
+        if quorate::host::is_simulated() {
             static NEXT_PORT: AtomicU16 = AtomicU16::new(7_000);
             return Ok((
                 Ipv4Addr::LOCALHOST,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::__private::world::SimulatedProcess;
+use quorate::host::world::SimulatedProcess;
 use tokio::runtime::{Builder, Handle, Runtime};
 
 /// How long the end of a node waits for handlers that block their threads.

@@ -74,7 +74,7 @@ impl Site {
             let mut config = (common.clone().node(region, &node))
                 .set("node.advertise", address)
                 .set("node.data_dir", data);
-            if quorate::__private::is_simulated() {
+            if quorate::host::is_simulated() {
                 config = config.set("node.listen", address);
             }
             config.build().map_err(TestClusterError::Config)?;

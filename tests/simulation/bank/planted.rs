@@ -2,7 +2,7 @@
 //!
 //! The model test of tables among the framework's tests has the faults of the other rules.
 
-use quorate::__private::EntryFault;
+use quorate::host::EntryFault;
 use quorate::testing::Simulation;
 use quorate_regions::lease::Mutation;
 use quorate_regions::prelude::*;

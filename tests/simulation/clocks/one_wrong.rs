@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::time::{Duration, SystemTime};
 
-use quorate::__private::EntryFault;
+use quorate::host::EntryFault;
 use quorate::testing::Simulation;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::config::ConfigBuilder;

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use futures_util::future::join_all;
-use quorate::__private::EntryFault;
+use quorate::host::EntryFault;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;

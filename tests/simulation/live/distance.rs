@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use futures_util::future::try_join_all;
-use quorate::__private::world::delayed_bytes;
+use quorate::host::world::delayed_bytes;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate::{MemoryStore, Position, Subscription};
 use quorate_regions::HandOffTarget;

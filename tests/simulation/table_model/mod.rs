@@ -8,7 +8,7 @@ mod store;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
-use quorate::__private::EntryFault;
+use quorate::host::EntryFault;
 use quorate::prelude::*;
 use quorate::testing::{Simulation, random_below};
 use quorate::{ReadError, Table};

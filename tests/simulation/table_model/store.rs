@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::__private::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
+use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use quorate::testing::random_below;
 use quorate::{MemoryStore, SaveError, StateStore, StoredState, Storing, WallClock};
 

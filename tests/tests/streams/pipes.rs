@@ -2,8 +2,8 @@
 
 use std::sync::atomic::Ordering::SeqCst;
 
-use quorate::__private::Hold;
 use quorate::StreamError::Interrupted;
+use quorate::host::Hold;
 use quorate::prelude::*;
 use tokio::join;
 use tokio::time::{Instant, sleep};

@@ -22,6 +22,7 @@ const LAYERS: &[&str] = &[
     "error",
     "system",
     "testing",
+    "host",
     "__private",
     "prelude",
     "lib",

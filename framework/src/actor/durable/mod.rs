@@ -35,7 +35,6 @@ pub(crate) use self::parts::Durable;
 pub(crate) use self::reminders::{Alarm, ErasedReader};
 pub use self::saving::Saving;
 pub(crate) use self::saving::log_not_saved;
-pub use self::sends::{deliver_unsent, retry_unsent};
 pub use self::tables::{ReadError, Table, TableCursor};
 pub use self::view::StateView;
 use crate::actor::Actor;

@@ -1,22 +1,15 @@
 //! Durable sends as an actor makes them: messages that are saved with their sender, and change
 //! their receiver once. Its [outbox](crate::storage::outbox) delivers them.
 
-use std::sync::Arc;
-
 use super::Saving;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
 use crate::actor::refs::raw_ref::To;
 use crate::actor::request::{Method, Request};
-use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::header::ref_name::Named;
-use crate::lease::Lease;
 use crate::message::form::Form;
-use crate::storage::{
-    Courier, EntryChange, Mark, SaveError, SavedMessage, StateStore, StoredState, UnsentMessage,
-    empty_outbox,
-};
+use crate::storage::{EntryChange, Mark, SaveError, SavedMessage, UnsentMessage};
 
 impl<A: Actor> Context<A> {
     /// Saves a message that must arrive, and leaves the state as it is. See [`Saving::send`].
@@ -107,22 +100,4 @@ impl<A: Actor> Saving<'_, A> {
             |why| SaveError::Failed(format!("`{}` cannot be sent durably: {why}", M::NAME));
         self.with_entry(unsent.map(EntryChange::Send).map_err(refused))
     }
-}
-
-/// Delivers the outbox in a store, and completes when it is empty. No actor may use the store
-/// until the future is dropped. A save may be in doubt then.
-///
-/// # Errors
-/// The store has failed. The messages stay.
-pub async fn deliver_unsent(
-    system: System,
-    lease: Lease,
-    store: Arc<dyn StateStore>,
-) -> Result<(), SaveError> {
-    empty_outbox(Courier::unattended(Arc::new(system), lease), store).await
-}
-
-/// Lets the courier of a record's outbox send at once, if it runs in this system.
-pub fn retry_unsent(system: &System, record: &StoredState) {
-    system.courier_pauses().retries.request(record);
 }

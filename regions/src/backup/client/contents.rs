@@ -6,7 +6,7 @@ use std::io::Read;
 use std::path::Path;
 use std::time::Duration;
 
-use quorate::__private::EntryContent;
+use quorate::host::EntryContent;
 
 use crate::backup::format::lines::{Counts, FileHeader};
 use crate::backup::format::reader::{BackupReader, open_stream};

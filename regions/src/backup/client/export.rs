@@ -3,8 +3,8 @@
 use std::io;
 use std::path::Path;
 
-use quorate::__private::{EntryContent, UnsentFacts};
 use quorate::StoredState;
+use quorate::host::{EntryContent, UnsentFacts};
 use serde_json::json;
 
 use super::arguments::Selection;

@@ -6,7 +6,7 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use quorate::__private::EntryReader;
+use quorate::host::EntryReader;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 

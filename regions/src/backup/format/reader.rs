@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use bytes::Bytes;
-use quorate::__private::EntryReader;
+use quorate::host::EntryReader;
 use ring::digest::{Context, SHA256};
 
 use super::is_standard;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::__private::{RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries, SpaceId};
+use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SavedEntries, SpaceId};
 use quorate::{SaveError, StoredState, Storing};
 use tokio::time::Instant;
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::time::{Instant, sleep_until};
 
 use super::writing::IncomingActor;

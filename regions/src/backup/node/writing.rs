@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use quorate::__private::{Readability, RestoredRecord, RowKey};
+use quorate::host::{Readability, RestoredRecord, RowKey};
 use quorate::{SaveError, StoredState};
 
 use super::NodeBackups;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 
 use crate::controller::message::{ControllerEvent, ImportPurpose};
 use crate::controller::recovery::RecoveryAnswer;

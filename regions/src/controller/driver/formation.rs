@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 
 use crate::config::HostPort;
 use crate::controller::message::ControllerEvent;

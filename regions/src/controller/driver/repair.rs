@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use metrics::{describe_gauge, gauge};
-use quorate::__private::spawn_disk_work;
+use quorate::host::spawn_disk_work;
 
 use crate::controller::machine::FormationStart;
 use crate::controller::message::ControllerNote;

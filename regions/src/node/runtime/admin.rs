@@ -8,7 +8,7 @@ use super::{Joined, NodeRuntime};
 #[cfg(feature = "admin")]
 use {
     crate::admin::{AdminNode, NodeParts},
-    quorate::__private::erased,
+    quorate::host::erased,
     std::sync::Arc,
 };
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::sync::Arc;
 
-use quorate::__private::spawn_disk_work;
+use quorate::host::spawn_disk_work;
 use tokio::time::Instant;
 
 use crate::config::Config;

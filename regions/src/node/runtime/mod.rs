@@ -25,7 +25,7 @@ pub(super) use self::waiting::{warn_of_other_regions, with_warnings};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::__private::{SchemaFile, erased};
+use quorate::host::{SchemaFile, erased};
 use quorate::remote::{ListenOptions, Listener};
 use quorate::{ActorRef, NodeId, System};
 use tokio::sync::{mpsc, watch};

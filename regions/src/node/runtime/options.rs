@@ -39,7 +39,7 @@ pub(in crate::node) fn check_simulated(config: &crate::Config) -> Result<(), cra
     use crate::config::DiscoveryConfig;
 
     let mut discoveries = config.regions.values().flat_map(|it| &it.discovery);
-    let reason = if !quorate::__private::is_simulated() {
+    let reason = if !quorate::host::is_simulated() {
         return Ok(());
     } else if crate::os::simulated_disk::SimulatedDisk::current().is_none() {
         "in a simulation, start nodes with `TestCluster`"

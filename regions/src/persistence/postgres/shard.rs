@@ -3,7 +3,7 @@
 use std::future::ready;
 use std::sync::Arc;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::error::TrySendError;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Once, Weak};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::sync::watch;
 
 use crate::format::FormatVersion;

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use futures_util::future::try_join_all;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{SaveError, Storing};
 use tokio::sync::{Notify, oneshot};
 

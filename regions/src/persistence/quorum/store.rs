@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::{OnceCell, oneshot, watch};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use quorate::__private::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
+use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use quorate::{SaveError, Storing};
 
 use crate::lease::Mutation;

@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use quorate::__private::SpaceId;
 use quorate::SaveError;
+use quorate::host::SpaceId;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 

@@ -12,7 +12,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use quorate::__private::SpaceId;
+use quorate::host::SpaceId;
 
 use crate::id::{NAME_BYTES_MAX, ResourceId, ResourceName, hash};
 use crate::lease::State;

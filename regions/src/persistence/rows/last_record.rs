@@ -1,7 +1,7 @@
 //! Compares each save of an actor with its last record. Pure code.
 
-use quorate::__private::RowSpace;
 use quorate::StoredState;
+use quorate::host::RowSpace;
 
 /// The facts about the entries in the record that an actor has loaded or saved last.
 #[derive(Default)]

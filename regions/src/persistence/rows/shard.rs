@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{RowStore, SpaceId};
+use quorate::host::{RowStore, SpaceId};
 use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 

@@ -11,7 +11,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{RowSpace, RowStore, SpaceId};
+use quorate::host::{RowSpace, RowStore, SpaceId};
 use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 

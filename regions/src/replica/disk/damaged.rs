@@ -9,7 +9,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use quorate::__private::spawn_disk_work;
+use quorate::host::spawn_disk_work;
 
 use crate::formation::FormationState;
 use crate::id::{ProcessId, RaftGroupId};

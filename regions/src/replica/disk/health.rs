@@ -4,7 +4,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use quorate::__private::DamagedPage;
+use quorate::host::DamagedPage;
 use tokio::sync::watch;
 
 use super::super::error::StopCause;

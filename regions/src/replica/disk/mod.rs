@@ -46,7 +46,7 @@ pub(super) use writer::{Writer, closed, io_error};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use quorate::__private::spawn_disk_work;
+use quorate::host::spawn_disk_work;
 use serde::{Deserialize, Serialize};
 
 use crate::format::{self, FormatVersion};

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
-use quorate::__private::{CheckedFile, spawn_disk_work};
+use quorate::host::{CheckedFile, spawn_disk_work};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
@@ -217,11 +217,11 @@ struct DataFile {
 fn spawn(file: DataFile, mut waiting: mpsc::Receiver<Job>) -> io::Result<()> {
     let mut open = Some(file);
     #[cfg(feature = "test-util")]
-    if quorate::__private::is_simulated() {
-        tokio::spawn(quorate::__private::erased(async move {
+    if quorate::host::is_simulated() {
+        tokio::spawn(quorate::host::erased(async move {
             while let Some(file) = open {
                 let first = waiting.recv().await;
-                quorate::__private::world::wait_for_disk().await;
+                quorate::host::world::wait_for_disk().await;
                 open = run_jobs(file, first, &mut waiting);
             }
         }));

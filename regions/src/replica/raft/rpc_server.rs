@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
 use openraft::raft::AppendEntriesRequest;
-use quorate::__private::spawn_disk_work;
+use quorate::host::spawn_disk_work;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

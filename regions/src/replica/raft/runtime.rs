@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use openraft_rt_tokio::{TokioMutex, TokioRuntime};
-use quorate::__private::erased;
+use quorate::host::erased;
 
 use super::quietly;
 

@@ -7,7 +7,7 @@ use std::io;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver as _;
-use quorate::__private::{CheckedFile, spawn_disk_work};
+use quorate::host::{CheckedFile, spawn_disk_work};
 use tokio::time::sleep;
 
 use crate::lease::Mutation;

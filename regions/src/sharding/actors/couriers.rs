@@ -16,8 +16,8 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::deliver_unsent;
 use quorate::SaveError;
+use quorate::host::deliver_unsent;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::sleep;
 

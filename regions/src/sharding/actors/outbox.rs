@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::__private::{RestoreHold, RowStore, drop_unsent};
+use quorate::host::{RestoreHold, RowStore, drop_unsent};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 
 use crate::lease::{STATE_BYTES_MAX, State};

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::{ActorId, Shutdown, StartError};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use quorate::__private::{EarlyCalls, EarlyRedirector, erased, is_in_actor, is_in_stopping_actor};
+use quorate::host::{EarlyCalls, EarlyRedirector, erased, is_in_actor, is_in_stopping_actor};
 use quorate::{Actor, ActorRef, CallError, ExitReason, NodeId, Redirector, System};
 use tokio::runtime::Handle;
 

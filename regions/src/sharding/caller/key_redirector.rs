@@ -4,7 +4,7 @@
 use std::any::Any;
 
 use futures_util::future::BoxFuture;
-use quorate::__private::EarlyRedirector;
+use quorate::host::EarlyRedirector;
 use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
 
 use crate::sharding::shard::KeyAddress;

@@ -5,9 +5,9 @@ use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Instant;
 
-use quorate::__private::CastLimits;
 #[cfg(doc)]
 use quorate::CallError;
+use quorate::host::CastLimits;
 use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use quorate::__private::read_state;
+use quorate::host::read_state;
 use quorate::message::Storable;
 use quorate::{Actor, Stateful};
 

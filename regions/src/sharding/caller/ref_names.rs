@@ -3,8 +3,8 @@
 use std::sync::{Arc, Weak};
 
 use futures_util::future::BoxFuture;
-use quorate::__private::{DurableAttempt, MarkHolder, MarkQuery, Released};
-use quorate::remote::RefName;
+use quorate::host::RefName;
+use quorate::host::{DurableAttempt, MarkHolder, MarkQuery, Released};
 use quorate::{Actor, ActorRef, CallError, ChildSpec, Context, System};
 
 use super::KeyedName;

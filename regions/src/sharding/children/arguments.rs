@@ -3,8 +3,8 @@
 use std::any::Any;
 use std::sync::Arc;
 
-use quorate::__private::{Schema, StoredTypes};
 use quorate::StoredState;
+use quorate::host::{Schema, StoredTypes};
 use quorate::message::Storable;
 
 use crate::sharding::key_spec::SupervisedSpec;

@@ -3,8 +3,8 @@
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
-use quorate::__private::{SharedLog, StoredTypes};
 use quorate::System;
+use quorate::host::{SharedLog, StoredTypes};
 use tokio::sync::watch;
 
 use crate::hosting::RecordTypes;

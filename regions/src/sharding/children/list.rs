@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::__private::{MarkQuery, read_mark, release_mark};
+use quorate::host::{MarkQuery, read_mark, release_mark};
 use quorate::{SaveError, StoredState};
 use tokio::sync::watch;
 

@@ -29,8 +29,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate::__private::{LAST_WRITE_FAILED, MarkQuery, SharedLog, erased};
 use quorate::ExitReason;
+use quorate::host::{LAST_WRITE_FAILED, MarkQuery, SharedLog, erased};
 use quorate::prelude::*;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;

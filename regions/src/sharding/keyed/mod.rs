@@ -12,9 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use quorate::__private::{
-    DurableAttempt, Released, SharedLog, StoredTypes, read_mark, release_mark,
-};
+use quorate::host::{DurableAttempt, Released, SharedLog, StoredTypes, read_mark, release_mark};
 use quorate::{ActorId, Restart, StartError, StoredState, System};
 
 use crate::hosting::{Obstacle, RecordTypes, Task};

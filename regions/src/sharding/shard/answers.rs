@@ -1,6 +1,6 @@
 //! The answers of a shard. Nodes of all releases exchange them, so their shapes must stay.
 
-use quorate::__private::KeyAnswer;
+use quorate::host::KeyAnswer;
 use quorate::remote::ActorAddress;
 use quorate::{CallError, ExitReason, SaveError, message};
 
@@ -60,7 +60,7 @@ impl Refused {
             Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
             Self::NotSaved(error) => error.to_string(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
-            Self::NotFound => quorate::__private::NO_SUCH_CHILD.to_owned(),
+            Self::NotFound => quorate::host::NO_SUCH_CHILD.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
         }
     }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use quorate::__private::retry_unsent;
 use quorate::System;
+use quorate::host::retry_unsent;
 
 use crate::hosting::{NOT_WAITING, UnsentAnswer, UnsentRequest, check_droppable};
 use crate::persistence::stored;

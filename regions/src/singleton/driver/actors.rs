@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::remote::ActorAddress;
 use quorate::{Lease, System};
 use tokio::runtime::Handle;

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{OptionFuture, join};
-use quorate::__private::erased;
 use quorate::CallError;
+use quorate::host::erased;
 use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;
 

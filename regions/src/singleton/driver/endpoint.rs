@@ -4,7 +4,7 @@
 //! Requests contain a singleton's full name with its scope, because each region may have a
 //! singleton of the same short name.
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use quorate::prelude::*;
 use quorate::remote::ActorAddress;
 use tokio::sync::mpsc;

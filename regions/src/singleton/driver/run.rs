@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate::__private::erased;
+use quorate::host::erased;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 

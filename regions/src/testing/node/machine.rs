@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 use std::{fmt, io};
 
-use quorate::__private::world::{SimulatedHost, is_simulated};
+use quorate::host::world::{SimulatedHost, is_simulated};
 
 use crate::os::disk_faults::{DiskDamage, DiskFailure};
 use crate::os::simulated_disk::SimulatedDisk;

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use quorate::__private::CastLimits;
+use quorate::host::CastLimits;
 use quorate::prelude::*;
 use quorate::{CastError, ExitReason, Redirector};
 use tokio::time::sleep;

@@ -3,10 +3,11 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::future::join_all;
-use quorate::__private::{KeyAnswer, shape};
 use quorate::Redirector;
+use quorate::host::KeyAnswer;
 use quorate::prelude::*;
 use quorate::remote::frame::RequestHead;
+use quorate::remote::shape;
 use quorate::remote::{ActorAddress, ConnectOptions, ListenOptions, Listener, code};
 use tests::PATIENCE;
 use tokio::io::copy_bidirectional;

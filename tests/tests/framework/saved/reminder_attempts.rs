@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
 
-use quorate::__private::ReminderFacts;
+use quorate::host::ReminderFacts;
 use quorate::prelude::*;
 use quorate::testing::Log;
 use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use quorate::__private::SharedLog;
+use quorate::host::SharedLog;
 use quorate::prelude::*;
 use quorate::testing::Log;
 use quorate::{HandlerError, Lease, MemoryStore, Validity};

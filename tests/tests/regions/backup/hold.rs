@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::__private::EntryFault;
+use quorate::host::EntryFault;
 use quorate::testing::Simulation;
 use quorate_regions::lease::Mutation;
 use tests::simulate;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use quorate::__private::world::delayed_bytes;
+use quorate::host::world::delayed_bytes;
 use quorate::prelude::*;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::cli::Exit;

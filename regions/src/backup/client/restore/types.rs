@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 
-use quorate::__private::EntryContent;
 use quorate::StoredState;
+use quorate::host::EntryContent;
 
 use super::plan::RestorePlan;
 use crate::backup::client::holders::{ClusterData, Holders};

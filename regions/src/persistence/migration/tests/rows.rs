@@ -3,7 +3,7 @@
 use std::sync::Weak;
 
 use ::bytes::Bytes;
-use quorate::__private::{RowRange, SpaceId};
+use quorate::host::{RowRange, SpaceId};
 
 use crate::id::{ResourceId, Scope};
 

@@ -46,7 +46,7 @@ pub(in crate::replica) enum Fullness {
 
 impl DiskRoom {
     pub(super) fn measure(dir: &Path, rows: RowSizes) -> Self {
-        if quorate::__private::is_simulated() {
+        if quorate::host::is_simulated() {
             // The blocks of the real files would differ between two runs of a seed.
             return Self::new(volume(dir), 0, rows.bytes, rows);
         }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use openraft::RaftSnapshotBuilder;
 use openraft::storage::Snapshot;
 use openraft::type_config::alias::SnapshotOf;
-use quorate::__private::{erased, spawn_disk_work};
+use quorate::host::{erased, spawn_disk_work};
 use tokio::sync::OwnedMutexGuard;
 
 use crate::replica::disk::{

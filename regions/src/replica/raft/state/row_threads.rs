@@ -6,7 +6,7 @@
 use std::io;
 use std::time::Duration;
 
-use quorate::__private::{is_simulated, spawn_disk_work};
+use quorate::host::{is_simulated, spawn_disk_work};
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
 

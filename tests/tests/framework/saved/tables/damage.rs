@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate::__private::{RowRange, RowSpace, RowStore, SpaceId};
+use quorate::host::{RowRange, RowSpace, RowStore, SpaceId};
 use quorate::{FileStore, MemoryStore, StateStore as _, StoredState};
 
 use super::{Shelf, fill, record};

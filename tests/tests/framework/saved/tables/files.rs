@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use quorate::__private::{RowSpace, SpaceId};
+use quorate::host::{RowSpace, SpaceId};
 use quorate::{FileStore, ReadError, StateStore as _};
 use tempfile::TempDir;
 use tests::PATIENCE;

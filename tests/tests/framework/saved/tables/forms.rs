@@ -1,7 +1,7 @@
 //! The bytes of entries are stored for ever, and damaged ones never panic.
 
 use proptest::prelude::{any, proptest};
-use quorate::__private::SavedEntries;
+use quorate::host::SavedEntries;
 use quorate::prelude::*;
 use quorate::{MemoryStore, StateStore as _, StoredState, Table};
 use tests::frames::hex;

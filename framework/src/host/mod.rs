@@ -1,0 +1,97 @@
+//! The interface for a host: a crate that places actors on nodes, and keeps their data.
+//!
+//! Not public API. It has all that `quorate-regions` uses beyond the public API, and may change in
+//! each release, so the two crates require exactly the same version of each other.
+//!
+//! # The framework promises
+//!
+//! - An actor with a [`Lease`](crate::Lease) begins no handler, and sends no message or reply, once
+//!   that lease has run out.
+//! - One incarnation at a time loads and saves the store of a spec. Its saves begin in their order,
+//!   and it is reinitialised from a load after one has failed.
+//! - A record is one value. Each write has the state, the reminders, the receipts and the newest
+//!   entries, so a store needs no transaction.
+//! - A row is written only after a confirmed record has had its value, and only into a space that
+//!   this record names.
+//! - A durable message is sent only after its record is confirmed, and only under a valid lease.
+//! - Damaged or unknown bytes cause an error or `None`, and never a panic.
+//!
+//! # The host promises
+//!
+//! - A lease ends before the next holder of its name can begin, and its epoch is higher than all
+//!   earlier ones.
+//! - Its stores keep the rules of [`StateStore`](crate::StateStore) and [`RowStore`], and refuse the
+//!   writes of an older epoch.
+//! - It changes a record without its actor only while no incarnation and no courier uses the store.
+//!   It does so through the functions here, and never reads the packed bytes itself.
+//! - It deletes the rows of a space only when the saved record cannot name that space any more.
+//! - A store that says that it wakes its actor does so for the next reminder, and delivers the
+//!   outbox while the actor does not run.
+//! - A [`RefName`] stands for the same actor on all nodes, and for ever.
+//! - Its callbacks neither block nor keep their system alive.
+//! - It starts tasks, and waits for disks, through [`erased`] and [`spawn_disk_work`], so that a
+//!   simulation controls them.
+//!
+//! # Hidden methods
+//!
+//! Rust keeps a method with its type, so these are a part of this interface too. Each has
+//! `#[doc(hidden)]`.
+//!
+//! ```text
+//! ChildSpec     the store, the name, the lifetime, the view and the watch of an actor that is placed
+//! Lease         its validity, its holds, and the work that waits for its end
+//! Redirector    held casts, early calls, and refs that move with another one
+//! System        the owning cluster; the resolvers of names, keys and marks
+//! StateStore    rows, wake-ups, the hold of a restore, the status of the outbox
+//! StoredState   the facts of a record, and its reduced forms
+//! WallClock     the time that has surely passed, and that of a take-over
+//! ```
+
+mod work;
+
+// Actors that run, and the refs to them.
+pub use self::work::{
+    is_busy, is_in_actor, is_in_stopping_actor, set_evicted, waits_for_open_work,
+};
+pub use crate::actor::durable::{StateView, read_state};
+pub use crate::actor::refs::held_casts::CastLimits;
+pub use crate::actor::refs::redirect::EarlyRedirector;
+pub use crate::actor::start::watch::StartWatch;
+pub use crate::actor::turn::LAST_WRITE_FAILED;
+pub use crate::header::ref_name::RefName;
+pub use crate::lease::hold::Hold;
+pub use crate::lease::shared_log::SharedLog;
+pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
+pub use crate::subscription::NO_SUCH_CHILD;
+
+// The rows of a store.
+pub use crate::storage::{
+    ROW_KEY_BYTES_MAX, RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId,
+};
+
+// Durable messages and reminders whose actor does not run.
+pub use self::work::{deliver_unsent, retry_unsent};
+pub use crate::storage::{
+    DurableAttempt, MarkHolder, MarkQuery, Released, drop_unsent, pause_after_death, read_mark,
+    release_mark,
+};
+
+// The contents of records, for operators, backups and restores.
+pub use crate::message::schema::{Schema, SchemaFile};
+pub use crate::storage::{
+    EntryContent, EntryFacts, EntryReader, Readability, ReminderFacts, RestoreHold, RestoredRecord,
+    SavedEntries, StoredTypes, UnsentFacts,
+};
+
+// The machine, which may be a simulated one.
+pub use crate::checked_file::{CheckedFile, DamagedPage};
+pub use crate::runtime::erased::erased;
+pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
+#[cfg(feature = "test-util")]
+pub use crate::storage::EntryFault;
+
+/// The simulated machines, on which a host builds its nodes for tests.
+#[cfg(feature = "test-util")]
+pub mod world {
+    pub use crate::world::*;
+}

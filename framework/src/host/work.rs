@@ -1,0 +1,60 @@
+//! Questions and orders of a host about the actors that it runs, and about those that it does not.
+
+use std::sync::Arc;
+
+use crate::actor::Actor;
+use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::refs::raw_ref::To;
+use crate::actor::system::System;
+use crate::lease::Lease;
+use crate::storage::{Courier, SaveError, StateStore, StoredState, empty_outbox};
+
+/// Returns whether the caller is a handler, a hook or a task of an actor.
+pub fn is_in_actor() -> bool {
+    crate::header::current::is_set()
+}
+
+/// As [`is_in_actor`], for an actor that was told to end.
+pub fn is_in_stopping_actor() -> bool {
+    crate::header::current::is_stopping()
+}
+
+/// Returns whether a handler or a hook of an actor with a lease waits at present.
+pub fn is_busy<A: Actor>(actor: &ActorRef<A>) -> bool {
+    ActorRef::raw(actor).header().is_some_and(|it| it.is_busy())
+}
+
+/// Returns whether an actor was told to shut down, and still handles messages for its open work.
+pub fn waits_for_open_work<A: Actor>(actor: &ActorRef<A>) -> bool {
+    ActorRef::raw(actor)
+        .header()
+        .is_some_and(|it| it.waits_for_open_work())
+}
+
+/// Sets whether a local actor with `stop_after_idle` ends as soon as it has nothing to do.
+pub fn set_evicted<A: Actor>(actor: &ActorRef<A>, is_evicted: bool) {
+    if let To::Local(cell) = &ActorRef::raw(actor).to {
+        cell.header.set_evicted(is_evicted);
+        if is_evicted {
+            cell.notify();
+        }
+    }
+}
+
+/// Delivers the outbox in a store, and completes when it is empty. No actor may use the store
+/// until the future is dropped. A save may be in doubt then.
+///
+/// # Errors
+/// The store has failed. The messages stay.
+pub async fn deliver_unsent(
+    system: System,
+    lease: Lease,
+    store: Arc<dyn StateStore>,
+) -> Result<(), SaveError> {
+    empty_outbox(Courier::unattended(Arc::new(system), lease), store).await
+}
+
+/// Lets the courier of a record's outbox send at once, if it runs in this system.
+pub fn retry_unsent(system: &System, record: &StoredState) {
+    system.courier_pauses().retries.request(record);
+}
