@@ -40,7 +40,7 @@
 //! ```text
 //! ChildSpec     the store, the name, the lifetime, the view and the watch of an actor that is placed
 //! Lease         its validity, its holds, and the work that waits for its end
-//! Redirector    held casts, early calls, and refs that move with another one
+//! Redirector    held casts, early calls, absent actors, and refs that move with another one
 //! System        the owning cluster; the resolvers of names, keys and marks
 //! StateStore    rows, wake-ups, the hold of a restore, the status of the outbox
 //! StoredState   the facts of a record, and its reduced forms
@@ -62,7 +62,6 @@ pub use crate::header::ref_name::RefName;
 pub use crate::lease::hold::Hold;
 pub use crate::lease::shared_log::SharedLog;
 pub use crate::remote::by_key::{EarlyCalls, KeyAnswer};
-pub use crate::subscription::NO_SUCH_CHILD;
 
 // The rows of a store.
 pub use crate::storage::{

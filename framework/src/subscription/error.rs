@@ -7,9 +7,6 @@ use crate::actor::request::CallError;
 use crate::actor::turn::{ActorEnd, TurnFacts};
 use crate::header::exit::ExitReason;
 
-/// The failure of a ref to a stopped child of a cluster supervisor. All releases send this text.
-pub const NO_SUCH_CHILD: &str = "there is no child with this id";
-
 /// The reason why a [`Subscription`](super::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,11 +40,11 @@ impl SubscriptionError {
         }
     }
 
-    /// Returns whether there is no such actor at present.
-    pub(super) fn is_gone(&self) -> bool {
+    /// Returns whether there is no such actor at present. `is_absent` says that its ref knows so.
+    pub(super) fn is_gone(&self, is_absent: bool) -> bool {
         match self {
             Self::Failed(CallError::Gone | CallError::Exited(ExitReason::Gone)) => true,
-            Self::Failed(CallError::Exited(ExitReason::Error(why))) => **why == *NO_SUCH_CHILD,
+            Self::Failed(CallError::Exited(ExitReason::Error(_))) => is_absent,
             _ => false,
         }
     }

@@ -22,7 +22,7 @@ use std::task::{Context, Poll, ready};
 use futures_core::{FusedStream, Stream};
 use tokio::task::coop::consume_budget;
 
-pub use self::error::{NO_SUCH_CHILD, SubscriptionError};
+pub use self::error::SubscriptionError;
 use self::relay::{Missed, Relay};
 use self::topic::{SharedPage, Topic};
 use crate::actor::Actor;

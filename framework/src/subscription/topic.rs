@@ -227,7 +227,7 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
             let Some(error) = passing else { return };
             let is_late = since.elapsed() >= PATIENCE;
             // An actor is also gone for a moment while its supervisor restarts.
-            if (error.is_gone() && is_late)
+            if (is_late && error.is_gone(topic.method.is_absent()))
                 || topic.method.is_closed()
                 || topic.system.is_shutting_down()
             {

@@ -145,6 +145,11 @@ impl<T, R> Recipient<T, R> {
         self.sender.actor().is_closed()
     }
 
+    /// See [`Redirector::fail_as_absent`](crate::Redirector::fail_as_absent).
+    pub(crate) fn is_absent(&self) -> bool {
+        self.sender.actor().is_absent()
+    }
+
     /// Waits until the present incarnation of the actor ends, like [`ActorRef::exited`].
     ///
     /// # Cancel safety
@@ -192,6 +197,7 @@ type CastResult = Result<(), CastError<()>>;
 trait AnyRef: Any + fmt::Debug + Sync {
     fn id(&self) -> ActorId;
     fn is_closed(&self) -> bool;
+    fn is_absent(&self) -> bool;
     fn exited(&self) -> BoxFuture<'_, ExitReason>;
     fn equals(&self, other: &dyn Any) -> bool;
     fn hash_into(&self, state: &mut dyn Hasher);
@@ -209,6 +215,10 @@ impl<A: Actor> AnyRef for ActorRef<A> {
             To::Remote(remote) => !remote.link.is_up(),
             To::Redirected(_) => false,
         }
+    }
+
+    fn is_absent(&self) -> bool {
+        matches!(&Self::raw(self).to, To::Redirected(target) if target.is_absent())
     }
 
     fn exited(&self) -> BoxFuture<'_, ExitReason> {

@@ -63,6 +63,8 @@ pub(crate) struct Located<A: Actor> {
     pub(crate) raw: Option<RawRef<A>>,
     /// The reason why there is no location. Only for the calls that wait when it comes.
     pub(crate) failure: Option<ExitReason>,
+    /// Whether the last lookup has found that there is no such actor.
+    is_absent: bool,
     /// Grows with each new location. A call that was refused waits for a higher one.
     pub(crate) version: u64,
     pub(crate) epoch: u64,
@@ -91,6 +93,7 @@ impl<A: Actor> Clone for Located<A> {
         Self {
             raw: self.raw.clone(),
             failure: self.failure.clone(),
+            is_absent: self.is_absent,
             version: self.version,
             epoch: self.epoch,
             shared_epoch: self.shared_epoch.clone(),
@@ -106,6 +109,7 @@ impl<A: Actor> RedirectTarget<A> {
         let (location, _) = watch::channel(Located {
             raw: None,
             failure: None,
+            is_absent: false,
             version: 0,
             epoch: 0,
             shared_epoch: None,
@@ -225,6 +229,10 @@ impl<A: Actor> RedirectTarget<A> {
         self.location.borrow().failure.clone()
     }
 
+    pub(super) fn is_absent(&self) -> bool {
+        self.location.borrow().is_absent
+    }
+
     /// Waits for a location that is found from now on, or for a failure.
     pub(crate) async fn look_again(self: &Arc<Self>) -> Located<A> {
         let known = self.location.borrow().version;
@@ -327,6 +335,7 @@ impl<A: Actor> Redirector<A> {
                 early: None,
                 awake: None,
                 failure: None,
+                is_absent: false,
                 version: located.version + 1,
                 epoch,
             };
@@ -375,7 +384,19 @@ impl<A: Actor> Redirector<A> {
     /// Ends the calls that wait with [`CallError::Exited`](crate::CallError::Exited) and this
     /// reason.
     pub fn fail(&self, reason: ExitReason) {
+        self.end_calls(reason, false);
+    }
+
+    /// As [`fail`](Self::fail), because there is no such actor. A subscription then ends, whereas it
+    /// waits for an actor that cannot start.
+    #[doc(hidden)]
+    pub fn fail_as_absent(&self, reason: ExitReason) {
+        self.end_calls(reason, true);
+    }
+
+    fn end_calls(&self, reason: ExitReason, is_absent: bool) {
         self.0.location.send_modify(|located| {
+            located.is_absent = is_absent;
             located.raw = None;
             located.heard = None;
             located.early = None;

@@ -75,6 +75,7 @@ impl KeyLookup {
     async fn run(self: Arc<Self>, redirector: Box<dyn KeyRedirector>) {
         loop {
             let (opened, early_calls) = self.open(redirector.early()).await;
+            let is_absent = opened.as_ref().is_ok_and(Opened::is_not_found);
             if let Some(found) = self.found(opened) {
                 self.is_for_actor.store(false, Ordering::SeqCst);
                 self.is_for_stopping.store(false, Ordering::SeqCst);
@@ -82,8 +83,8 @@ impl KeyLookup {
                 self.is_running.store(false, Ordering::SeqCst);
                 return match found.map(|it| redirector.set_address(it, &self.system)) {
                     Ok(true) => {}
-                    Ok(false) => redirector.fail(ExitReason::error(OTHER_TYPE)),
-                    Err(reason) => redirector.fail(reason),
+                    Ok(false) => redirector.fail(ExitReason::error(OTHER_TYPE), false),
+                    Err(reason) => redirector.fail(reason, is_absent),
                 };
             }
             drop(early_calls);

@@ -14,7 +14,7 @@ pub(super) trait KeyRedirector: Any + Send + Sync {
     fn is_awaited(&self) -> bool;
     fn is_located(&self) -> bool;
     fn is_shared(&self) -> bool;
-    fn fail(&self, reason: ExitReason);
+    fn fail(&self, reason: ExitReason, is_absent: bool);
     fn early(&self) -> EarlyRedirector;
     /// Sends calls to this address. Returns false if its actor has another type.
     fn set_address(&self, address: KeyAddress, system: &System) -> bool;
@@ -35,8 +35,12 @@ impl<A: Actor> KeyRedirector for Redirector<A> {
         Self::is_shared(self)
     }
 
-    fn fail(&self, reason: ExitReason) {
-        Self::fail(self, reason);
+    fn fail(&self, reason: ExitReason, is_absent: bool) {
+        if is_absent {
+            self.fail_as_absent(reason);
+        } else {
+            Self::fail(self, reason);
+        }
     }
 
     fn early(&self) -> EarlyRedirector {

@@ -4,6 +4,9 @@ use quorate::host::KeyAnswer;
 use quorate::remote::ActorAddress;
 use quorate::{CallError, ExitReason, SaveError, message};
 
+/// The form in which all releases send [`Refused::NotFound`] as an [`Opened`].
+const NOT_FOUND: &str = "there is no child with this id";
+
 /// The place where an actor runs.
 #[message]
 pub(crate) struct KeyAddress {
@@ -42,6 +45,13 @@ pub(crate) enum Refused {
     InDoubt,
 }
 
+impl Opened {
+    /// Returns whether this was made from [`Refused::NotFound`].
+    pub(crate) fn is_not_found(&self) -> bool {
+        matches!(self, Self::Failed(why) if why == NOT_FOUND)
+    }
+}
+
 impl Refused {
     /// Converts the error of a request that has changed nothing.
     pub(in crate::sharding) fn unread(error: SaveError) -> Self {
@@ -60,7 +70,7 @@ impl Refused {
             Self::NotStarted(why) | Self::NotSaved(SaveError::Failed(why)) => why,
             Self::NotSaved(error) => error.to_string(),
             Self::AlreadyStarted => "there is a child with this id".to_owned(),
-            Self::NotFound => quorate::host::NO_SUCH_CHILD.to_owned(),
+            Self::NotFound => NOT_FOUND.to_owned(),
             Self::Moving | Self::InDoubt => "the shard is moving to another node".to_owned(),
         }
     }
