@@ -194,10 +194,9 @@ impl Header {
         Poll::Ready(())
     }
 
-    pub(crate) fn waits_for_open_work(&self) -> bool {
-        lock(&self.rare().work.stop)
-            .as_ref()
-            .is_some_and(|it| it.wait.is_some())
+    pub(crate) fn open_work_deadline(&self) -> Option<Instant> {
+        let stop = lock(&self.rare().work.stop);
+        Some(stop.as_ref()?.wait.as_ref()?.limit.deadline())
     }
 
     /// Ends the wait for open work, whose waker would keep the actor in memory.

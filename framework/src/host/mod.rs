@@ -50,9 +50,7 @@
 mod work;
 
 // Actors that run, and the refs to them.
-pub use self::work::{
-    is_busy, is_in_actor, is_in_stopping_actor, set_evicted, waits_for_open_work,
-};
+pub use self::work::{is_busy, is_in_actor, is_in_stopping_actor, open_work_deadline, set_evicted};
 pub use crate::actor::durable::{StateView, read_state};
 pub use crate::actor::refs::held_casts::CastLimits;
 pub use crate::actor::refs::redirect::EarlyRedirector;

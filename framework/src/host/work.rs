@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use tokio::time::Instant;
+
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
@@ -24,11 +26,10 @@ pub fn is_busy<A: Actor>(actor: &ActorRef<A>) -> bool {
     ActorRef::raw(actor).header().is_some_and(|it| it.is_busy())
 }
 
-/// Returns whether an actor was told to shut down, and still handles messages for its open work.
-pub fn waits_for_open_work<A: Actor>(actor: &ActorRef<A>) -> bool {
-    ActorRef::raw(actor)
-        .header()
-        .is_some_and(|it| it.waits_for_open_work())
+/// Returns the end of the wait of an actor that was told to shut down, and still handles messages
+/// for its open work.
+pub fn open_work_deadline<A: Actor>(actor: &ActorRef<A>) -> Option<Instant> {
+    ActorRef::raw(actor).header()?.open_work_deadline()
 }
 
 /// Sets whether a local actor with `stop_after_idle` ends as soon as it has nothing to do.

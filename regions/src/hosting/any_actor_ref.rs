@@ -6,16 +6,17 @@
 use std::any::Any;
 
 use futures_util::future::BoxFuture;
-use quorate::host::{DurableAttempt, Released, is_busy, set_evicted, waits_for_open_work};
+use quorate::host::{DurableAttempt, Released, is_busy, open_work_deadline, set_evicted};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef, ExitReason, System};
+use tokio::time::Instant;
 
 /// An [`ActorRef`]. Each method calls the framework's function of the same name.
 pub(crate) trait AnyActorRef: Any + Send + Sync {
     fn id(&self) -> ActorId;
     fn is_gone(&self) -> bool;
     fn is_busy(&self) -> bool;
-    fn waits_for_open_work(&self) -> bool;
+    fn open_work_deadline(&self) -> Option<Instant>;
     fn set_evicted(&self, is_evicted: bool);
     fn kill(&self);
     fn expire_lease(&self);
@@ -42,8 +43,8 @@ impl<A: Actor> AnyActorRef for ActorRef<A> {
         is_busy(self)
     }
 
-    fn waits_for_open_work(&self) -> bool {
-        waits_for_open_work(self)
+    fn open_work_deadline(&self) -> Option<Instant> {
+        open_work_deadline(self)
     }
 
     fn set_evicted(&self, is_evicted: bool) {

@@ -1,7 +1,7 @@
 //! An actor that keeps work open in each way: with pipes, reply ports, sources and channels.
 
 use futures_util::{StreamExt as _, stream};
-use quorate::{ReplyStream, StreamError, StreamSender};
+use quorate::{Policy, ReplyStream, Shutdown, StreamError, StreamSender};
 use quorate_regions::prelude::*;
 use tokio::time::sleep;
 
@@ -120,9 +120,15 @@ pub(super) fn singleton(node: ClusterBuilder) -> ClusterBuilder {
 }
 
 pub(super) fn keyed(node: ClusterBuilder) -> ClusterBuilder {
+    keyed_with(node, Policy::DEFAULT.shutdown)
+}
+
+pub(super) fn keyed_with(node: ClusterBuilder, shutdown: Shutdown) -> ClusterBuilder {
     let name = super::name_of(&node);
     node.keyed(ASSISTANTS, move |_| {
-        Assistant::spec(name.clone()).stop_after_idle(IDLE_TIME)
+        Assistant::spec(name.clone())
+            .stop_after_idle(IDLE_TIME)
+            .shutdown(shutdown)
     })
 }
 

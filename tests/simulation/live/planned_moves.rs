@@ -3,12 +3,12 @@
 use std::cell::Cell;
 
 use futures_util::future::try_join_all;
-use quorate::StreamError;
 use quorate::testing::{Simulation, note};
+use quorate::{Shutdown, StreamError};
 use quorate_regions::HandOffTarget;
 use quorate_regions::prelude::*;
 use quorate_regions::testing::{TestCluster, TestNode};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::assistant::{self, ASSISTANT, ASSISTANTS, Assistant, count};
 use super::{SECOND, distant_regions};
@@ -104,6 +104,36 @@ fn no_call_fails_when_a_node_leaves_amid_a_steady_flow_of_answers() {
         });
         let callers = actors.iter().map(|it| keep_calling(it, &has_moved));
         tokio::try_join!(leave, try_join_all(askers), try_join_all(callers))?;
+        Outcome::Ok(observer::check()?)
+    });
+}
+
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_move_amid_long_answers_lasts_for_two_of_them() {
+    const WORDS: u32 = 12;
+    Simulation::new().run(async || {
+        let program = |node| assistant::keyed_with(node, Shutdown::After(30 * SECOND));
+        let cluster = distant_regions(&["assistants"], &HOME, program).await?;
+        let (actors, has_moved) = (keys_on(&cluster, "east/n0").await?, Cell::new(false));
+        let drain = async {
+            sleep(WORDS * SECOND).await;
+            let began = Instant::now();
+            cluster.node("east", 0).cluster().drain().await;
+            has_moved.set(true);
+            let took = began.elapsed();
+            assert!(took < 3 * WORDS * SECOND, "the move took {took:?}");
+            Outcome::Ok(())
+        };
+        let askers = actors.iter().map(async |actor| {
+            pause(WORDS.into()).await;
+            while !has_moved.get() {
+                let words = actor.answer(WORDS, SECOND).timeout(30 * SECOND).await?;
+                assert_eq!(count(words).await, (WORDS, None));
+            }
+            Ok(())
+        });
+        tokio::try_join!(drain, try_join_all(askers))?;
         Outcome::Ok(observer::check()?)
     });
 }

@@ -17,7 +17,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate::host::erased;
 use quorate::{ActorId, Shutdown, StartError};
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use crate::hosting::{KILL_AFTER, KILL_WAIT, Obstacle};
 use crate::report::ActorProblem;
@@ -29,9 +29,9 @@ use super::{Running, ShardActors};
 /// The time after which a request or a move no longer waits for an actor without a time limit. It
 /// is shorter than the 30 s for which callers of `forget` wait.
 const STOP_PATIENCE: Duration = Duration::from_secs(20);
-/// The time for which a later round starts no actor for other callers while it waits for open
-/// work, which those would renew. It outlasts that wait with the default `shutdown`.
-const OPEN_WORK_HOLD: Duration = Duration::from_millis(4_100);
+/// The time that an actor gets for its end once its wait for open work is over, before its round
+/// lets other callers start actors again.
+const END_TIME: Duration = Duration::from_millis(100);
 
 /// The time in which callers that have waited for open work come back, from any region.
 const RETURN_TIME: Duration = Duration::from_millis(600);
@@ -126,11 +126,11 @@ impl From<NotStopped> for Refused {
 impl Running {
     /// Returns whether the actor stops, and its open work may need a message.
     pub(super) async fn still_takes_messages(&self) -> bool {
-        if !self.stop.is_requested() || !self.actor.waits_for_open_work() {
+        if !self.stop.is_requested() || self.actor.open_work_deadline().is_none() {
             return false;
         }
         sleep(ADDRESS_DELAY).await;
-        self.actor.waits_for_open_work()
+        self.actor.open_work_deadline().is_some()
     }
 }
 
@@ -234,13 +234,18 @@ impl ShardActors {
             }
         });
         let mut ends = pin!(join_all(ends));
-        let (began, mut has_open_work) = (Instant::now(), false);
+        let mut has_open_work = false;
         let phases = async {
             for &(millis, phase) in ROUNDS[round] {
                 sleep(Duration::from_millis(millis)).await;
-                has_open_work = actors.values().any(|it| it.actor.waits_for_open_work());
-                if has_open_work && round > 0 && phase == Phase::Serving(Caller::Other) {
-                    sleep_until(began + OPEN_WORK_HOLD).await;
+                let deadlines = actors.values().map(|it| it.actor.open_work_deadline());
+                let last = deadlines.flatten().max();
+                has_open_work = last.is_some();
+                // Other callers would open new work, and so make each further round last as long.
+                if let Some(last) =
+                    last.filter(|_| round > 0 && phase == Phase::Serving(Caller::Other))
+                {
+                    sleep_until(last + END_TIME).await;
                 }
                 self.gate().enter(phase);
             }
