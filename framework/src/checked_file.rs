@@ -9,10 +9,12 @@
 
 use std::ops::{Bound, Range};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::{fmt, io};
 
 use redb::{BackendError, Builder, Database, DatabaseError, ReadOnlyDatabase, StorageBackend};
+
+use crate::runtime::lock::Mutex;
 
 /// The size of redb's smallest page. Larger pages are multiples, and are aligned to this size.
 const PAGE_BYTES: usize = 4_096;
@@ -55,9 +57,9 @@ impl CheckedFile {
         mut builder: Builder,
         storage: Arc<dyn StorageBackend>,
     ) -> Result<Database, DatabaseError> {
-        *lock(&self.0.storage) = Some(Arc::downgrade(&storage));
+        *self.0.storage.lock() = Some(Arc::downgrade(&storage));
         if !self.is_checked() {
-            lock(&self.0.sums).clear();
+            self.0.sums.lock().clear();
         }
         let file = self.clone();
         builder.set_check_integrity_on_open(!self.is_checked());
@@ -80,7 +82,7 @@ impl CheckedFile {
 
     /// Returns the end of the last page that has a checksum, or of a later one.
     pub fn end(&self) -> u64 {
-        (lock(&self.0.sums).len() * PAGE_BYTES) as u64
+        (self.0.sums.lock().len() * PAGE_BYTES) as u64
     }
 
     /// Reads the pages in this range, past the cache of redb, and compares their checksums. The
@@ -91,11 +93,11 @@ impl CheckedFile {
     /// A [`DamagedPage`], or `BrokenPipe` if the database is closed.
     pub fn scrub(&self, bytes: Range<u64>) -> io::Result<()> {
         let open = |storage: &Option<Weak<_>>| storage.as_ref().and_then(Weak::upgrade);
-        let storage = open(&lock(&self.0.storage)).ok_or(io::ErrorKind::BrokenPipe)?;
+        let storage = open(&self.0.storage.lock()).ok_or(io::ErrorKind::BrokenPipe)?;
         for offset in bytes.step_by(PAGE_BYTES) {
             // A write may be under way, so only a second read, which excludes writes, is a proof.
             if self.scrub_page(&*storage, offset).is_err() {
-                let current = lock(&self.0.storage);
+                let current = self.0.storage.lock();
                 let storage = open(&current).ok_or(io::ErrorKind::BrokenPipe)?;
                 self.scrub_page(&*storage, offset)?;
             }
@@ -138,12 +140,12 @@ impl CheckedFile {
     }
 
     fn sum(&self, offset: u64) -> u32 {
-        let sums = lock(&self.0.sums);
+        let sums = self.0.sums.lock();
         sums.get(page_number(offset)).copied().unwrap_or(UNKNOWN)
     }
 
     fn set_sum(&self, offset: u64, sum: u32) {
-        let (mut sums, number) = (lock(&self.0.sums), page_number(offset));
+        let (mut sums, number) = (self.0.sums.lock(), page_number(offset));
         if sums.len() <= number {
             sums.resize(number + 1, UNKNOWN);
         }
@@ -183,7 +185,7 @@ impl StorageBackend for Backend {
     }
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let _writing = lock(&self.file.0.storage);
+        let _writing = self.file.0.storage.lock();
         let written = self.storage.write(offset, bytes);
         for (offset, page) in pages(offset, bytes) {
             // After a failed write the page may have any bytes, and that is no damage.
@@ -194,13 +196,13 @@ impl StorageBackend for Backend {
     }
 
     fn set_len(&self, length: u64) -> io::Result<()> {
-        let _writing = lock(&self.file.0.storage);
-        lock(&self.file.0.sums).truncate(page_number(length));
+        let _writing = self.file.0.storage.lock();
+        self.file.0.sums.lock().truncate(page_number(length));
         self.storage.set_len(length)
     }
 
     fn close(&self) -> io::Result<()> {
-        *lock(&self.file.0.storage) = None;
+        *self.file.0.storage.lock() = None;
         self.storage.close()
     }
 
@@ -254,9 +256,4 @@ fn checksum(page: &[u8]) -> u32 {
 
 fn damaged(offset: u64, source: Option<io::Error>) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, DamagedPage { offset, source })
-}
-
-/// Locks a mutex even after a panic, which can leave no change half done here.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

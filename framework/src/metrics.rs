@@ -8,7 +8,6 @@ use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use ::metrics::{
@@ -17,6 +16,7 @@ use ::metrics::{
 };
 
 use crate::id::ActorType;
+use crate::runtime::lock::Mutex;
 
 const MESSAGES: &str = "quorate_messages_total";
 const HANDLER: &str = "quorate_handler_seconds";
@@ -185,7 +185,7 @@ pub(crate) fn register(actor: &'static ActorType) {
 #[cold]
 fn register_once(actor: &'static str, methods: &'static [&'static str]) {
     static KNOWN: Mutex<BTreeSet<(&str, &[&str])>> = Mutex::new(BTreeSet::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut known = KNOWN.lock();
     if !known.insert((actor, methods)) {
         return;
     }
@@ -355,7 +355,7 @@ fn node_label(node: &str) -> String {
     static USED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     let group = node.split_once('/').map(|(group, _)| format!("{group}/*"));
     let label = group.unwrap_or_else(|| node.to_owned());
-    let mut used = USED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut used = USED.lock();
     if used.len() < NODE_LABELS_MAX {
         used.insert(label.clone());
     }

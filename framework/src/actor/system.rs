@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::task::Poll;
 
 use tokio::sync::oneshot;
@@ -29,6 +29,7 @@ use crate::lease::fencing::FencingTable;
 use crate::message::form::Form;
 use crate::message::schema::SchemaFile;
 use crate::runtime::inline::{self, HandlerTime, InlineCalls, InlinePolicy, budget};
+use crate::runtime::lock::Mutex;
 use crate::runtime::scheduler::Scheduler;
 use crate::storage::{CourierPauses, UsedTables};
 use crate::trace;
@@ -199,17 +200,12 @@ impl System {
     /// another node has other methods or types.
     #[doc(hidden)]
     pub fn take_refused_methods(&self) -> BTreeSet<RefusedMethod> {
-        std::mem::take(&mut self.refused_methods())
+        std::mem::take(&mut self.0.refused_methods.lock())
     }
 
     #[cold]
     pub(crate) fn note_refused(&self, method: RefusedMethod) {
-        self.refused_methods().insert(method);
-    }
-
-    fn refused_methods(&self) -> MutexGuard<'_, BTreeSet<RefusedMethod>> {
-        let methods = self.0.refused_methods.lock();
-        methods.unwrap_or_else(PoisonError::into_inner)
+        self.0.refused_methods.lock().insert(method);
     }
 
     /// Runs a function that [reads a saved state](crate::storage::StoredState::read). Refs in the state are

@@ -15,11 +15,12 @@
 use std::any::Any;
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use crate::header::exit::log_failure;
 use crate::header::{Header, HeaderRef};
 use crate::id::ActorId;
+use crate::runtime::lock::Mutex;
 
 /// Edges from one actor. Calls beyond these end with a timeout, whatever they wait for.
 const EDGES_MAX: usize = 64;
@@ -87,13 +88,9 @@ struct Edges {
 pub(crate) struct WaitEdges(Mutex<Edges>);
 
 impl WaitEdges {
-    fn lock(&self) -> MutexGuard<'_, Edges> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Removes all edges, as the turn is over. Calls that it began may be kept for a later one.
     pub(crate) fn clear(&self) {
-        self.lock().open.clear();
+        self.0.lock().open.clear();
     }
 }
 
@@ -112,7 +109,7 @@ impl WaitEdge {
             Callee::Local(header) => header.id,
             Callee::Remote(id, _) => *id,
         };
-        let mut edges = from.note_waits().lock();
+        let mut edges = from.note_waits().0.lock();
         if edges.open.len() >= EDGES_MAX {
             return None;
         }
@@ -205,7 +202,7 @@ pub(crate) fn step_name(actor: &Header) -> Arc<str> {
 /// Returns the edges from an actor.
 pub(crate) fn open_edges(from: &Header) -> Vec<Edge> {
     from.waits()
-        .map_or_else(Vec::new, |edges| edges.lock().open.clone())
+        .map_or_else(Vec::new, |edges| edges.0.lock().open.clone())
 }
 
 impl Drop for WaitEdge {
@@ -214,7 +211,7 @@ impl Drop for WaitEdge {
             let Some(edges) = self.from.waits() else {
                 return;
             };
-            let mut edges = edges.lock();
+            let mut edges = edges.0.lock();
             let at = edges
                 .open
                 .iter()

@@ -14,11 +14,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 
 use crate::header::Header;
 use crate::header::exit::ExitReason;
 use crate::id::ActorId;
+use crate::runtime::lock::Mutex;
 
 /// A notification for the `#[info]` hook, which is not one of the actor's messages (OTP:
 /// `handle_info`).
@@ -145,20 +146,16 @@ pub(crate) type Held = BTreeMap<(ActorId, LinkId), Option<Weak<dyn LinkEnd>>>;
 pub(crate) struct Links(Mutex<Held>);
 
 impl Links {
-    fn lock(&self) -> MutexGuard<'_, Held> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Takes all links of an incarnation that has ended. Their exit signals are sent by
     /// [`send_exit_signals`].
     pub(crate) fn take(&self) -> Held {
-        std::mem::take(&mut *self.lock())
+        std::mem::take(&mut *self.0.lock())
     }
 
     /// Removes a link whose signal has arrived. Returns false when this incarnation has no such
     /// link.
     pub(crate) fn take_link(&self, actor: ActorId, link: LinkId) -> bool {
-        self.lock().remove(&(actor, link)).is_some()
+        self.0.lock().remove(&(actor, link)).is_some()
     }
 }
 
@@ -198,7 +195,7 @@ pub(crate) fn link(me: &Arc<dyn LinkEnd>, other: &Arc<dyn LinkEnd>) {
 /// it can be unlinked before it arrives.
 pub(crate) fn link_to_gone(me: &Arc<dyn LinkEnd>, actor: ActorId) {
     let link = LinkId::next();
-    me.header().links().lock().insert((actor, link), None);
+    me.header().links().0.lock().insert((actor, link), None);
     Arc::clone(me).deliver_exit(ExitSignal {
         via: Via::Link(link),
         actor,
@@ -209,7 +206,7 @@ pub(crate) fn link_to_gone(me: &Arc<dyn LinkEnd>, actor: ActorId) {
 /// Removes the signals of [`link_to_gone`] for this actor.
 pub(crate) fn unlink_gone(me: &Header, actor: ActorId) {
     if let Some(links) = me.known_links() {
-        links.lock().retain(|(other, _), _| *other != actor);
+        links.0.lock().retain(|(other, _), _| *other != actor);
     }
 }
 
@@ -233,10 +230,10 @@ fn numbers(held: &Held, other: ActorId) -> impl Iterator<Item = LinkId> {
 fn both<'a>(me: &'a Header, other: &'a Header) -> (MutexGuard<'a, Held>, MutexGuard<'a, Held>) {
     debug_assert!(me.id != other.id, "nobody is linked to itself");
     if me.id < other.id {
-        let mine = me.links().lock();
-        (mine, other.links().lock())
+        let mine = me.links().0.lock();
+        (mine, other.links().0.lock())
     } else {
-        let theirs = other.links().lock();
-        (me.links().lock(), theirs)
+        let theirs = other.links().0.lock();
+        (me.links().0.lock(), theirs)
     }
 }

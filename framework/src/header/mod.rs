@@ -54,7 +54,7 @@ use crate::header::signals::{ControlSignals, Signal};
 use crate::id::{ActorId, ActorType};
 use crate::lease::fencing::{FencingTable, FencingToken};
 use crate::lease::{Lease, Running};
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::sync::Mutex;
 
 /// The index of the current method while no message is being handled.
 const NO_METHOD: u32 = u32::MAX;
@@ -168,7 +168,7 @@ impl Header {
     /// Nothing has begun, see [`NotBegun`].
     #[inline]
     pub(crate) fn begin(&self, shutdown_requests: u32) -> Result<Begun, NotBegun> {
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         if !self.is_vacant() {
             return Err(NotBegun::Occupied);
         }
@@ -318,13 +318,13 @@ impl Header {
     /// Asks the actor to end, on behalf of its supervisor: the present incarnation, and a start
     /// that waits for its end.
     pub(crate) fn signal_from_parent(&self, signal: Signal) {
-        lock(&self.record).shutdown_requests += 1;
+        self.record.lock().shutdown_requests += 1;
         self.signals.send_from_parent(signal);
     }
 
     /// Returns how often the supervisor has asked the actor to end.
     pub(crate) fn shutdown_requests(&self) -> u32 {
-        lock(&self.record).shutdown_requests
+        self.record.lock().shutdown_requests
     }
 
     /// Returns the exit reason of the last incarnation.
@@ -334,22 +334,22 @@ impl Header {
         if life.is_normal() && !life.is_alive() {
             return Some(ExitReason::Normal);
         }
-        lock(&self.record).last_exit.clone()
+        self.record.lock().last_exit.clone()
     }
 
     fn set_last_exit(&self, reason: &ExitReason) {
-        lock(&self.record).last_exit = Some(reason.clone());
+        self.record.lock().last_exit = Some(reason.clone());
     }
 
     /// Notes why the present incarnation ends. A reply port that is dropped on its behalf from now
     /// on answers `Exited(reason)`.
     pub(crate) fn set_ending(&self, reason: &ExitReason) {
-        lock(&self.record).ending = Some(reason.clone());
+        self.record.lock().ending = Some(reason.clone());
     }
 
     /// Returns why this incarnation ends, once it does.
     pub(crate) fn ending(&self, incarnation: u64) -> Option<ExitReason> {
-        let record = lock(&self.record);
+        let record = self.record.lock();
         // Under the lock, as the next incarnation begins under it.
         match self.life.load() {
             life if life.incarnation() != incarnation => None,

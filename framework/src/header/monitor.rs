@@ -13,7 +13,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::header::exit::ExitReason;
 use crate::header::{Header, link};
 use crate::id::ActorId;
-use crate::runtime::sync::lock;
 
 /// The number of a monitor, unique in this process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -95,7 +94,7 @@ impl Header {
     /// Fires the watcher once when the present incarnation ends; at once when there is none (OTP:
     /// noproc).
     pub(crate) fn monitor(&self, watcher: Watcher) {
-        let mut watchers = lock(&self.observed().watchers);
+        let mut watchers = self.observed().watchers.lock();
         // `end` collects the watchers after the actor has ceased to be live, under this lock.
         if self.is_alive() && !self.is_gone() {
             watchers.push(watcher);
@@ -107,7 +106,7 @@ impl Header {
 
     pub(crate) fn demonitor(&self, id: MonitorId) {
         if let Some(rare) = self.rare.get() {
-            lock(&rare.watchers).retain(|watcher| watcher.id() != id);
+            rare.watchers.lock().retain(|watcher| watcher.id() != id);
         }
     }
 
@@ -116,7 +115,9 @@ impl Header {
         let Some(rare) = self.rare.get() else {
             return;
         };
-        let watchers: Vec<_> = lock(&rare.watchers)
+        let watchers: Vec<_> = rare
+            .watchers
+            .lock()
             .extract_if(.., |watcher| !watcher.awaits_end)
             .collect();
         let reason =
@@ -128,7 +129,7 @@ impl Header {
 
     pub(super) fn take_observers(&self) -> Observers {
         let rare = self.rare();
-        let watchers = std::mem::take(&mut *lock(&rare.watchers));
+        let watchers = std::mem::take(&mut *rare.watchers.lock());
         let links = rare.links.take();
         Observers { watchers, links }
     }

@@ -13,7 +13,7 @@ use crate::lease::Lease;
 use crate::lease::hold::HoldState;
 use crate::metrics;
 use crate::runtime::log_limiter::log_limited;
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::sync::Mutex;
 
 /// The longest wait of an actor with `shutdown = infinity`. A port may stay open for ever.
 const WAIT_WITHOUT_LIMIT: Duration = Duration::from_secs(15);
@@ -99,7 +99,9 @@ impl OpenWork {
         if work.by_kind[kind as usize].fetch_sub(1, Ordering::SeqCst) == 1
             && self.header.signals.has_shutdown()
         {
-            let waker = lock(&work.stop)
+            let waker = work
+                .stop
+                .lock()
                 .as_ref()
                 .and_then(|it| Some(it.wait.as_ref()?.waker.clone()));
             if let Some(waker) = waker {
@@ -152,7 +154,7 @@ impl Header {
     pub(crate) fn begin_shutdown_time(&self, has_hook: bool) {
         if !self.signals.has_shutdown() {
             let given_up = self.hold_state().and_then(HoldState::last_port_given_up);
-            *lock(&self.rare().work.stop) = Some(Box::new(Stop {
+            *self.rare().work.stop.lock() = Some(Box::new(Stop {
                 since: Instant::now(),
                 awaits_ports: given_up.is_none_or(|at| at.elapsed() > PORTS_IGNORED_FOR),
                 owes_grace: has_hook,
@@ -165,7 +167,7 @@ impl Header {
     /// Ready when an actor that was told to shut down has no open work, or no time for it.
     #[cold]
     pub(crate) fn poll_open_work(&self, shutdown: Shutdown, task: &mut Context<'_>) -> Poll<()> {
-        let mut stop = lock(&self.rare().work.stop);
+        let mut stop = self.rare().work.stop.lock();
         let Some(stop) = stop.as_mut() else {
             return Poll::Ready(());
         };
@@ -195,21 +197,21 @@ impl Header {
     }
 
     pub(crate) fn open_work_deadline(&self) -> Option<Instant> {
-        let stop = lock(&self.rare().work.stop);
+        let stop = self.rare().work.stop.lock();
         Some(stop.as_ref()?.wait.as_ref()?.limit.deadline())
     }
 
     /// Ends the wait for open work, whose waker would keep the actor in memory.
     #[cold]
     pub(crate) fn end_work_wait(&self) {
-        if let Some(stop) = &mut *lock(&self.rare().work.stop) {
+        if let Some(stop) = &mut *self.rare().work.stop.lock() {
             stop.waited = stop.wait.take().map(|it| it.since.elapsed());
         }
     }
 
     /// Returns, once, the time by which the kill comes later, because the hook begins later.
     pub(crate) fn take_grace(&self) -> Option<Duration> {
-        let mut stop = lock(&self.rare.get()?.work.stop);
+        let mut stop = self.rare.get()?.work.stop.lock();
         let stop = stop.as_mut()?;
         let waited = stop
             .wait

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 use super::{Begun, Header, HeaderRef, WeakHeaderRef};
-use crate::runtime::sync::{Ordering, lock};
+use crate::runtime::sync::Ordering;
 
 /// A supervisor as its children know it.
 #[derive(Debug)]
@@ -32,14 +32,14 @@ impl Header {
     /// Sets the supervisor, and the number under which it knows the actor.
     pub(crate) fn set_parent(&self, parent: &Arc<Parent>, key: u64) {
         self.key.store(key, Ordering::Relaxed);
-        lock(&self.record).parent = Some(Arc::clone(parent));
+        self.record.lock().parent = Some(Arc::clone(parent));
     }
 
     /// Sets the supervisor of a new actor, and [begins](Self::begin) its first incarnation.
     #[inline]
     pub(crate) fn begin_below(&self, parent: &Arc<Parent>, key: u64) -> Begun {
         self.key.store(key, Ordering::Relaxed);
-        let mut record = lock(&self.record);
+        let mut record = self.record.lock();
         record.parent = Some(Arc::clone(parent));
         self.signals.reset();
         self.life.begin();
@@ -49,14 +49,14 @@ impl Header {
     /// Tells the supervisor that a lease has expired.
     #[cold]
     pub(super) fn notify_parent(&self) {
-        if let Some(parent) = &lock(&self.record).parent {
+        if let Some(parent) = &self.record.lock().parent {
             parent.lease_expired.notify_one();
         }
     }
 
     /// Returns the supervisor, unless that is the root of the system.
     pub(crate) fn supervisor(&self) -> Option<HeaderRef> {
-        let record = lock(&self.record);
+        let record = self.record.lock();
         let parent = record.parent.as_ref().filter(|parent| !parent.is_root);
         parent?.header.upgrade()
     }

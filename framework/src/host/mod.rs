@@ -83,6 +83,7 @@ pub use crate::storage::{
 // The machine, which may be a simulated one.
 pub use crate::checked_file::{CheckedFile, DamagedPage};
 pub use crate::runtime::erased::erased;
+pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
 #[cfg(feature = "test-util")]
 pub use crate::storage::EntryFault;

@@ -10,9 +10,9 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::sync::{PoisonError, RwLock};
 
 use crate::message::shape;
+use crate::runtime::lock::RwLock;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// Singletons whose epochs one system remembers. Messages of further singletons are all admitted,
@@ -64,7 +64,7 @@ impl FencingTable {
             Some(highest) if epoch < highest => return false,
             Some(_) | None => {}
         }
-        let mut epochs = self.epochs.write().unwrap_or_else(PoisonError::into_inner);
+        let mut epochs = self.epochs.write();
         let known = epochs.len();
         match epochs.entry(singleton) {
             // Compares again: another thread may have changed the entry between the two locks.
@@ -100,7 +100,7 @@ impl FencingTable {
     }
 
     fn highest(&self, singleton: u64) -> Option<u64> {
-        let epochs = self.epochs.read().unwrap_or_else(PoisonError::into_inner);
+        let epochs = self.epochs.read();
         epochs.get(&singleton).copied()
     }
 }

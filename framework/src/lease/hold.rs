@@ -5,13 +5,12 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 
 use super::Lease;
-use tokio::time::Instant;
-
 use crate::id::ActorId;
+use crate::runtime::lock::Mutex;
+use tokio::time::Instant;
 
 /// The work that waits. The end of an actor is never held, but its open work is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,7 +53,7 @@ impl Lease {
     /// Begins, changes or ends the hold of all actors with this lease.
     pub fn set_hold(&self, hold: Option<Hold>) {
         let Some(state) = &self.hold else { return };
-        let mut actors = state.actors();
+        let mut actors = state.actors.lock();
         actors.hold = hold;
         state.is_held.store(hold.is_some(), Ordering::Relaxed);
         let wakers = std::mem::take(&mut actors.wakers);
@@ -69,7 +68,12 @@ impl Lease {
         // In this order, because work passes from a turn to a waiting handler, and then to a gate.
         !self.is_running_code()
             && state.busy.load(Ordering::Acquire) == 0
-            && state.actors().gates.values().all(|is_empty| is_empty())
+            && state
+                .actors
+                .lock()
+                .gates
+                .values()
+                .all(|is_empty| is_empty())
     }
 
     /// Returns this lease for an actor that works during a hold.
@@ -90,7 +94,7 @@ impl HoldState {
 
     #[cold]
     fn register(&self, actor: ActorId, waker: &Waker) -> Option<Hold> {
-        let mut actors = self.actors();
+        let mut actors = self.actors.lock();
         let hold = actors.hold?;
         actors.wakers.entry(actor).or_insert_with(|| waker.clone());
         Some(hold)
@@ -108,21 +112,17 @@ impl HoldState {
 
     /// Notes the gate of an actor, in place of its last one.
     pub(crate) fn set_gate(&self, actor: ActorId, is_empty: Option<GateCheck>) {
-        let mut actors = self.actors();
+        let mut actors = self.actors.lock();
         let last = actors.gates.remove(&actor);
         actors.gates.extend(Some(actor).zip(is_empty));
         drop((actors, last));
     }
 
     pub(crate) fn note_port_given_up(&self) {
-        self.actors().gave_up_on_ports = Some(Instant::now());
+        self.actors.lock().gave_up_on_ports = Some(Instant::now());
     }
 
     pub(crate) fn last_port_given_up(&self) -> Option<Instant> {
-        self.actors().gave_up_on_ports
-    }
-
-    fn actors(&self) -> MutexGuard<'_, WaitingActors> {
-        self.actors.lock().unwrap_or_else(PoisonError::into_inner)
+        self.actors.lock().gave_up_on_ports
     }
 }

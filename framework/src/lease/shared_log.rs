@@ -4,9 +4,10 @@
 //! a few have the usual level and a count, and the rest has the level `debug`.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use crate::lease::Validity;
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// Counts the events of all actors with one name.
@@ -31,7 +32,7 @@ impl SharedLog {
 
     /// Counts one event. Returns the number of these events within 10 s when a line is due.
     pub fn count(&self, message: &'static str) -> Option<u64> {
-        let mut limiters = self.limiters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut limiters = self.limiters.lock();
         limiters.entry(message).or_default().count()
     }
 }

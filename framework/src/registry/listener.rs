@@ -5,13 +5,13 @@
 
 use std::collections::VecDeque;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Weak};
 
 use tokio::sync::Notify;
 
 use crate::actor::Actor;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::runtime::sync::{read, write};
+use crate::runtime::lock::{Mutex, RwLock};
 
 /// The greatest number of events that wait for one listener. Further ones are dropped and counted.
 pub const LISTENER_MAX: usize = 1_024;
@@ -68,7 +68,7 @@ impl<A: Actor, K, V> RegistryListener<A, K, V> {
     pub async fn recv(&mut self) -> Option<RegistryEvent<A, K, V>> {
         loop {
             {
-                let mut queue = self.0.state();
+                let mut queue = self.0.state.lock();
                 if let Some(event) = queue.events.pop_front() {
                     return Some(event);
                 }
@@ -83,17 +83,13 @@ impl<A: Actor, K, V> RegistryListener<A, K, V> {
 
     /// Returns the next event, if one is waiting.
     pub fn try_recv(&mut self) -> Option<RegistryEvent<A, K, V>> {
-        self.0.state().events.pop_front()
+        self.0.state.lock().events.pop_front()
     }
 }
 
 impl<A: Actor, K, V> Queue<A, K, V> {
-    fn state(&self) -> MutexGuard<'_, QueueState<A, K, V>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn push(&self, event: RegistryEvent<A, K, V>) {
-        let mut queue = self.state();
+        let mut queue = self.state.lock();
         if queue.events.len() < LISTENER_MAX {
             queue.events.push_back(event);
         } else if let Some(RegistryEvent::Missed(missed)) = queue.events.back_mut() {
@@ -122,7 +118,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
             }),
             changed: Notify::new(),
         });
-        let mut listeners = write(&self.0);
+        let mut listeners = self.0.write();
         listeners.retain(|listener| listener.strong_count() > 0);
         listeners.push(Arc::downgrade(&queue));
         RegistryListener(queue)
@@ -131,7 +127,7 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
     /// Sends an event to all listeners. `event` is called once for each of them, and never when
     /// there is none.
     pub(super) fn send(&self, event: impl Fn() -> RegistryEvent<A, K, V>) {
-        let listeners = read(&self.0);
+        let listeners = self.0.read();
         for listener in listeners.iter().filter_map(Weak::upgrade) {
             listener.push(event());
         }
@@ -140,9 +136,9 @@ impl<A: Actor, K, V> Listeners<A, K, V> {
 
 impl<A: Actor, K, V> Drop for Listeners<A, K, V> {
     fn drop(&mut self) {
-        let listeners = self.0.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let listeners = self.0.read();
         for listener in listeners.iter().filter_map(Weak::upgrade) {
-            listener.state().is_closed = true;
+            listener.state.lock().is_closed = true;
             listener.changed.notify_one();
         }
     }
@@ -162,7 +158,7 @@ impl<A: Actor, K: fmt::Debug, V: fmt::Debug> fmt::Debug for RegistryEvent<A, K, 
 
 impl<A: Actor, K, V> fmt::Debug for RegistryListener<A, K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let waiting = self.0.state().events.len();
+        let waiting = self.0.state.lock().events.len();
         write!(f, "Listener({}, {waiting} waiting)", A::NAME)
     }
 }

@@ -10,8 +10,8 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::num::NonZeroUsize;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, RwLock};
 
 use super::Entry;
 use super::error::{RegisterError, UpdateError};
@@ -20,7 +20,7 @@ use crate::actor::Actor;
 use crate::actor::cell::exit_hooks::{ExitHook, IncarnationId};
 use crate::actor::context::Context;
 use crate::actor::refs::actor_ref::ActorRef;
-use crate::runtime::sync::{read, write};
+use crate::runtime::lock::RwLock;
 
 struct Registration<A: Actor, V> {
     /// Grows with each registration. It orders the registrations of one key, and identifies them.
@@ -81,7 +81,7 @@ where
             return Err(RegisterError::LeaseExpired { key, value });
         }
         let (owner, actor) = (cx.incarnation(), ActorRef::pin(&cx.me()));
-        let mut partition = write(self.partition(&key));
+        let mut partition = self.partition(&key).write();
         let mut stale = Vec::new();
         if is_unique && let Some(registrations) = partition.keys.get_mut(&key) {
             let mut actors = registrations.iter().map(|registration| &registration.actor);
@@ -96,7 +96,8 @@ where
         }
         cx.on_exit(Arc::clone(self) as Arc<dyn ExitHook>);
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        write(self.owners(owner))
+        self.owners(owner)
+            .write()
             .entry(owner)
             .or_default()
             .entry(key.clone())
@@ -121,7 +122,7 @@ where
 
     /// Removes the registrations of an incarnation under a key. Returns whether there were any.
     pub(super) fn remove(&self, owner: IncarnationId, key: &K) -> bool {
-        let mut owners = write(self.owners(owner));
+        let mut owners = self.owners(owner).write();
         let Some(keys) = owners.get_mut(&owner) else {
             return false;
         };
@@ -146,14 +147,14 @@ where
         }
         let owner = cx.incarnation();
         let old = {
-            let partition = read(self.partition(key));
+            let partition = self.partition(key).read();
             let mut registrations = partition.keys.get(key).into_iter().flatten();
             let own = registrations.find(|registration| registration.owner == owner);
             own.ok_or(UpdateError::NotOwner)?.value.clone()
         };
         // This is code of users, so no lock is held.
         let new = update(old);
-        let mut partition = write(self.partition(key));
+        let mut partition = self.partition(key).write();
         let mut registrations = partition.keys.get_mut(key).into_iter().flatten();
         let own = registrations.find(|registration| registration.owner == owner);
         let own = own.ok_or(UpdateError::NotOwner)?;
@@ -162,26 +163,26 @@ where
 
     /// Returns the registrations of a key whose actors run, in their order.
     pub(super) fn entries(&self, key: &K) -> Vec<Entry<A, V>> {
-        let partition = read(self.partition(key));
+        let partition = self.partition(key).read();
         let registrations = partition.keys.get(key).into_iter().flatten();
         registrations.filter_map(Registration::entry).collect()
     }
 
     /// Returns the keys of an incarnation.
     pub(super) fn keys(&self, owner: IncarnationId) -> Vec<K> {
-        let owners = read(self.owners(owner));
+        let owners = self.owners(owner).read();
         let keys = owners.get(&owner).into_iter().flatten();
         keys.map(|(key, _)| key.clone()).collect()
     }
 
     pub(super) fn count(&self) -> usize {
-        self.partitions.iter().map(|one| read(one).len).sum()
+        self.partitions.iter().map(|one| one.read().len).sum()
     }
 
     pub(super) fn for_each(&self, mut each: impl FnMut(&K, &Entry<A, V>)) {
         for partition in &self.partitions {
             let copy: Vec<(K, Entry<A, V>)> = {
-                let partition = read(partition);
+                let partition = partition.read();
                 let all = partition.keys.iter().flat_map(|(key, registrations)| {
                     registrations.iter().map(move |one| (key, one))
                 });
@@ -200,7 +201,7 @@ where
 
     /// Removes the registrations with these numbers under a key, and returns how many there were.
     fn remove_numbers(&self, key: &K, numbers: &[u64]) -> usize {
-        let mut partition = write(self.partition(key));
+        let mut partition = self.partition(key).write();
         let Some(registrations) = partition.keys.get_mut(key) else {
             return 0;
         };
@@ -256,7 +257,11 @@ where
     V: Clone + Send + Sync + 'static,
 {
     fn ended(&self, owner: IncarnationId) {
-        let keys = write(self.owners(owner)).remove(&owner).unwrap_or_default();
+        let keys = self
+            .owners(owner)
+            .write()
+            .remove(&owner)
+            .unwrap_or_default();
         for (key, numbers) in keys {
             self.remove_numbers(&key, &numbers);
         }

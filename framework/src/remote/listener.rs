@@ -16,7 +16,7 @@ use std::collections::{HashMap, VecDeque};
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -36,6 +36,7 @@ use super::{PeerCheck, PeerInfo, driver};
 use crate::actor::system::System;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// Connections that may be in their handshake at one time. When one more comes, the one that was
@@ -268,7 +269,7 @@ impl Listener {
         if label.len() > LABEL_BYTES_MAX {
             return Err(ServeError::LabelTooLong);
         }
-        let mut systems = self.shared.systems();
+        let mut systems = self.shared.systems.lock();
         if systems.contains_key(label) {
             return Err(ServeError::LabelTaken {
                 label: label.to_owned(),
@@ -280,19 +281,13 @@ impl Listener {
 
     /// Accepts no more sessions for `label`. Open sessions go on.
     pub fn withdraw(&self, label: &str) {
-        self.shared.systems().remove(label);
+        self.shared.systems.lock().remove(label);
     }
 }
 
 impl Drop for Listener {
     fn drop(&mut self) {
         self.accepting.abort();
-    }
-}
-
-impl Shared {
-    fn systems(&self) -> MutexGuard<'_, HashMap<String, System>> {
-        self.systems.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -427,7 +422,8 @@ impl Shared {
     ) -> (Hello, Result<Admitted, HelloError>) {
         let label = theirs.as_ref().map_or("", |theirs| &theirs.system);
         let system = self
-            .systems()
+            .systems
+            .lock()
             .get(label)
             .filter(|system| !system.root().header().is_gone())
             .cloned();

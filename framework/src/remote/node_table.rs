@@ -8,7 +8,7 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -29,6 +29,7 @@ use crate::actor::system::System;
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::{Mutex, RwLock};
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The most sessions of one system that refs in messages lead through. A ref to a further node
@@ -101,7 +102,7 @@ impl NodeTable {
         if self.exported(number).is_some() {
             return number;
         }
-        let mut exports = self.exports.write().unwrap_or_else(PoisonError::into_inner);
+        let mut exports = self.exports.write();
         if exports.endpoints.len() >= exports.prune_at {
             exports
                 .endpoints
@@ -114,7 +115,7 @@ impl NodeTable {
 
     /// Returns the actor with this number, if it was [exported](Self::export) and still exists.
     pub(crate) fn exported(&self, number: u64) -> Option<Arc<dyn Endpoint>> {
-        let exports = self.exports.read().unwrap_or_else(PoisonError::into_inner);
+        let exports = self.exports.read();
         exports.endpoints.get(&number)?.upgrade()
     }
 
@@ -141,7 +142,7 @@ impl NodeTable {
     /// Notes a session, which refs to its node may use while it is open.
     pub(super) fn add_session(&self, system: &System, session: &Arc<SessionLink>) {
         system.set_has_peers();
-        let mut sessions = self.sessions();
+        let mut sessions = self.sessions.lock();
         if open_session(&sessions, session.node()).is_none() && has_room(&mut sessions) {
             sessions.insert(session.node().clone(), Arc::downgrade(session));
         }
@@ -168,7 +169,7 @@ impl NodeTable {
 
     /// As [`link`](Self::link). `None` if there is no way to the node.
     pub(super) fn session_with(&self, system: &System, node: &NodeId) -> Option<Arc<SessionLink>> {
-        let mut sessions = self.sessions();
+        let mut sessions = self.sessions.lock();
         if let Some(session) = open_session(&sessions, node) {
             return Some(session);
         }
@@ -200,10 +201,6 @@ impl NodeTable {
                 "a ref in a message leads to a node that cannot be reached; messages to it are lost"
             );
         }
-    }
-
-    fn sessions(&self) -> MutexGuard<'_, HashMap<NodeId, Weak<SessionLink>>> {
-        self.sessions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -10,7 +10,7 @@
 use std::any::Any;
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use rkyv::rancor::{Fallible, Source};
 use rkyv::ser::Writer;
@@ -33,6 +33,7 @@ use crate::message::codec::{Encodable, Native};
 use crate::message::form::Form;
 use crate::message::schema::Schema;
 use crate::message::{Message, shape};
+use crate::runtime::lock::RwLock;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::{CourierPauses, DurableReceiver, MarkHolder, Receivers};
 
@@ -196,7 +197,7 @@ pub(super) struct Resolvers(
 
 impl Resolvers {
     fn get(&self, name: &str) -> Option<Arc<dyn AnyResolver>> {
-        let resolvers = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let resolvers = self.0.read();
         resolvers.get(name).cloned()
     }
 
@@ -220,7 +221,6 @@ impl Receivers for System {
 
     fn holder(&self, name: &RefName) -> Option<Arc<dyn MarkHolder>> {
         let holders = self.nodes().resolvers.1.read();
-        let holders = holders.unwrap_or_else(PoisonError::into_inner);
         holders.get(name.parts().0).cloned()
     }
 
@@ -233,10 +233,8 @@ impl System {
     /// Lets couriers ask for the marks of the keys of this name.
     #[doc(hidden)]
     pub fn find_marks_by(&self, name: &str, holder: Arc<dyn MarkHolder>) {
-        let holders = self.nodes().resolvers.1.write();
-        holders
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(name.to_owned(), holder);
+        let mut holders = self.nodes().resolvers.1.write();
+        holders.insert(name.to_owned(), holder);
     }
 
     /// Makes refs with this [name](RefName) follow their actors when they are read here. `resolve`
@@ -248,8 +246,7 @@ impl System {
         resolve: impl Fn(&str) -> Option<ActorRef<A>> + Send + Sync + 'static,
     ) {
         let resolver: Resolver<A> = Box::new(resolve);
-        let resolvers = self.nodes().resolvers.0.write();
-        let mut resolvers = resolvers.unwrap_or_else(PoisonError::into_inner);
+        let mut resolvers = self.nodes().resolvers.0.write();
         resolvers.insert(name.to_owned(), Arc::new(resolver));
     }
 }

@@ -1,6 +1,5 @@
 //! Thins out a log line that a flood of messages would write once for each message.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// Events are counted for this long, then the count starts again.
@@ -47,7 +46,7 @@ impl LogLimiter {
     }
 
     fn count_at(&self, now: Instant) -> Option<u64> {
-        let mut window = self.window.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut window = self.window.lock();
         // The next event after a window opens the next one.
         window.take_if(|window| now.saturating_duration_since(window.started) >= WINDOW);
         let window = window.get_or_insert(Window {
@@ -81,6 +80,8 @@ macro_rules! log_limited {
 }
 
 pub(crate) use log_limited;
+
+use crate::runtime::lock::Mutex;
 
 #[cfg(test)]
 mod tests {

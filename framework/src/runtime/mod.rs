@@ -8,12 +8,14 @@
 //! inline     may an actor run on the thread of another task, what did it cost, and who pays
 //! machine    threads for the disk and the number of cores, which a simulation replaces
 //! erased     tasks without their types, which compile once
+//! lock       locks that a panic does not poison
 //! memory     free lists for messages, calls and handlers
 //! panics, stopwatch, sync   panics as values; cheap deadlines; atomics that loom can replace
 //! ```
 
 pub(crate) mod erased;
 pub(crate) mod inline;
+pub(crate) mod lock;
 pub(crate) mod log_limiter;
 pub(crate) mod machine;
 pub(crate) mod mailbox;

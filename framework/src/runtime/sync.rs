@@ -2,20 +2,40 @@
 //! when its tests explore the interleavings.
 
 use std::cell::Cell;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::thread::LocalKey;
 
 #[cfg(not(quorate_loom))]
-pub(crate) use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering, fence};
+pub(crate) use std::sync::Arc;
 #[cfg(not(quorate_loom))]
-pub(crate) use std::sync::{Arc, Mutex, MutexGuard};
+pub(crate) use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering, fence};
 
 #[cfg(quorate_loom)]
 pub(crate) use loom::cell::UnsafeCell;
 #[cfg(quorate_loom)]
-pub(crate) use loom::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering, fence};
+pub(crate) use loom::sync::Arc;
 #[cfg(quorate_loom)]
-pub(crate) use loom::sync::{Arc, Mutex, MutexGuard};
+pub(crate) use loom::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering, fence};
+
+#[cfg(not(quorate_loom))]
+pub(crate) use super::lock::Mutex;
+#[cfg(quorate_loom)]
+pub(crate) use LoomMutex as Mutex;
+
+/// The mutex of loom, with the interface of ours.
+#[cfg(quorate_loom)]
+#[derive(Debug, Default)]
+pub(crate) struct LoomMutex<T>(loom::sync::Mutex<T>);
+
+#[cfg(quorate_loom)]
+impl<T> LoomMutex<T> {
+    pub(crate) fn new(value: T) -> Self {
+        Self(loom::sync::Mutex::new(value))
+    }
+
+    pub(crate) fn lock(&self) -> loom::sync::MutexGuard<'_, T> {
+        self.0.lock().expect("a model that panics has failed")
+    }
+}
 
 /// A cell with the interface of loom's, which detects concurrent accesses.
 #[cfg(not(quorate_loom))]
@@ -42,25 +62,4 @@ impl<T> UnsafeCell<T> {
 #[inline]
 pub(crate) fn set<T>(cell: &'static LocalKey<Cell<T>>, value: T) {
     cell.with(|cell| cell.set(value));
-}
-
-/// Locks a mutex, whether or not a thread has panicked with the lock held.
-#[cfg(not(quorate_loom))]
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-#[cfg(quorate_loom)]
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("a model that panics has failed")
-}
-
-/// Locks for reading, whether or not a thread has panicked with the lock held.
-pub(crate) fn read<T>(lock: &RwLock<T>) -> RwLockReadGuard<'_, T> {
-    lock.read().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Locks for writing, whether or not a thread has panicked with the lock held.
-pub(crate) fn write<T>(lock: &RwLock<T>) -> RwLockWriteGuard<'_, T> {
-    lock.write().unwrap_or_else(PoisonError::into_inner)
 }

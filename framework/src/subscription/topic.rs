@@ -22,8 +22,8 @@ use crate::actor::system::System;
 use crate::header::policy::Backoff;
 use crate::id::random;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::log_limited;
-use crate::runtime::sync::{Mutex, lock};
 
 /// The pause after a stream was cut off, and after each failed attempt.
 const PAUSE: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(2)).jitter(95);
@@ -72,7 +72,7 @@ impl Topics {
     where
         TopicMap<T>: Send,
     {
-        let mut maps = lock(&self.0);
+        let mut maps = self.0.lock();
         let map = maps
             .entry(TypeId::of::<T>())
             .or_insert_with(|| Box::new(TopicMap::<T>::new()));
@@ -134,7 +134,7 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
         after: Position,
         missed: Missed,
     ) -> watch::Receiver<Progress<T>> {
-        let mut calls = lock(&self.calls);
+        let mut calls = self.calls.lock();
         if let Some(call) = calls.get(&after) {
             return call.subscribe();
         }
@@ -166,7 +166,7 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
             return Err(SubscriptionError::Refused(why.to_owned()));
         }
         let relay = live.map(|live| {
-            let mut newest = lock(&self.relay);
+            let mut newest = self.relay.lock();
             let running = newest.as_ref().filter(|(feed, _)| *feed == live.feed);
             running
                 .and_then(|(_, relay)| relay.upgrade())
@@ -190,7 +190,7 @@ impl<T: Clone + Send + Sync + 'static> Topic<T> {
 impl<T> Drop for Topic<T> {
     fn drop(&mut self) {
         let Some(key) = &self.key else { return };
-        let mut maps = lock(&Topics::of(&self.system).0);
+        let mut maps = Topics::of(&self.system).0.lock();
         let topics = maps
             .get_mut(&TypeId::of::<T>())
             .and_then(|it| it.downcast_mut::<TopicMap<T>>());
@@ -245,14 +245,14 @@ impl<T: Clone + Send + Sync + 'static> SharedCall<T> {
 
     /// Decides under the lock, so that no subscriber joins a call that makes no further attempt.
     fn give_up_if_unwanted(&self) -> bool {
-        let mut calls = lock(&self.topic.calls);
+        let mut calls = self.topic.calls.lock();
         self.report.is_closed() && calls.remove(&self.after).is_some()
     }
 }
 
 impl<T> Drop for SharedCall<T> {
     fn drop(&mut self) {
-        let mut calls = lock(&self.topic.calls);
+        let mut calls = self.topic.calls.lock();
         if calls
             .get(&self.after)
             .is_some_and(|it| it.same_channel(&self.report))

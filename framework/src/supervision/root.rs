@@ -13,8 +13,8 @@
 //! lock is released.
 
 use std::any::Any;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, broadcast, watch};
@@ -36,6 +36,7 @@ use crate::header::signals::Signal;
 use crate::header::{Begun, Header, HeaderRef, Parent, current};
 use crate::id::ActorType;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 
 const ROOT: &ActorType = &ActorType {
     name: "quorate::Root",
@@ -93,7 +94,7 @@ impl Root {
             ReportTo::Root(Arc::clone(&root) as _),
         );
         driver.step().run();
-        root.guarded().driver = Some(driver);
+        root.guarded.lock().driver = Some(driver);
         let task = RootTask(Arc::clone(&root));
         runtime.spawn(erased(async move {
             let Ended { outcome, stuck } = task.run().await;
@@ -139,13 +140,17 @@ impl Root {
     pub(crate) fn current_actor(&self) -> Option<HeaderRef> {
         let lineage = current::lineage();
         let topmost = lineage.last()?;
-        self.guarded().driver.as_ref()?.find_by_header(topmost)?;
+        self.guarded
+            .lock()
+            .driver
+            .as_ref()?
+            .find_by_header(topmost)?;
         lineage.into_iter().next()
     }
 
     /// Lists the children in start order.
     pub(crate) fn list(&self) -> Vec<ListedChild> {
-        let guarded = self.guarded();
+        let guarded = self.guarded.lock();
         let driver = guarded.driver.as_ref();
         driver.map(Driver::list).unwrap_or_default()
     }
@@ -153,7 +158,7 @@ impl Root {
     /// Changes the driver and carries out what follows. Does nothing when the root has ended.
     fn update(&self, change: impl FnOnce(&mut Driver)) {
         let deferred = {
-            let mut guarded = self.guarded();
+            let mut guarded = self.guarded.lock();
             let GuardedDriver {
                 driver,
                 task_wakes_at,
@@ -171,11 +176,6 @@ impl Root {
         };
         deferred.run();
     }
-
-    #[inline]
-    fn guarded(&self) -> MutexGuard<'_, GuardedDriver> {
-        self.guarded.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl RootSupervisor for Root {
@@ -188,11 +188,11 @@ impl RootSupervisor for Root {
     }
 
     fn add_begun(&self, child: Arc<dyn Child>) -> Option<(Key, Begun)> {
-        self.guarded().driver.as_mut()?.add_begun(child)
+        self.guarded.lock().driver.as_mut()?.add_begun(child)
     }
 
     fn mark_started(&self, key: Key) {
-        if let Some(driver) = &mut self.guarded().driver {
+        if let Some(driver) = &mut self.guarded.lock().driver {
             driver.mark_started(key);
         }
     }
@@ -214,7 +214,7 @@ impl RootSupervisor for Root {
     }
 
     fn remove_exited(&self, key: Key, child: &Header, reason: &ExitReason) -> bool {
-        let driver = &mut self.guarded().driver;
+        let driver = &mut self.guarded.lock().driver;
         driver
             .as_mut()
             .is_some_and(|driver| driver.remove_exited(key, child, reason))
@@ -236,7 +236,7 @@ impl RootTask {
         let mut last_signal = None;
         loop {
             let (deadline, has_retries) = {
-                let mut guarded = root.guarded();
+                let mut guarded = root.guarded.lock();
                 let ended = guarded.driver.take_if(|driver| driver.outcome().is_some());
                 if let Some(driver) = ended {
                     drop(guarded);
@@ -267,7 +267,7 @@ impl RootTask {
 
 impl Drop for RootTask {
     fn drop(&mut self) {
-        let driver = self.0.guarded().driver.take();
+        let driver = self.0.guarded.lock().driver.take();
         self.0.has_ended.store(true, Ordering::Release);
         // Dropping the driver runs code of users, so the lock is released before.
         drop(driver);

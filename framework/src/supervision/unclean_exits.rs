@@ -2,11 +2,12 @@
 //! on when the system is told to shut down.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::actor::start::child::StuckActor;
 use crate::header::Header;
+use crate::runtime::lock::Mutex;
 
 /// The greatest number of actors that a [`ShutdownReport`] lists. Further ones are only counted.
 pub const UNCLEAN_EXITS_MAX: usize = 1_024;
@@ -103,17 +104,14 @@ impl UncleanExits {
     }
 
     pub(crate) fn report(&self) -> ShutdownReport {
-        self.report
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.report.lock().clone()
     }
 
     fn add(&self, actor: &'static str, path: String, stuck_in: Option<&Arc<str>>) {
         if !self.is_recording.load(Ordering::Acquire) {
             return;
         }
-        let mut report = self.report.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut report = self.report.lock();
         if report.killed.len() + report.stuck.len() >= UNCLEAN_EXITS_MAX {
             report.not_listed += 1;
             return;

@@ -1,7 +1,9 @@
 //! [`Log`]: entries that the tested actors write, in order.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use crate::runtime::lock::Mutex;
 
 /// The greatest number of entries in a [`Log`]. A test that writes more is probably in a loop.
 pub const LOG_MAX: usize = 1 << 20;
@@ -58,7 +60,7 @@ impl<T> Log<T> {
     /// When the log has [`LOG_MAX`] entries.
     pub fn add(&self, entry: impl Into<T>) {
         let entry = entry.into();
-        let mut entries = self.entries();
+        let mut entries = self.0.lock();
         assert!(
             entries.len() < LOG_MAX,
             "a log has {LOG_MAX} entries already"
@@ -71,17 +73,12 @@ impl<T> Log<T> {
     where
         T: Clone,
     {
-        self.entries().clone()
+        self.0.lock().clone()
     }
 
     /// Removes and returns all entries.
     pub fn take(&self) -> Vec<T> {
-        std::mem::take(&mut *self.entries())
-    }
-
-    /// Locks the list. A panic under the lock leaves it intact, as each entry is added at once.
-    fn entries(&self) -> MutexGuard<'_, Vec<T>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        std::mem::take(&mut *self.0.lock())
     }
 }
 
@@ -99,6 +96,6 @@ impl<T> Default for Log<T> {
 
 impl<T: fmt::Debug> fmt::Debug for Log<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.entries().iter()).finish()
+        f.debug_list().entries(self.0.lock().iter()).finish()
     }
 }

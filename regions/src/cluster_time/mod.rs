@@ -10,14 +10,17 @@ mod review;
 mod table;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use futures_util::future::join_all;
+use quorate::host::Mutex;
 use quorate::{ActorRef, ClockFuture, WallClock};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
+use self::review::ClockReview;
+use self::table::{ClockSample, ClockTable, Interval};
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::id::{RegionName, ResourceId};
@@ -25,9 +28,6 @@ use crate::lease::Mutation;
 use crate::os::wall_clock;
 use crate::records::WallTime;
 use crate::rpc::{HeardClocks, KnownRegions, RemoteActors, Voter};
-
-use self::review::ClockReview;
-use self::table::{ClockSample, ClockTable, Interval};
 
 /// The time between two rounds of requests to a region.
 const ROUND_INTERVAL: Duration = Duration::from_secs(30);
@@ -104,7 +104,7 @@ impl ClusterTime {
     /// at the time of this node alone would end early if its clock were behind.
     pub(crate) async fn now(&self) -> WallTime {
         let (origin, scope) = (self.origin(), self.scope.as_ref());
-        let is_decided = || self.table().is_decided(origin.elapsed(), scope);
+        let is_decided = || self.shared.table.lock().is_decided(origin.elapsed(), scope);
         let may_wait = Instant::now() < self.waits_until && !Mutation::TakesOwnTime.is_planted();
         if may_wait && !is_decided() {
             let mut news = self.shared.news.subscribe();
@@ -117,14 +117,18 @@ impl ClusterTime {
     /// As [`now`](Self::now), without waiting for answers, and without beginning to ask.
     pub(crate) fn guess(&self) -> WallTime {
         let (own, scope) = (wall_clock::now().into(), self.scope.as_ref());
-        let latest = self.table().latest(self.elapsed(), scope, own);
+        let latest = self.shared.table.lock().latest(self.elapsed(), scope, own);
         self.with_skipped(latest)
     }
 
     /// Returns the time that has [passed](Self::passed), or a [guess](Self::guess) until a majority
     /// has answered.
     pub(crate) fn earliest_guess(&self) -> WallTime {
-        let passed = self.table().passed(self.elapsed(), self.scope.as_ref());
+        let passed = self
+            .shared
+            .table
+            .lock()
+            .passed(self.elapsed(), self.scope.as_ref());
         match passed {
             WallTime(0) => self.guess(),
             passed => self.with_skipped(passed),
@@ -134,7 +138,7 @@ impl ClusterTime {
     /// Returns the time that has surely passed. It is near 0 until a majority has answered.
     pub(crate) fn passed(&self) -> WallTime {
         let now = self.origin().elapsed();
-        let passed = self.table().passed(now, self.scope.as_ref());
+        let passed = self.shared.table.lock().passed(now, self.scope.as_ref());
         self.with_skipped(passed)
     }
 
@@ -146,7 +150,8 @@ impl ClusterTime {
         }
         let (origin, scope) = (self.origin(), self.scope.as_ref());
         let mut news = self.shared.news.subscribe();
-        let known = news.wait_for(|()| self.table().passed(origin.elapsed(), scope).0 > 0);
+        let known =
+            news.wait_for(|()| self.shared.table.lock().passed(origin.elapsed(), scope).0 > 0);
         let is_known = timeout(MAJORITY_TIMEOUT, known).await.is_ok();
         is_known.then(|| time <= self.passed())
     }
@@ -169,15 +174,14 @@ impl ClusterTime {
     /// Returns a sentence for each problem of the clocks, and logs those that are new.
     pub(crate) fn problems(&self) -> Vec<String> {
         let (now, own) = (self.origin().elapsed(), wall_clock::now().into());
-        let review = self.shared.review.lock();
-        let mut review = review.unwrap_or_else(PoisonError::into_inner);
-        review.update(&self.table(), now, own)
+        let mut review = self.shared.review.lock();
+        review.update(&self.shared.table.lock(), now, own)
     }
 
     /// Returns the source of the hearsay that this node gives to others.
     pub(crate) fn heard_clocks(&self) -> HeardClocks {
         let clock = self.clone();
-        Arc::new(move || clock.table().clocks(clock.elapsed(), None))
+        Arc::new(move || clock.shared.table.lock().clocks(clock.elapsed(), None))
     }
 
     /// Asks the voters for their time, from the first use of the clock on.
@@ -187,8 +191,16 @@ impl ClusterTime {
             let list = regions.borrow_and_update().clone();
             // A region that this node cannot find counts as silent.
             match &list.set {
-                Some(set) => self.table().set_regions(set.regions.keys().cloned()),
-                None => self.table().set_regions(list.all().map(|it| it.0.clone())),
+                Some(set) => self
+                    .shared
+                    .table
+                    .lock()
+                    .set_regions(set.regions.keys().cloned()),
+                None => self
+                    .shared
+                    .table
+                    .lock()
+                    .set_regions(list.all().map(|it| it.0.clone())),
             }
             let voting = list.voting();
             let asking = voting.map(|(name, it)| self.follow(name, &it.contacts, &actors));
@@ -207,7 +219,12 @@ impl ClusterTime {
         contacts: &watch::Receiver<Contacts>,
         actors: &RemoteActors<Voter>,
     ) {
-        let is_settled = || self.table().is_settled(self.elapsed(), Some(region));
+        let is_settled = || {
+            self.shared
+                .table
+                .lock()
+                .is_settled(self.elapsed(), Some(region))
+        };
         let mut voters: Vec<HostPort> = Vec::new();
         loop {
             let mut wanted = self.shared.wanted.subscribe();
@@ -254,7 +271,9 @@ impl ClusterTime {
         };
         let (names, addresses): (Vec<_>, Vec<_>) = reply.voters.into_iter().unzip();
         let is_news = self
-            .table()
+            .shared
+            .table
+            .lock()
             .handle_answer(region, &reply.node, names, sample);
         if is_news {
             self.shared.news.send_replace(());
@@ -277,7 +296,7 @@ impl ClusterTime {
     /// Hearsay only decides between clocks that this node has heard itself. So one node cannot
     /// dictate the time of the cluster.
     fn needs_hearsay(&self, region: &RegionName) -> bool {
-        let (table, now) = (self.table(), self.elapsed());
+        let (table, now) = (self.shared.table.lock(), self.elapsed());
         (table.is_disputed(now, None) || table.is_disputed(now, Some(region)))
             && !Mutation::AsksNoHearsay.is_planted()
     }
@@ -286,7 +305,11 @@ impl ClusterTime {
     async fn ask_for_hearsay(&self, voter: &ActorRef<Voter>) {
         let asked = self.elapsed();
         if let Ok(clocks) = voter.heard_clocks().timeout(ASK_TIMEOUT).await
-            && self.table().handle_hearsay(clocks, (asked, self.elapsed()))
+            && self
+                .shared
+                .table
+                .lock()
+                .handle_hearsay(clocks, (asked, self.elapsed()))
         {
             self.shared.news.send_replace(());
         }
@@ -308,11 +331,6 @@ impl ClusterTime {
     fn with_skipped(&self, time: WallTime) -> WallTime {
         let skipped = u64::try_from(self.shared.skipped.borrow().as_millis());
         WallTime(time.0.saturating_add(skipped.unwrap_or(u64::MAX)))
-    }
-
-    fn table(&self) -> MutexGuard<'_, ClockTable> {
-        let table = self.shared.table.lock();
-        table.unwrap_or_else(PoisonError::into_inner)
     }
 }
 

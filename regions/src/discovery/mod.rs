@@ -28,10 +28,10 @@ mod dns;
 mod error;
 mod fixed;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use tokio::sync::{Notify, watch};
 use tokio::task::AbortHandle;
 
@@ -160,7 +160,7 @@ struct Publisher {
 impl Publisher {
     /// Publishes the contacts of a method, but notifies the receivers only of a change.
     fn publish(&self, index: usize, contacts: Contacts) {
-        let mut methods = self.methods.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut methods = self.methods.lock();
         if let Some(method) = methods.get_mut(index) {
             *method = contacts;
         }

@@ -1,19 +1,18 @@
 //! The table of a node's groups, shared by its actors, and the listeners to its changes.
 
 use std::collections::{BTreeMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::remote::ActorAddress;
 use quorate::{Actor, ActorId, ActorRef};
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use crate::id::MemberName;
-
 use super::group::GroupName;
 use super::table::{GroupTable, MemberChange, MemberId, OWN};
+use crate::id::MemberName;
 
 /// The groups of one node.
 pub(crate) struct NodeGroups {
@@ -71,7 +70,7 @@ impl NodeGroups {
     /// Makes an actor of this node a member until it is gone, unless it is one.
     pub(crate) fn join<A: Actor>(self: &Arc<Self>, name: GroupName<A>, actor: ActorRef<A>) {
         let (member, address) = ((name.key(), ActorRef::id(&actor)), ActorAddress::of(&actor));
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if !state.joined.insert(member.clone()) {
             return;
         }
@@ -90,7 +89,7 @@ impl NodeGroups {
         self.runtime.spawn(erased(async move {
             loop {
                 ActorRef::gone(&actor).await;
-                let mut state = lock(&groups.state);
+                let mut state = groups.state.lock();
                 // A child that was started again meanwhile has found itself a member.
                 if ActorRef::is_gone(&actor) {
                     change.address = None;
@@ -103,7 +102,7 @@ impl NodeGroups {
 
     /// Begins a stream from a node of this region, and returns its source.
     pub(super) fn open(&self, region: String) -> u64 {
-        lock(&self.state).table.open(region)
+        self.state.lock().table.open(region)
     }
 
     /// Applies the changes of another node. Returns false if their stream has ended.
@@ -113,7 +112,7 @@ impl NodeGroups {
         round_trip: Duration,
         changes: &[MemberChange],
     ) -> bool {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let is_open = state.table.measure(source, round_trip);
         for change in changes.iter().filter(|_| is_open) {
             state.apply(source, change);
@@ -124,26 +123,26 @@ impl NodeGroups {
     }
 
     pub(super) fn close(&self, source: u64) {
-        lock(&self.state).close(source);
+        self.state.lock().close(source);
     }
 
     /// Ends all listeners, because the node stops.
     pub(super) fn end(&self) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.has_ended = true;
         for listener in state.listeners.drain(..).filter_map(|it| it.upgrade()) {
-            *lock(&listener.unread) = None;
+            *listener.unread.lock() = None;
             listener.changed.notify_one();
         }
     }
 
     pub(super) fn read<T>(&self, read: impl FnOnce(&GroupTable) -> T) -> T {
-        read(&lock(&self.state).table)
+        read(&self.state.lock().table)
     }
 
     /// Listens to a group, or to all members on this node. The first changes are the present joins.
     pub(super) fn listen(&self, group: Option<String>) -> Arc<GroupListener> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let joins = state.table.joins(group.as_deref());
         let unread = joins
             .map(|(source, join)| ((source, join.number), join))
@@ -176,7 +175,7 @@ impl GroupsState {
         for listener in self.listeners.iter().filter_map(Weak::upgrade) {
             let group = listener.group.as_ref();
             if group.map_or(source == OWN, |group| *group == change.group)
-                && let Some(unread) = &mut *lock(&listener.unread)
+                && let Some(unread) = &mut *listener.unread.lock()
             {
                 let id = (source, change.number);
                 if unread.remove(&id).is_none() {
@@ -193,7 +192,7 @@ impl GroupListener {
     pub(super) async fn take(&self, limit: usize) -> Option<Vec<(MemberId, MemberChange)>> {
         loop {
             let taken: Vec<_> = {
-                let mut unread = lock(&self.unread);
+                let mut unread = self.unread.lock();
                 let unread = unread.as_mut()?;
                 std::iter::from_fn(|| unread.pop_first())
                     .take(limit)
@@ -205,8 +204,4 @@ impl GroupListener {
             self.changed.notified().await;
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

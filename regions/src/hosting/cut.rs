@@ -4,10 +4,10 @@
 //! the old values over the answer. A cut that cannot keep a value breaks, and the write goes on.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 
 use bytes::Bytes;
-use quorate::host::{RowKey, RowPage, RowRange, SpaceId};
+use quorate::host::{Mutex, RowKey, RowPage, RowRange, SpaceId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use crate::records::{PageRoom, Record, RecordPage, WallTime};
@@ -56,7 +56,7 @@ impl Cut {
 
     /// Gives up the keys before this one, and perhaps those after it.
     pub(crate) fn narrow(&self, from: &str, is_one_key: bool) {
-        if let Ok(kept) = &mut *self.kept()
+        if let Ok(kept) = &mut *self.kept.lock()
             && *kept.from <= *from
         {
             kept.actors = kept.actors.split_off(from);
@@ -126,13 +126,14 @@ impl Cut {
 
     /// Lets all further reads fail for this reason.
     pub(crate) fn give_up(&self, why: String) {
-        *self.kept() = Err(why);
+        *self.kept.lock() = Err(why);
     }
 
     fn lacks(&self, key: &str, row: Option<&RowKey>) -> bool {
         let is_kept =
             |it: &KeptActor| row.map_or(it.record.is_some(), |row| it.rows.contains_key(row));
-        self.kept()
+        self.kept
+            .lock()
             .as_ref()
             .is_ok_and(|it| it.covers(key) && !it.actors.get(key).is_some_and(is_kept))
     }
@@ -142,7 +143,7 @@ impl Cut {
         else {
             return self.give_up(format!("more than {} MiB have changed on its node before they were read; let the backup write faster, or take it at a quieter time", KEPT_BYTES_MAX >> 20));
         };
-        if let Ok(kept) = &mut *self.kept() {
+        if let Ok(kept) = &mut *self.kept.lock() {
             let actor = kept.actors.entry(key.to_owned()).or_default();
             add(actor);
             match &mut actor.room {
@@ -153,15 +154,11 @@ impl Cut {
     }
 
     fn read<T>(&self, key: &str, read: impl FnOnce(&KeptValues) -> T) -> Result<T, String> {
-        match &*self.kept() {
+        match &*self.kept.lock() {
             Ok(kept) if kept.covers(key) => Ok(read(kept)),
             Ok(_) => Err("a later request has passed this key".to_owned()),
             Err(why) => Err(why.clone()),
         }
-    }
-
-    fn kept(&self) -> MutexGuard<'_, Result<KeptValues, String>> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -215,7 +212,7 @@ impl Cuts {
     }
 
     fn list(&self) -> MutexGuard<'_, Vec<Weak<Cut>>> {
-        let mut list = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut list = self.0.lock();
         list.retain(|it| it.strong_count() > 0);
         list
     }

@@ -4,21 +4,20 @@
 //! The [`LeaseStore`] adds the hold to each state that it saves, and takes it out of each that it
 //! loads. So neither the actor nor the records of a shard ever see it.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::RestoreHold;
+use quorate::host::{Mutex, RestoreHold};
 use quorate::{SaveError, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedRwLockReadGuard, RwLock, RwLockReadGuard};
 use tokio::time::timeout;
 
+use super::problems::LeaseProblems;
+use super::store::LeaseStore;
 use crate::cluster_time::ClusterTime;
 use crate::lease::Mutation;
 use crate::report::ActorProblem;
-
-use super::problems::LeaseProblems;
-use super::store::LeaseStore;
 
 /// The longest time for which a change of the hold waits for saves, and lets later ones wait.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
@@ -108,7 +107,7 @@ impl LeaseHold {
         &self,
         state: Option<StoredState>,
     ) -> Result<Option<StoredState>, SaveError> {
-        let hold = *self.saved();
+        let hold = *self.saved.lock();
         self.join(state, hold)
     }
 
@@ -125,7 +124,7 @@ impl LeaseHold {
     }
 
     fn set(&self, hold: Option<SavedHold>) {
-        let last = std::mem::replace(&mut *self.saved(), hold);
+        let last = std::mem::replace(&mut *self.saved.lock(), hold);
         match (last, hold) {
             (None, Some(_)) if !Mutation::HoldsNothing.is_planted() => self.actors.begin(),
             (Some(_), None) => self.actors.end(self.clock.guess().into()),
@@ -136,10 +135,6 @@ impl LeaseHold {
             .table()
             .set(ActorProblem::RestoreHold, "", detail);
     }
-
-    fn saved(&self) -> MutexGuard<'_, Option<SavedHold>> {
-        self.saved.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl LeaseStore {
@@ -148,7 +143,7 @@ impl LeaseStore {
         &self,
         run: u64,
     ) -> Result<Option<RwLockReadGuard<'_, ()>>, SaveError> {
-        let is_own = || self.hold.saved().is_some_and(|it| it.run == run);
+        let is_own = || self.hold.saved.lock().is_some_and(|it| it.run == run);
         if !is_own() {
             // A new holder may not have loaded its state yet.
             self.change_hold(|it| it).await?;
@@ -171,7 +166,7 @@ impl LeaseStore {
         let _state_turn = state_turn.map_err(busy)?;
         // The load settles a change that an earlier request has left in doubt (L31).
         let state = hold.note_load(self.load_whole().await?);
-        let before = *hold.saved();
+        let before = *hold.saved.lock();
         let after = decide(before);
         if after != before {
             self.save_whole(hold.join(state, after)?).await?;

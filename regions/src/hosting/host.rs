@@ -7,10 +7,10 @@
 mod operator;
 
 use std::any::Any;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::{RowStore, StoredTypes, drop_unsent, erased};
+use quorate::host::{Mutex, RowStore, StoredTypes, drop_unsent, erased};
 use quorate::remote::{ActorAddress, Peer};
 use quorate::{
     Actor, ActorRef, ChildSpec, Lease, Name, Redirector, StartError, StateStore as _, StoredState,
@@ -214,11 +214,8 @@ impl HostedSingleton {
         let spec = self.spec.as_ref().ok_or(StartError::Ignored)?;
         let epoch = lease.epoch();
         let actor = spec.spawn(&self.system, self.name, lease, store).await?;
-        *self.local.lock().unwrap_or_else(PoisonError::into_inner) = Some(actor.clone());
-        *self
-            .remote_session
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = None;
+        *self.local.lock() = Some(actor.clone());
+        *self.remote_session.lock() = None;
 
         self.redirector.set(&*actor, epoch);
         Ok(())
@@ -226,11 +223,7 @@ impl HostedSingleton {
 
     /// Returns the actor on this node, also while it is still starting.
     fn local(&self) -> Option<Arc<dyn AnyActorRef>> {
-        let started = self
-            .local
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let started = self.local.lock().clone();
         self.spec
             .as_ref()
             .and_then(|it| it.instance(&self.system, self.name))
@@ -345,10 +338,7 @@ impl SingletonHost for HostedSingleton {
                 return false;
             };
             self.redirector.set(&*actor, epoch.0);
-            *self
-                .remote_session
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner) = Some(peer);
+            *self.remote_session.lock() = Some(peer);
             true
         })
     }

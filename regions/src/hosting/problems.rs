@@ -4,8 +4,9 @@
 //! manager's driver reviews all of them about once a second, on the thread that renews leases.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
+use quorate::host::Mutex;
 use quorate::{ExitReason, StartError, StoredState, System};
 
 use crate::cluster_time::ClusterTime;
@@ -39,7 +40,7 @@ impl LeaseProblems {
     }
 
     pub(crate) fn table(&self) -> MutexGuard<'_, ProblemTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+        self.table.lock()
     }
 
     /// See [`ProblemTable::note_failure`].

@@ -20,10 +20,10 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, MutexGuard, OnceLock};
 use std::time::Duration;
 
-use quorate::host::{StartWatch, pause_after_death};
+use quorate::host::{Mutex, StartWatch, pause_after_death};
 use tokio::time::Instant;
 
 use crate::id::hash;
@@ -139,7 +139,7 @@ impl StartNotes {
 
     /// Returns the table without its outdated entries.
     fn table(&self) -> MutexGuard<'_, Table> {
-        let mut table = self.table.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut table = self.table.lock();
         table.waiting.retain(|it| Arc::strong_count(it) > 1);
         while self.opened.elapsed() > SUSPECT_LIFETIME
             && let Some((_, (slot, _))) = table.suspects.pop_first()

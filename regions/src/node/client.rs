@@ -3,12 +3,12 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::message::Storable;
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Name, System};
@@ -129,10 +129,7 @@ impl Client {
     ///
     /// When `name` is not valid for a singleton, or was used with another type before.
     pub fn singleton<A: Actor>(&self, name: Name<A>) -> ActorRef<A> {
-        let mut singletons = self
-            .singletons
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut singletons = self.singletons.lock();
         let followed = singletons.entry(name.as_str()).or_insert_with(|| {
             let placed = PlacedName::unplaced(&self.connection.config, name.as_str());
             let resource = placed
@@ -206,7 +203,7 @@ impl Client {
         make: impl Fn(&Locator, &PlacedName, &System) -> Result<P, JoinError>,
         typed: impl FnOnce(Places<P>) -> T,
     ) -> T {
-        let mut handles = self.handles.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut handles = self.handles.lock();
         let handle = handles.entry(name).or_insert_with(|| {
             let Connection { config, nodes, .. } = &*self.connection;
             let locator = Locator::new(&nodes.sessions, nodes.regions.watch());
@@ -277,8 +274,7 @@ impl Connection {
         let members = members.unwrap_or_default();
         if members.is_empty() {
             // Its region may have been removed since it was chosen.
-            let last = self.directory.lock();
-            *last.unwrap_or_else(PoisonError::into_inner) = None;
+            *self.directory.lock() = None;
         }
         let members = members.into_iter();
         members.filter_map(ListedMember::into_status).collect()
@@ -286,11 +282,7 @@ impl Connection {
 
     /// Returns the directory of any node. The error says why no node answers.
     async fn directory(&self) -> Result<ActorRef<Directory>, String> {
-        let last = self
-            .directory
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let last = self.directory.lock().clone();
         if let Some((_, directory)) = last.filter(|(session, _)| session.is_up()) {
             return Ok(directory);
         }
@@ -338,10 +330,7 @@ impl Connection {
         // A node of an earlier release does not know the question.
         let votes = directory.votes().timeout(NODE_TIMEOUT).await != Ok(false);
         let found = votes.then(|| (session, directory.clone()));
-        *self
-            .directory
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = found;
+        *self.directory.lock() = found;
         Ok((directory, votes))
     }
 

@@ -6,26 +6,25 @@
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use quorate::host::{CastLimits, erased};
+use quorate::host::{CastLimits, Mutex, erased};
 use quorate::remote::Peer;
 use quorate::{Actor, ActorRef, Redirector, System};
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 
+use super::error::JoinError;
+use super::explorer::NODE_TIMEOUT;
 use crate::config::HostPort;
 use crate::hosting::{AnyActorRef, SingletonRedirector};
 use crate::id::{MemberName, RegionName, ResourceId, Scope};
 use crate::rpc::{KnownRegions, Sessions};
 use crate::sharding::{HostedName, KeyedName, NamedRecords, PlacedName, intern};
 use crate::singleton::{DIRECTORY, Directory, ListedMember};
-
-use super::error::JoinError;
-use super::explorer::NODE_TIMEOUT;
 
 /// The pause after a search that has found no holder.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -131,16 +130,12 @@ struct KnownNodes {
 }
 
 impl Directories {
-    fn known(&self) -> MutexGuard<'_, KnownNodes> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn is_in_scope(&self, region: &RegionName) -> bool {
         self.scope.region().is_none_or(|own| own == region)
     }
 
     fn nodes(&self) -> BTreeSet<HostPort> {
-        let mut nodes = BTreeSet::from_iter(self.known().members.clone());
+        let mut nodes = BTreeSet::from_iter(self.known.lock().members.clone());
         for (region, known) in self.locator.regions.borrow().all() {
             if self.is_in_scope(region) {
                 nodes.extend(known.contacts.borrow().targets());
@@ -159,7 +154,7 @@ impl Directories {
 
     async fn refresh_members(&self, directory: &ActorRef<Directory>) {
         {
-            let asked = &mut self.known().members_asked;
+            let asked = &mut self.known.lock().members_asked;
             if asked.is_some_and(|at| at.elapsed() < MEMBERS_PAUSE) {
                 return;
             }
@@ -168,7 +163,7 @@ impl Directories {
         if let Ok(members) = directory.members().await {
             let members = members.into_iter().filter_map(ListedMember::into_status);
             let members = members.filter(|it| self.is_in_scope(&it.region));
-            self.known().members = members.filter_map(|it| it.address).collect();
+            self.known.lock().members = members.filter_map(|it| it.address).collect();
         }
     }
 }
@@ -228,14 +223,14 @@ impl HolderSearch {
 
     /// Asks the node that has helped last, and then all nodes at once.
     async fn find(&self, redirector: &dyn SingletonRedirector) -> Option<Holder> {
-        let last = self.directories.known().last.clone();
+        let last = self.directories.known.lock().last.clone();
         if let Some(directory) = last {
             if let Ok(Some(found)) =
                 tokio::time::timeout(NODE_TIMEOUT, self.ask(redirector, directory)).await
             {
                 return Some(found);
             }
-            self.directories.known().last = None;
+            self.directories.known.lock().last = None;
         }
         let mut answers = FuturesUnordered::new();
         for node in self.directories.nodes() {
@@ -286,7 +281,7 @@ impl HolderSearch {
         let session = self.directories.session(&HostPort::parse(&holder)?).await?;
         let name = intern(self.resource.name.as_str());
         let actor = redirector.find(&session, name, None).await?;
-        self.directories.known().last = Some(directory);
+        self.directories.known.lock().last = Some(directory);
         Some((actor, epoch))
     }
 }

@@ -5,10 +5,11 @@
 //! holds and one for its replica of the region. [`ValidityCell`] says until when an actor may act.
 //! Wall clocks have no part in this.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate::host::Mutex;
 #[cfg(feature = "test-util")]
 use quorate::host::world::SimulatedHost;
 use rustix::time::{ClockId, clock_gettime};
@@ -45,7 +46,7 @@ impl HostClock {
     /// when the clocks of this host disagree.
     pub(crate) fn read(&self) -> (Time, ClockReadings) {
         // A panic under the lock is harmless: the next reading brings the clock up to date.
-        let mut clock = self.clock.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clock = self.clock.lock();
         let readings = readings(self.machine);
         let (now, disagreement) = clock.read(readings);
         drop(clock);

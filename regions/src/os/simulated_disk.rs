@@ -11,8 +11,9 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use quorate::host::Mutex;
 use quorate::host::world::{SimulatedHost, random_below};
 
 use super::disk_faults::{DiskDamage, DiskFailure, DiskFaults};
@@ -81,17 +82,17 @@ impl SimulatedDisk {
 
     /// Closes the files of the last process, before the next one starts.
     pub(crate) fn begin_process(&self) {
-        self.state().process += 1;
+        self.state.lock().process += 1;
     }
 
     /// Turns the machine off at its next sync, which is the worst moment.
     pub(crate) fn fail_at_next_sync(&self) {
-        self.state().is_failing = true;
+        self.state.lock().is_failing = true;
     }
 
     /// Undoes a random part of what was not synced. The machine is off.
     pub(crate) fn lose_unsynced(&self) -> io::Result<()> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.is_failing = false;
         let percent = [0, 10, 50, 100][random_below(4) as usize];
         let is_lost = || random_below(100) < percent;
@@ -120,17 +121,17 @@ impl SimulatedDisk {
 
     /// Damages a random place of the files, and returns a text that names it.
     pub(crate) fn damage(&self, damage: DiskDamage) -> io::Result<String> {
-        self.state().faults.damage(&self.dir, damage)
+        self.state.lock().faults.damage(&self.dir, damage)
     }
 
     /// Sets the failure that the disk reports from now on.
     pub(crate) fn set_failure(&self, failure: Option<DiskFailure>) {
-        self.state().faults.failure = failure;
+        self.state.lock().faults.failure = failure;
     }
 
     /// Returns the size of the disk and its free space, in bytes.
     pub(super) fn volume(&self) -> (u64, u64) {
-        let free = match self.state().faults.failure {
+        let free = match self.state.lock().faults.failure {
             Some(DiskFailure::Full) => 0,
             Some(DiskFailure::NearlyFull) => 768 << 20,
             _ => DISK_BYTES,
@@ -146,7 +147,7 @@ impl SimulatedDisk {
 
     /// Replaces all files, durably. No process runs.
     pub(crate) fn replace_files(&self, files: &[(PathBuf, Vec<u8>)]) -> io::Result<()> {
-        self.state().faults = DiskFaults::default();
+        self.state.lock().faults = DiskFaults::default();
         make_empty(&self.dir)?;
         for (name, bytes) in files {
             fs::write(self.dir.join(name), bytes)?;
@@ -155,7 +156,7 @@ impl SimulatedDisk {
     }
 
     pub(super) fn open(self, file: File) -> io::Result<SimulatedFile> {
-        let process = self.state().process;
+        let process = self.state.lock().process;
         Ok(SimulatedFile {
             disk: self,
             process,
@@ -179,28 +180,26 @@ impl SimulatedDisk {
     }
 
     fn begin_sync(&self) -> io::Result<()> {
-        if self.state().is_failing {
+        if self.state.lock().is_failing {
             self.host.turn_off();
         }
-        self.state().faults.check(DiskFailure::Syncs)?;
+        self.state.lock().faults.check(DiskFailure::Syncs)?;
         self.host.is_running().then_some(()).ok_or_else(killed)
-    }
-
-    fn state(&self) -> MutexGuard<'_, DiskState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl SimulatedFile {
     /// Fails after the end of the process, whose destructors would close the file in order.
     fn check_process(&self) -> io::Result<()> {
-        let is_alive = self.disk.state().process == self.process && self.disk.host.is_running();
+        let is_alive =
+            self.disk.state.lock().process == self.process && self.disk.host.is_running();
         is_alive.then_some(()).ok_or_else(killed)
     }
 
     fn note(&self, undo: Undo) {
         self.disk
-            .state()
+            .state
+            .lock()
             .unsynced
             .push((self.inode, Arc::clone(&self.file), undo));
     }
@@ -212,7 +211,7 @@ impl redb::StorageBackend for SimulatedFile {
     }
 
     fn read(&self, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
-        (self.disk.state().faults).check_read(self.inode, offset, bytes.len())?;
+        (self.disk.state.lock().faults).check_read(self.inode, offset, bytes.len())?;
         self.file.read_exact_at(bytes, offset)
     }
 
@@ -220,7 +219,7 @@ impl redb::StorageBackend for SimulatedFile {
         self.check_process()?;
         let old_length = self.len()?;
         if length > old_length {
-            self.disk.state().faults.check(DiskFailure::Full)?;
+            self.disk.state.lock().faults.check(DiskFailure::Full)?;
             self.note(Undo::Growth { old_length });
         }
         self.file.set_len(length)
@@ -228,11 +227,11 @@ impl redb::StorageBackend for SimulatedFile {
 
     fn write(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.check_process()?;
-        self.disk.state().faults.check(DiskFailure::Writes)?;
+        self.disk.state.lock().faults.check(DiskFailure::Writes)?;
         let mut old = vec![0; bytes.len()];
         // A file that was cut has fewer bytes here.
         self.file.read_at(&mut old, offset)?;
-        (self.disk.state().faults).note_write((self.inode, &self.file), offset, &old);
+        (self.disk.state.lock().faults).note_write((self.inode, &self.file), offset, &old);
         self.note(Undo::Write { offset, old });
         self.file.write_all_at(bytes, offset)
     }
@@ -241,7 +240,8 @@ impl redb::StorageBackend for SimulatedFile {
         self.check_process()?;
         self.disk.begin_sync()?;
         self.disk
-            .state()
+            .state
+            .lock()
             .unsynced
             .retain(|(inode, ..)| *inode != self.inode);
         Ok(())

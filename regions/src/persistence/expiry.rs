@@ -4,17 +4,17 @@
 //! not do: the next holder may know an earlier time, and would start an actor from it.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use quorate::SaveError;
-
-use crate::persistence::{KeyPage, LoadedRecord};
-use crate::records::{Agenda, WallTime};
+use quorate::host::Mutex;
 
 use super::lifetime::{after_first_end, first_end};
 use super::migration::StoreLayout;
 use super::shard_records::ShardRecords;
+use crate::persistence::{KeyPage, LoadedRecord};
+use crate::records::{Agenda, WallTime};
 
 /// The most expired keys that a list asks for. If a shard has more, the list checks all its keys.
 const EXPIRED_KEYS_MAX: u16 = 64;
@@ -33,22 +33,18 @@ pub(crate) struct RunningKey(RunningKeys, String);
 
 impl RunningKeys {
     pub(super) fn add(&self, key: &str) -> RunningKey {
-        *self.counts().entry(key.to_owned()).or_default() += 1;
+        *self.0.lock().entry(key.to_owned()).or_default() += 1;
         RunningKey(self.clone(), key.to_owned())
     }
 
     pub(super) fn has(&self, key: &str) -> bool {
-        self.counts().contains_key(key)
-    }
-
-    fn counts(&self) -> MutexGuard<'_, HashMap<String, usize>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().contains_key(key)
     }
 }
 
 impl Drop for RunningKey {
     fn drop(&mut self) {
-        let mut counts = self.0.counts();
+        let mut counts = self.0.0.lock();
         match counts.get_mut(&self.1) {
             Some(count @ 2..) => *count -= 1,
             _ => drop(counts.remove(&self.1)),

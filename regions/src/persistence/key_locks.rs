@@ -1,8 +1,9 @@
 //! A lock for each key, which takes memory only while it is held or awaited.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use quorate::host::Mutex;
 use tokio::sync::{Notify, OwnedMutexGuard};
 
 /// The lock of each key in use, with the number of its users.
@@ -26,7 +27,7 @@ pub(crate) struct KeyGuard<'a> {
 impl KeyLocks {
     pub(crate) async fn lock<'a>(&'a self, key: &'a str) -> KeyGuard<'a> {
         let lock = {
-            let mut locks = self.locks();
+            let mut locks = self.locks.lock();
             let (lock, users) = locks.entry(key.to_owned()).or_default();
             *users += 1;
             if *users > 1 {
@@ -48,10 +49,6 @@ impl KeyLocks {
     pub(crate) fn try_lock<'a>(&'a self, key: &'a str) -> Option<KeyGuard<'a>> {
         futures_util::FutureExt::now_or_never(tokio::task::coop::unconstrained(self.lock(key)))
     }
-
-    fn locks(&self) -> MutexGuard<'_, Locks> {
-        self.locks.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl KeyGuard<'_> {
@@ -59,7 +56,7 @@ impl KeyGuard<'_> {
     pub(crate) async fn contended(&self) {
         loop {
             let contention = self.locks.contention.notified();
-            if matches!(self.locks.locks().get(self.key), Some((_, 2..))) {
+            if matches!(self.locks.locks.lock().get(self.key), Some((_, 2..))) {
                 return;
             }
             contention.await;
@@ -69,7 +66,7 @@ impl KeyGuard<'_> {
 
 impl Drop for KeyGuard<'_> {
     fn drop(&mut self) {
-        let mut locks = self.locks.locks();
+        let mut locks = self.locks.locks.lock();
         match locks.get_mut(self.key) {
             Some((_, users @ 2..)) => *users -= 1,
             _ => drop(locks.remove(self.key)),
@@ -92,6 +89,6 @@ mod tests {
             assert!(locks.lock("b").now_or_never().is_some());
         }
         drop(held);
-        assert!(locks.locks().is_empty());
+        assert!(locks.locks.lock().is_empty());
     }
 }

@@ -3,11 +3,11 @@
 //! Requests for one key take turns. All requests wait while the marker is saved, so none of them
 //! uses a store that the saved marker does not name.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{SaveError, StateStore, StoredState};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
@@ -296,12 +296,11 @@ impl ShardRecords {
 
     /// Returns the reason why the stores do not open, or a move does not advance.
     pub(crate) fn failure(&self) -> Option<String> {
-        let failure = self.failure.lock();
-        failure.unwrap_or_else(PoisonError::into_inner).clone()
+        self.failure.lock().clone()
     }
 
     pub(super) fn set_failure(&self, failure: Option<String>) {
-        *self.failure.lock().unwrap_or_else(PoisonError::into_inner) = failure;
+        *self.failure.lock() = failure;
     }
 
     pub(crate) fn note_undelivered(&self, key: &str, problem: Option<&str>) {

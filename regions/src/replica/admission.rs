@@ -2,7 +2,6 @@
 //! changes of the leader.
 
 use std::collections::BTreeSet;
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use openraft::async_runtime::WatchReceiver;
@@ -183,11 +182,7 @@ impl Replica {
     /// this replica has led for a shorter time than that.
     fn replicas_to_keep(&self) -> Option<BTreeSet<RaftId>> {
         let (term, now) = (self.status().term, std::time::Instant::now());
-        let mut leads_since = self
-            .inner
-            .leads_since
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut leads_since = self.inner.leads_since.lock();
         if leads_since.is_none_or(|(led, _)| led != term) {
             *leads_since = Some((term, now));
         }

@@ -4,7 +4,8 @@
 //! that it knows it. The others follow when they receive a message in that version.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use quorate::host::Mutex;
 
 use crate::format::FormatVersion;
 use crate::id::RaftId;
@@ -34,23 +35,23 @@ impl Formats {
 
     /// Returns the version that this replica writes.
     pub(super) fn written(&self) -> FormatVersion {
-        self.state().written
+        self.state.lock().written
     }
 
     /// Follows a message that another replica wrote in this version.
     pub(super) fn follow(&self, version: FormatVersion) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.written = state.written.max(version);
     }
 
     /// Notes the newest version that the replica `id` knows, from its answer.
     pub(super) fn note(&self, id: RaftId, newest: FormatVersion) {
-        self.state().known.insert(id, newest);
+        self.state.lock().known.insert(id, newest);
     }
 
     /// Forgets what the replica `id` has said. It may run another release by now.
     pub(super) fn forget(&self, id: RaftId) {
-        self.state().known.remove(&id);
+        self.state.lock().known.remove(&id);
     }
 
     /// Changes to the newest version that this replica, all `other_voters` and the answering
@@ -60,7 +61,7 @@ impl Formats {
         newest: FormatVersion,
         mut other_voters: impl Iterator<Item = RaftId>,
     ) -> Option<FormatVersion> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let common = state
             .known
             .values()
@@ -71,10 +72,6 @@ impl Formats {
             return Some(common);
         }
         None
-    }
-
-    fn state(&self) -> MutexGuard<'_, KnownVersions> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

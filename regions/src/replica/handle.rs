@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ReadPolicy;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::{Fatal, LinearizableReadError, RaftError};
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 

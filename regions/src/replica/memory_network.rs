@@ -4,13 +4,14 @@
 //! Unlike a real network, it loses a message only when a link is cut.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::id::{NodeName, RaftId, RaftNode};
+use quorate::host::Mutex;
 
 use super::Replica;
 use super::transport::{RaftTransport, RpcFuture, RpcKind, TransportError};
+use crate::id::{NodeName, RaftId, RaftNode};
 
 /// A network of replicas in one process. Clones share the same network.
 #[derive(Clone, Default)]
@@ -41,23 +42,23 @@ impl MemoryNetwork {
 
     /// Delivers calls for `name` to `replica` from now on.
     pub fn attach(&self, name: NodeName, replica: Replica) {
-        self.state().replicas.insert(name, replica);
+        self.state.lock().replicas.insert(name, replica);
     }
 
     /// Makes `name` unreachable from now on.
     pub fn detach(&self, name: &NodeName) {
-        let replica = self.state().replicas.remove(name);
+        let replica = self.state.lock().replicas.remove(name);
         drop(replica);
     }
 
     /// Loses all messages from `from` to `to`, in this direction only.
     pub fn cut(&self, from: &NodeName, to: &NodeName) {
-        self.state().cut.insert((from.clone(), to.clone()));
+        self.state.lock().cut.insert((from.clone(), to.clone()));
     }
 
     /// Cuts all links of `name`, in both directions.
     pub fn isolate(&self, name: &NodeName) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let others: Vec<_> = state
             .replicas
             .keys()
@@ -72,27 +73,23 @@ impl MemoryNetwork {
 
     /// Repairs all links.
     pub fn heal(&self) {
-        self.state().cut.clear();
+        self.state.lock().cut.clear();
     }
 
     /// Sets the delay of each message, in each direction.
     pub fn delay(&self, delay: Duration) {
-        self.state().delay = delay;
+        self.state.lock().delay = delay;
     }
 
     /// Delays a message. Never completes when the link is cut, since a lost message has no answer.
     async fn cross(&self, from: &NodeName, to: &NodeName) {
-        if self.state().cut.contains(&(from.clone(), to.clone())) {
+        if self.state.lock().cut.contains(&(from.clone(), to.clone())) {
             std::future::pending::<()>().await;
         }
     }
 
     fn replica(&self, name: &NodeName) -> Option<Replica> {
-        self.state().replicas.get(name).cloned()
-    }
-
-    fn state(&self) -> MutexGuard<'_, NetworkState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().replicas.get(name).cloned()
     }
 }
 
@@ -112,7 +109,7 @@ impl RaftTransport for MemoryTransport {
     ) -> RpcFuture {
         let (network, from, to) = (self.network.clone(), self.from.clone(), node.name.clone());
         let call = async move {
-            let delay = network.state().delay;
+            let delay = network.state.lock().delay;
             tokio::time::sleep(delay).await;
             network.cross(&from, &to).await;
             let Some(replica) = network.replica(&to) else {

@@ -24,8 +24,6 @@ mod sessions;
 mod transport;
 mod voter;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 pub(crate) use all_regions::{find_leaders, release_dead};
 pub(crate) use heard_clock::{HeardClock, HeardClocks};
 pub(crate) use own_disk::{DISK_REPORTER, DiskReporter, OwnDisk};
@@ -42,8 +40,3 @@ pub(crate) use voter::{
 pub(crate) const STORE: &str = "store";
 pub(crate) const LEASE: &str = "lease";
 pub(crate) const APP: &str = "app";
-
-/// Locks a mutex even after a panic: those of this module guard only caches and hints.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}

@@ -3,8 +3,9 @@
 //! A section in the file counts before a stored one, because discovery may differ between nodes.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use quorate::host::Mutex;
 use tokio::sync::watch;
 
 use crate::config::{Config, RegionSection};
@@ -12,7 +13,6 @@ use crate::discovery::{Contacts, Discovery};
 use crate::id::RegionName;
 use crate::lease::{Introductions, RegionSet};
 
-use super::lock;
 use super::remote_actors::RemoteActors;
 use super::remote_region::RemoteRegion;
 use super::voter::Voter;
@@ -144,7 +144,7 @@ impl RemoteRegions {
 
     /// Returns the region with this name; `None` if this node does not know how to find it.
     pub(crate) fn get(&self, region: &RegionName) -> Option<Arc<RemoteRegion>> {
-        let (list, mut remotes) = (self.regions.borrow(), lock(&self.remotes));
+        let (list, mut remotes) = (self.regions.borrow(), self.remotes.lock());
         let contacts = &list.get(region)?.contacts;
         if let Some(remote) = remotes.get(region).filter(|it| it.follows(contacts)) {
             return Some(Arc::clone(remote));

@@ -4,18 +4,17 @@
 //! session to the node is open. This node's own actor is called directly, without a session.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{Actor, ActorRef, Name};
 
 use crate::config::HostPort;
 use crate::id::{MemberName, RegionName};
 
-use super::lock;
 use super::sessions::{ReachError, Sessions};
 
 /// Time limit for each contact when a node is searched by its name.
@@ -95,13 +94,13 @@ impl<A: Actor> RemoteActors<A> {
         contacts: impl FnOnce() -> Vec<HostPort>,
         timeout: Duration,
     ) -> Result<ActorRef<A>, ReachError> {
-        let known = lock(&self.addresses).get(name).cloned().or(last);
+        let known = self.addresses.lock().get(name).cloned().or(last);
         if let Some(node) = known {
             match self.find(&node, timeout).await {
                 Ok((found, actor)) if found == *name => return Ok(actor),
                 _ => {
                     // A search may have found the node elsewhere meanwhile.
-                    let mut addresses = lock(&self.addresses);
+                    let mut addresses = self.addresses.lock();
                     if addresses.get(name) == Some(&node) {
                         addresses.remove(name);
                     }
@@ -141,7 +140,7 @@ impl<A: Actor> RemoteActors<A> {
             };
             let name = session.peer.node().name.parse::<MemberName>();
             let name = name.map_err(|_| ReachError::NotAMember)?;
-            lock(&self.addresses).insert(name.clone(), node.clone());
+            self.addresses.lock().insert(name.clone(), node.clone());
             Ok((name, actor.clone()))
         });
         match reached.await.unwrap_or(Err(ReachError::TimedOut)) {

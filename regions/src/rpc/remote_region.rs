@@ -9,12 +9,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use quorate::CallError;
+use quorate::host::Mutex;
 use quorate::remote::ConnectError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
@@ -30,7 +31,6 @@ use crate::records::{RecordAnswer, RecordRequest};
 use crate::replica::transfer_time;
 
 use super::exchange::Exchange;
-use super::lock;
 use super::remote_actors::RemoteActors;
 use super::search_turn::SearchTurn;
 use super::sessions::ReachError;
@@ -126,7 +126,7 @@ impl RemoteRegion {
 
     /// Says why certificates were not accepted, if that has happened within `age_max`.
     pub(crate) fn rejection(&self, age_max: Duration) -> Option<String> {
-        let (reason, at) = lock(&self.rejected).clone()?;
+        let (reason, at) = self.rejected.lock().clone()?;
         (at.elapsed() < age_max).then_some(reason)
     }
 
@@ -228,7 +228,7 @@ impl RemoteRegion {
         let patience = if requests.is_urgent() {
             PATIENCE_MIN
         } else {
-            (3 * *lock(&self.round_trip)).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
+            (3 * *self.round_trip.lock()).clamp(PATIENCE_MIN, PATIENCE_MAX) + transfer
         };
         let answered = self.call_until_answered(requests, Instant::now() + timeout, patience);
         let answered = tokio::time::timeout(timeout, answered).await;
@@ -247,11 +247,11 @@ impl RemoteRegion {
         loop {
             let turn = self
                 .search
-                .take(|| is_urgent || lock(&self.leader).is_some())
+                .take(|| is_urgent || self.leader.lock().is_some())
                 .await;
             let version = self.version().max(requests.since());
             let bytes: Arc<[u8]> = format::encode(version, requests).ok()?.into();
-            let mut next = lock(&self.leader).clone();
+            let mut next = self.leader.lock().clone();
             // The other contacts; `None` until the known leader has not answered.
             let mut others: Option<Vec<HostPort>> = None;
             let (mut tried, mut astray) = (BTreeSet::new(), None);
@@ -281,13 +281,13 @@ impl RemoteRegion {
                     unreachable.insert(node.clone());
                 }
                 if matches!(result, CallResult::Failed | CallResult::Unreachable) {
-                    lock(&self.silent).insert(node.clone());
+                    self.silent.lock().insert(node.clone());
                 } else {
-                    lock(&self.silent).remove(&node);
+                    self.silent.lock().remove(&node);
                 }
                 match result {
                     CallResult::Answered(answers) if E::is_wrong_group(&answers) => {
-                        lock(&self.leader).take_if(|leader| *leader == node);
+                        self.leader.lock().take_if(|leader| *leader == node);
                         astray = Some(answers);
                     }
                     CallResult::Answered(answers) => {
@@ -303,11 +303,11 @@ impl RemoteRegion {
                         // Only a voter that has reached the leader goes on passing requests. After
                         // the death of a leader, requests go straight to the next one.
                         if relays != is_relayed {
-                            *lock(&self.relay_until) = relays.then(|| Instant::now() + RELAY_FOR);
+                            *self.relay_until.lock() = relays.then(|| Instant::now() + RELAY_FOR);
                         }
-                        *lock(&self.leader) = Some(node);
-                        *lock(&self.heard_at) = Instant::now();
-                        *lock(&self.rejected) = None;
+                        *self.leader.lock() = Some(node);
+                        *self.heard_at.lock() = Instant::now();
+                        *self.rejected.lock() = None;
                         // The region may have refused the old format, and has named its own (K14).
                         if version < self.version() && !E::is_complete(&answers) {
                             late = BTreeMap::new();
@@ -321,10 +321,10 @@ impl RemoteRegion {
                             && !is_urgent
                             && !self.is_relayed()
                             && !unreachable.contains(&named)
-                            && lock(&self.heard_at).elapsed() < SILENT_MIN =>
+                            && self.heard_at.lock().elapsed() < SILENT_MIN =>
                     {
                         // The leader is slow. The other voters would only name it again.
-                        *lock(&self.leader) = Some(named);
+                        *self.leader.lock() = Some(named);
                         break;
                     }
                     CallResult::NotLeader(Some(named)) if tried.contains(&named) && !relays => {
@@ -334,18 +334,18 @@ impl RemoteRegion {
                         next = Some(node);
                     }
                     CallResult::NotLeader(named) => {
-                        lock(&self.leader).take_if(|leader| *leader == node);
+                        self.leader.lock().take_if(|leader| *leader == node);
                         next = named;
                     }
                     // An old node speaks for its region if it leads, or if no other node answers.
                     CallResult::Unknown if self.version() < E::SINCE => {
-                        if lock(&self.leader).as_ref() == Some(&node) {
+                        if self.leader.lock().as_ref() == Some(&node) {
                             return E::UNKNOWN;
                         }
                         astray = E::UNKNOWN;
                     }
                     CallResult::Unknown | CallResult::Failed | CallResult::Unreachable => {
-                        lock(&self.leader).take_if(|leader| *leader == node);
+                        self.leader.lock().take_if(|leader| *leader == node);
                     }
                 }
             }
@@ -360,7 +360,7 @@ impl RemoteRegion {
     /// Returns the contacts of the region. The last one is asked first.
     fn other_contacts(&self) -> Vec<HostPort> {
         let mut contacts = self.contacts.borrow().targets();
-        let silent = lock(&self.silent);
+        let silent = self.silent.lock();
         contacts.sort_by_key(|node| !silent.contains(node));
         contacts
     }
@@ -371,7 +371,9 @@ impl RemoteRegion {
     }
 
     fn is_relayed(&self) -> bool {
-        lock(&self.relay_until).is_some_and(|until| Instant::now() < until)
+        self.relay_until
+            .lock()
+            .is_some_and(|until| Instant::now() < until)
     }
 
     async fn call_voter<E: Exchange + ?Sized>(
@@ -389,7 +391,7 @@ impl RemoteRegion {
             Err(ReachError::TimedOut) => return CallResult::Failed,
             Err(ReachError::Connect(ConnectError::Untrusted { reason, .. })) => {
                 let now = Instant::now();
-                lock(&self.rejected).get_or_insert((reason, now)).1 = now;
+                self.rejected.lock().get_or_insert((reason, now)).1 = now;
                 return CallResult::Unreachable;
             }
             Err(_) => return CallResult::Unreachable,
@@ -397,7 +399,7 @@ impl RemoteRegion {
         let asked = Instant::now();
         match E::send(&voter, &bytes, relay, left()).await {
             Ok(LeaseReply::Answer { bytes, reads }) => {
-                let mut mean = lock(&self.round_trip);
+                let mut mean = self.round_trip.lock();
                 *mean = (*mean * 3 + asked.elapsed()) / 4;
                 self.version.store(reads, Ordering::Relaxed);
                 format::decode(&bytes).map_or(CallResult::Failed, |(_, answers)| {

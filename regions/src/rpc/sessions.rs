@@ -7,18 +7,17 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use quorate::System;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::remote::{ConnectError, ConnectOptions, HelloError, LookupError, Peer};
 use tokio::sync::Mutex as AsyncMutex;
 
 use crate::config::HostPort;
 use crate::id::MemberName;
 
-use super::lock;
 use super::region_book::KnownRegions;
 
 /// The limit above which closed sessions are removed.
@@ -235,7 +234,7 @@ impl<T: Send + Sync + 'static> Sessions<T> {
     }
 
     fn entry(&self, node: &HostPort) -> Arc<AsyncMutex<Entry<T>>> {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         if entries.len() >= SESSIONS_MAX {
             // An entry that is locked is being opened.
             entries.retain(|_, entry| {

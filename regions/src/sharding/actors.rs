@@ -11,17 +11,13 @@ mod stopping;
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{ExitReason, Restart, StartError, System};
 use tokio::sync::{Notify, watch};
-
-use crate::hosting::{AnyActorRef, START_MAX};
-use crate::persistence::KeyLocks;
-use crate::records::WallTime;
 
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
@@ -32,6 +28,9 @@ use super::lease::ShardLease;
 use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{KeyAddress, Opened};
+use crate::hosting::{AnyActorRef, START_MAX};
+use crate::persistence::KeyLocks;
+use crate::records::WallTime;
 
 /// The longest time for which an actor of a lost lease delays the end of the next actor.
 const DROP_WAIT_MAX: Duration = Duration::from_millis(100);
@@ -144,10 +143,6 @@ impl ShardActors {
         actors
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns whether no actor will ever start again. When the lease has run out, waits until the
     /// manager has ended or renewed it.
     pub(super) async fn is_closed(&self) -> bool {
@@ -155,12 +150,12 @@ impl ShardActors {
     }
 
     fn is_closed_now(&self) -> bool {
-        self.lease.has_ended() || self.known().is_closed || self.system.is_shutting_down()
+        self.lease.has_ended() || self.known.lock().is_closed || self.system.is_shutting_down()
     }
 
     /// Returns whether a key has an actor. The end of that actor will be noted.
     pub(super) fn has(&self, key: &str) -> bool {
-        self.known().actors.contains_key(key)
+        self.known.lock().actors.contains_key(key)
     }
 
     pub(super) fn note_asleep(&self, due: DueTimes) {
@@ -172,7 +167,7 @@ impl ShardActors {
     /// Returns the actor of a key. Waits for the end of one that is ending by itself.
     pub(super) async fn find(&self, key: &str) -> Option<Running> {
         loop {
-            let found = self.known().actors.get(key)?.clone();
+            let found = self.known.lock().actors.get(key)?.clone();
             if !found.actor.is_gone() || found.stop.refusal().is_some() {
                 return Some(found);
             }
@@ -202,7 +197,7 @@ impl ShardActors {
             validity,
             is_keyed,
         ));
-        let mut known = self.known();
+        let mut known = self.known.lock();
         if known.is_closed || !self.gate().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
         }
@@ -244,7 +239,7 @@ impl ShardActors {
             }
             {
                 // Under the lock, or this could undo the notes of the key's next actor.
-                let mut known = actors.known();
+                let mut known = actors.known.lock();
                 problems.table().note_end(&key);
                 known.actors.remove(&key);
             }
@@ -296,7 +291,7 @@ impl ShardActors {
 
     /// Lets no actor start any more. Returns the actors that still run.
     fn close(&self) -> Vec<Arc<dyn AnyActorRef>> {
-        let mut known = self.known();
+        let mut known = self.known.lock();
         known.is_closed = true;
         self.gate().enter(Phase::Closed);
         let actors = known.actors.values();

@@ -12,9 +12,10 @@
 //! `actors/stopping.rs` sets these phases. Each can be followed by `Closed`, which is final.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 
 use quorate::StartError;
+use quorate::host::Mutex;
 use tokio::sync::{oneshot, watch};
 
 use super::shard::Refused;
@@ -65,12 +66,8 @@ struct GateState {
 }
 
 impl Gate {
-    fn state(&self) -> MutexGuard<'_, GateState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn enter(&self, phase: Phase) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         if state.phase == Phase::Closed {
             return;
         }
@@ -84,7 +81,7 @@ impl Gate {
 
     /// Returns whether an actor may start for this caller now.
     pub(super) fn is_open_for(&self, caller: Caller) -> bool {
-        self.state().phase.is_open_for(caller)
+        self.0.lock().phase.is_open_for(caller)
     }
 
     /// Admits a request for a key, and starts a child that was stopped for the move.
@@ -93,7 +90,7 @@ impl Gate {
     ///
     /// [`Refused::Moving`] if the caller must ask again. Any other error ends its call.
     pub(super) fn admit(&self, key: &str, caller: Caller) -> Result<(), Refused> {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         if state.phase.is_open_for(caller) {
             if let Some(child) = state.stopped_children.remove(key) {
                 let _ = child.send(());
@@ -112,7 +109,7 @@ impl Gate {
     pub(super) async fn until_needed(&self, id: &str) {
         let (wake, needed) = oneshot::channel();
         {
-            let mut state = self.state();
+            let mut state = self.0.lock();
             if matches!(state.phase, Phase::Staying | Phase::Closed) {
                 return;
             }
@@ -122,12 +119,12 @@ impl Gate {
     }
 
     pub(super) fn count_given_up(&self) {
-        self.state().given_up += 1;
+        self.0.lock().given_up += 1;
     }
 
     /// Returns the number of moves that have stopped actors, and were given up then.
     pub(super) fn given_up(&self) -> u32 {
-        self.state().given_up
+        self.0.lock().given_up
     }
 
     /// Lists a key among the [blocking ones](Self::blocking_keys) until this actor has ended.
@@ -143,7 +140,7 @@ impl Gate {
     }
 
     fn live_blocking(&self) -> MutexGuard<'_, GateState> {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.blocking.retain(|_, it| it.has_changed().is_ok());
         state
     }

@@ -1,10 +1,10 @@
 //! The store of one keyed actor or supervised child: the record of its key.
 
 use std::any::Any;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::{RestoreHold, RowStore};
+use quorate::host::{Mutex, RestoreHold, RowStore};
 use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
@@ -100,7 +100,7 @@ impl KeyStore {
 
     /// Frees the record when the actor has ended. A ref to the actor may keep this store for long.
     pub(crate) fn release(&self) {
-        *self.shared.loaded() = Loaded::default();
+        *self.shared.loaded.lock() = Loaded::default();
     }
 }
 
@@ -111,8 +111,8 @@ impl Shared {
         ordered: Option<oneshot::Sender<()>>,
     ) -> Result<(), SaveError> {
         self.records.note_reminders(&self.key, state.as_ref());
-        let facts = self.loaded().last.replace(state.as_ref());
-        let record = record_of(state, self.loaded().arguments.clone());
+        let facts = self.loaded.lock().last.replace(state.as_ref());
+        let record = record_of(state, self.loaded.lock().arguments.clone());
         let mut due = DueTimes::of(&record);
         due.expires_at = self
             .records
@@ -121,29 +121,25 @@ impl Shared {
         self.due.send_replace(Some(due));
         Ok(())
     }
-
-    fn loaded(&self) -> MutexGuard<'_, Loaded> {
-        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl StateStore for KeyStore {
     fn load(&self) -> Storing<Option<StoredState>> {
         let own = Arc::clone(&self.shared);
         Box::pin(async move {
-            let is_running = own.loaded().running.is_some();
+            let is_running = own.loaded.lock().running.is_some();
             let found = if is_running {
                 own.records.load(&own.key).await?
             } else {
                 let (found, running) = own.records.load_for_start(&own.key).await?;
-                own.loaded().running = Some(running);
+                own.loaded.lock().running = Some(running);
                 found
             };
             let record = found.record.unwrap_or_default();
             own.due.send_replace(Some(DueTimes::of(&record)));
             let state = record.state.map(stored);
             own.records.note_reminders(&own.key, state.as_ref());
-            let mut loaded = own.loaded();
+            let mut loaded = own.loaded.lock();
             loaded.last.replace(state.as_ref());
             (loaded.arguments, loaded.pin) = (record.arguments, Some(found.pin));
             Ok(state)
@@ -169,7 +165,8 @@ impl StateStore for KeyStore {
     fn bytes_max(&self) -> usize {
         let arguments = self
             .shared
-            .loaded()
+            .loaded
+            .lock()
             .arguments
             .as_ref()
             .map_or(0, |it| it.bytes.len());

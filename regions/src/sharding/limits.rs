@@ -5,10 +5,11 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate::host::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
@@ -77,7 +78,7 @@ impl BackgroundLimits {
     /// Waits until the node may act for one more key of this name and agenda.
     pub(super) async fn turn(&self, name: &'static str, agenda: Agenda) -> AgendaTurn {
         let limits = {
-            let mut agendas = self.agendas.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut agendas = self.agendas.lock();
             Arc::clone(agendas.entry((name, agenda)).or_default())
         };
         let turn = AgendaTurn {
@@ -86,7 +87,7 @@ impl BackgroundLimits {
         };
         let (interval, last) = &self.pace;
         let time = {
-            let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut last = last.lock();
             *last = Instant::now().max(*last + *interval);
             *last
         };
@@ -96,7 +97,7 @@ impl BackgroundLimits {
 
     /// Counts a woken actor, which `stop` ends. Ends the oldest one if there are too many.
     pub(super) fn add_woken(&self, stop: Task<()>) {
-        let mut woken = self.woken.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut woken = self.woken.lock();
         woken.push_back(stop);
         if woken.len() > WOKEN_MAX
             && let Some(oldest) = woken.pop_front()

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate::host::Mutex;
 use quorate::{SaveError, Storing};
 use tokio::sync::Semaphore;
 
@@ -144,7 +145,7 @@ impl HostedName {
             actors,
         });
         let records = ShardRecords::open(store, backend, Mutations::default());
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock();
         held.insert(number, Arc::downgrade(&records));
         records
     }
@@ -195,7 +196,7 @@ impl HostedName {
     pub(super) fn review(&self) -> Vec<String> {
         let name = self.name;
         let held: Vec<_> = {
-            let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+            let held = self.held.lock();
             held.values().filter_map(Weak::upgrade).collect()
         };
         let mut hosted = self.shards.iter().filter(|_| self.can_host);

@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use quorate::host::erased;
@@ -46,7 +46,7 @@ pub(crate) struct ShardData {
     last_search: Mutex<Option<Search>>,
     has_any_started: AtomicBool,
     failed_starts: AtomicU64,
-    arguments: std::sync::Mutex<ArgumentCounts>,
+    arguments: quorate::host::Mutex<ArgumentCounts>,
 }
 
 /// The shapes of the children's arguments. A store may still name those of a stopped child, which
@@ -94,14 +94,12 @@ impl ShardData {
             last_search: Mutex::default(),
             has_any_started: AtomicBool::new(false),
             failed_starts: AtomicU64::new(0),
-            arguments: std::sync::Mutex::default(),
+            arguments: quorate::host::Mutex::default(),
         }
     }
 
     pub(super) fn arguments(&self) -> MutexGuard<'_, ArgumentCounts> {
-        self.arguments
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.arguments.lock()
     }
 
     /// Returns the shapes that a node needs to run this shard. It never waits.

@@ -9,10 +9,10 @@
 mod answers;
 mod unsent;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use quorate::host::{DurableAttempt, KeyAnswer, MarkQuery, Released, SharedLog, erased};
+use quorate::host::{DurableAttempt, KeyAnswer, MarkQuery, Mutex, Released, SharedLog, erased};
 use quorate::prelude::*;
 use quorate::{CallError, SaveError};
 use serde::Serialize;
@@ -162,7 +162,7 @@ pub(super) struct HeldActors(Arc<Mutex<Option<Arc<dyn HeldShard>>>>);
 
 impl HeldActors {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Option<Arc<dyn HeldShard>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -3,13 +3,13 @@
 //! Two series of faults run side by side, so that one fault can fall into the repair of another.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quorate::host::erased;
 use quorate::host::world::{is_simulated, note, random_below, random_time};
+use quorate::host::{Mutex, erased};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
@@ -234,10 +234,7 @@ impl Targets {
     }
 
     fn weaken(&self, region: &str) -> bool {
-        self.weakened
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(region.to_owned())
+        self.weakened.lock().insert(region.to_owned())
     }
 }
 

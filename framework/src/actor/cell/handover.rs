@@ -25,7 +25,7 @@ use crate::header::life::Life;
 use crate::header::panics;
 use crate::header::policy::Restart;
 use crate::runtime::mailbox::{Batch, Mailbox};
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::sync::Mutex;
 
 /// The messages and the start function that a cell keeps between two incarnations, under a lock.
 pub(super) struct Handover<T, S>(Mutex<Kept<T, S>>);
@@ -48,12 +48,12 @@ impl<T, S> Handover<T, S> {
 
     /// Takes the messages, for the incarnation that begins.
     pub(super) fn take_inbox(&self) -> Batch<T> {
-        lock(&self.0).inbox.take().unwrap_or(Batch::NONE)
+        self.0.lock().inbox.take().unwrap_or(Batch::NONE)
     }
 
     /// Leaves messages to the next incarnation. The caller then [sweeps](Self::sweep).
     pub(super) fn return_inbox(&self, inbox: Batch<T>) {
-        lock(&self.0).inbox = Some(inbox);
+        self.0.lock().inbox = Some(inbox);
     }
 
     /// Gives the messages in a cell that is gone to `refuse`. Does nothing in any other.
@@ -82,7 +82,7 @@ impl<T, S> Handover<T, S> {
     /// Takes some of the messages. `None` when there are none, or when an incarnation has the
     /// inbox: that one sweeps as it ends.
     fn take_abandoned(&self, mailbox: &Mailbox<T>) -> Option<Batch<T>> {
-        let mut kept = lock(&self.0);
+        let mut kept = self.0.lock();
         let inbox = kept.inbox.as_mut()?;
         if inbox.is_empty() {
             mailbox.take(inbox);
@@ -91,13 +91,13 @@ impl<T, S> Handover<T, S> {
     }
 
     fn return_start(&self, start: S) {
-        lock(&self.0).start = Some(start);
+        self.0.lock().start = Some(start);
     }
 
     /// Takes the start function out. Also returns whether no message was left here.
     #[inline]
     fn take_start_at_end(&self) -> (Option<S>, bool) {
-        let mut kept = lock(&self.0);
+        let mut kept = self.0.lock();
         let is_empty = kept.inbox.as_ref().is_some_and(Batch::is_empty);
         (kept.start.take(), is_empty)
     }
@@ -105,13 +105,13 @@ impl<T, S> Handover<T, S> {
     /// Takes the start function out.
     #[inline]
     pub(super) fn take_start(&self) -> Option<S> {
-        lock(&self.0).start.take()
+        self.0.lock().start.take()
     }
 }
 
 impl<T, S: Clone> Handover<T, S> {
     fn start(&self) -> Option<S> {
-        lock(&self.0).start.clone()
+        self.0.lock().start.clone()
     }
 }
 
@@ -142,7 +142,7 @@ impl<A: Actor> ActorCell<A> {
     /// Returns whether the actor is gone and its spec is forgotten. A child is also gone while its
     /// supervisor restarts, but then it keeps its spec.
     pub(crate) fn is_gone_for_good(&self) -> bool {
-        self.header.is_gone() && lock(&self.handover.0).start.is_none()
+        self.header.is_gone() && self.handover.0.lock().start.is_none()
     }
 
     /// Forgets the spec: frees the name and the start function.

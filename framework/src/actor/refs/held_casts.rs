@@ -7,8 +7,8 @@
 //! A held cast is given up when its actor is not found in time, but not for a full mailbox.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -26,6 +26,7 @@ use crate::actor::system::System;
 use crate::header::monitor::{MonitorId, Watcher};
 use crate::lease::fencing::FencingToken;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 use crate::runtime::panics;
 
 /// The most casts that one ref holds.
@@ -180,7 +181,7 @@ impl<A: Actor> HeldCasts<A> {
         if self.limits.system.is_shutting_down() {
             return Err(CastError::Gone(message));
         }
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         let ahead = queue.held - queue.released;
         let Some(room) = self.limits.room(ahead) else {
             return Err(CastError::Overloaded(message));
@@ -213,17 +214,17 @@ impl<A: Actor> HeldCasts<A> {
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
         !self.has_held.load(Ordering::Relaxed) || {
-            let queue = self.queue();
+            let queue = self.queue.lock();
             queue.held == queue.released
         }
     }
 
     /// Waits until the casts that are held at the first poll are sent or given up.
     pub(crate) async fn flushed(&self) {
-        let held = self.queue().held;
+        let held = self.queue.lock().held;
         loop {
             let progress = self.progress.notified();
-            if self.queue().released >= held {
+            if self.queue.lock().released >= held {
                 return;
             }
             progress.await;
@@ -232,12 +233,12 @@ impl<A: Actor> HeldCasts<A> {
 
     /// Gives the casts that are held now [`HOLD_TIMEOUT`] in all, also at a full mailbox.
     pub(crate) fn hurry(&self) {
-        let mut queue = self.queue();
+        let mut queue = self.queue.lock();
         queue.hurried = queue.held;
     }
 
     fn may_send_to(&self, at: &RawRef<A>) -> bool {
-        let queue = self.queue();
+        let queue = self.queue.lock();
         let is_watched = matches!(at.to, To::Local(_)) || queue.monitor_of(at).is_some();
         queue.held == queue.released && is_watched && !queue.is_ending(at)
     }
@@ -255,7 +256,7 @@ impl<A: Actor> HeldCasts<A> {
                     &refusal,
                 );
             }
-            next = self.queue().release();
+            next = self.queue.lock().release();
             self.progress.notify_waiters();
             tokio::task::coop::consume_budget().await;
         }
@@ -270,7 +271,7 @@ impl<A: Actor> HeldCasts<A> {
     ) -> Result<(), (A::Message, Refusal)> {
         let mut message = cast.message;
         loop {
-            let deadline = self.queue().deadline(cast.held_at);
+            let deadline = self.queue.lock().deadline(cast.held_at);
             if Instant::now() >= deadline {
                 return Err((message, Refusal::Expired));
             }
@@ -286,7 +287,7 @@ impl<A: Actor> HeldCasts<A> {
                     return Err((message, Refusal::Gone));
                 }
             };
-            let sent = if self.queue().is_ending(at) {
+            let sent = if self.queue.lock().is_ending(at) {
                 Err(CastError::Gone(message))
             } else {
                 // A panic of a hand-written encoder loses its message, and must not stop the queue.
@@ -297,7 +298,7 @@ impl<A: Actor> HeldCasts<A> {
                 Ok(()) => return Ok(()),
                 Err(CastError::Full(back) | CastError::Overloaded(back)) => {
                     if cast.held_at.elapsed() >= CONGESTED_AFTER {
-                        self.queue().congested_at = Some(Instant::now());
+                        self.queue.lock().congested_at = Some(Instant::now());
                     }
                     back
                 }
@@ -314,19 +315,15 @@ impl<A: Actor> HeldCasts<A> {
     /// Looks for the actor, and monitors it if it is on another node.
     async fn find(&self, target: &Arc<RedirectTarget<A>>) -> Found<A> {
         let Some(at) = target.look_again().await.raw else {
-            return Found::Failure(1 + self.queue().waiting.len());
+            return Found::Failure(1 + self.queue.lock().waiting.len());
         };
         let room = Arc::clone(&self.limits.monitors).try_acquire_owned().ok();
         let room = room.filter(|_| matches!(at.to, To::Remote(_)));
         let monitored = room.map(|room| Monitored::new(at.clone(), room));
         // A full session refuses the monitor at once, which says nothing of the actor.
         let monitored = monitored.filter(|it| !it.is_down.load(Ordering::Relaxed));
-        let _outdated = std::mem::replace(&mut self.queue().monitored, monitored);
+        let _outdated = std::mem::replace(&mut self.queue.lock().monitored, monitored);
         Found::At(at)
-    }
-
-    fn queue(&self) -> MutexGuard<'_, Queue<A>> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

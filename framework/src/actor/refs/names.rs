@@ -8,13 +8,13 @@ use std::any::Any;
 use std::collections::HashMap;
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::{Arc, RwLock, Weak};
+use std::sync::{Arc, Weak};
 
 use crate::actor::Actor;
 use crate::actor::cell::ActorCell;
 use crate::actor::request::node_link::Endpoint;
 use crate::id::ActorId;
-use crate::runtime::sync::{read, write};
+use crate::runtime::lock::RwLock;
 
 /// The name of an actor of type `A`.
 ///
@@ -94,7 +94,7 @@ pub(crate) struct Names {
 impl Names {
     /// Gives the name to a cell. Returns false when another cell has it.
     pub(crate) fn insert<A: Actor>(&self, name: &'static str, cell: &Arc<ActorCell<A>>) -> bool {
-        let mut names = write(&self.names);
+        let mut names = self.names.write();
         if names
             .get(name)
             .is_some_and(|entry| entry.cell.strong_count() > 0)
@@ -117,18 +117,18 @@ impl Names {
 
     /// Frees the name if the cell with this id still has it.
     pub(crate) fn remove(&self, name: &'static str, id: ActorId) {
-        let mut names = write(&self.names);
+        let mut names = self.names.write();
         if names.get(name).is_some_and(|entry| entry.id == id) {
             names.remove(name);
         }
     }
 
     pub(crate) fn get<A: Actor>(&self, name: &str) -> Option<Arc<ActorCell<A>>> {
-        read(&self.names).get(name)?.cell.upgrade()?.downcast().ok()
+        self.names.read().get(name)?.cell.upgrade()?.downcast().ok()
     }
 
     /// Returns the actor of this name for a peer, unless the actor is `local`.
     pub(crate) fn endpoint(&self, name: &str) -> Option<Arc<dyn Endpoint>> {
-        read(&self.names).get(name)?.endpoint.as_ref()?.upgrade()
+        self.names.read().get(name)?.endpoint.as_ref()?.upgrade()
     }
 }

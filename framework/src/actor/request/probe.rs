@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 use std::pin::Pin;
-use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, oneshot};
@@ -22,6 +22,7 @@ use crate::id::{ActorId, random};
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, FrameBuf, Message, decode_reply, encode, shape};
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 
 /// The id of the message. No method can have this name.
 pub(crate) const ID: u64 = shape::message_id("quorate", "wait-for probe");
@@ -193,7 +194,7 @@ fn vertex(actor: &Header) -> Vertex {
 /// Keeps the name of a method for ever, as [`WaitStep::method`] demands.
 fn intern(method: String) -> &'static str {
     static KNOWN: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut known = KNOWN.lock();
     if let Some(known) = known.get(method.as_str()) {
         return known;
     }

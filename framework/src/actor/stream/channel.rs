@@ -1,6 +1,7 @@
 //! [`Channel`]: the queue of a stream, as its two ends share it. No item is dropped and no task is
 //! woken under its lock.
 
+use std::sync::MutexGuard;
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker, ready};
 
@@ -9,7 +10,7 @@ use tokio::sync::Notify;
 use super::producer::{OpenStream, Producer};
 use super::queue::ItemQueue;
 use super::{NextItem, StreamError};
-use crate::runtime::sync::{Mutex, MutexGuard, lock};
+use crate::runtime::lock::Mutex;
 
 /// The most items that a reader takes under one lock.
 const LENT_ITEMS_MAX: usize = 64;
@@ -55,7 +56,7 @@ impl<T> Channel<T> {
 
     /// Returns true for the first caller, which is the reader (S5).
     pub(crate) fn claim(&self) -> bool {
-        !std::mem::replace(&mut lock(&self.state).is_claimed, true)
+        !std::mem::replace(&mut self.state.lock().is_claimed, true)
     }
 
     /// Tells the sender that the reader is gone (S3).
@@ -64,7 +65,7 @@ impl<T> Channel<T> {
     }
 
     pub(crate) fn poll_next(&self, task: &mut Context<'_>) -> Poll<NextItem<T>> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let next = state.queue.pop();
         if next.is_pending() {
             let earlier = state.reader.replace(task.waker().clone());
@@ -82,7 +83,7 @@ impl<T> Channel<T> {
         task: &mut Context<'_>,
         mut read: impl FnMut(&T) -> bool,
     ) -> Poll<NextItem<usize>> {
-        let mut items = lock(&self.state).queue.lend(LENT_ITEMS_MAX);
+        let mut items = self.state.lock().queue.lend(LENT_ITEMS_MAX);
         if items.is_empty() {
             let Some(item) = ready!(self.poll_next(task))? else {
                 return Poll::Ready(Ok(None));
@@ -92,19 +93,19 @@ impl<T> Channel<T> {
         }
         let last = items.iter().position(|item| !read(item));
         let count = last.map_or(items.len(), |index| index + 1);
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.queue.settle(items.drain(count..));
         self.announce_room(state);
         Poll::Ready(Ok(Some(count)))
     }
 
     pub(super) fn inspect<R>(&self, look: impl FnOnce(&ItemQueue<T>) -> R) -> R {
-        look(&lock(&self.state).queue)
+        look(&self.state.lock().queue)
     }
 
     /// Changes the queue, and wakes the tasks that this concerns.
     pub(super) fn change<R>(&self, change: impl FnOnce(&mut ItemQueue<T>) -> R) -> R {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let was_open = !state.queue.has_ended();
         let result = change(&mut state.queue);
         let (reader, ends) = (state.reader.take(), was_open && state.queue.has_ended());
@@ -124,7 +125,7 @@ impl<T> Channel<T> {
     pub(super) async fn room(&self) {
         let room = self.room.notified();
         {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             if !state.queue.is_full() || state.queue.has_ended() {
                 return;
             }

@@ -9,7 +9,7 @@ use crate::header::HeaderRef;
 use crate::header::current::Current;
 use crate::header::exit::ExitReason;
 use crate::header::monitor::{MonitorId, Watcher};
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 
 /// The greatest number of open streams of one actor.
 pub const STREAMS_MAX: usize = 65_536;
@@ -52,7 +52,7 @@ impl Producer {
         self: &Arc<Self>,
         capacity: usize,
     ) -> (StreamSender<T>, ReplyStream<T>) {
-        let mut streams = lock(&self.streams);
+        let mut streams = self.streams.lock();
         streams.last_key += 1;
         let key = streams.last_key;
         let channel = Arc::new(Channel::new(Arc::clone(self), key, capacity));
@@ -70,12 +70,12 @@ impl Producer {
     }
 
     pub(crate) fn has_streams(&self) -> bool {
-        !lock(&self.streams).open.is_empty()
+        !self.streams.lock().open.is_empty()
     }
 
     pub(crate) fn cut_all(&self, error: &StreamError) {
         let open = {
-            let mut streams = lock(&self.streams);
+            let mut streams = self.streams.lock();
             streams.end = Some(error.clone());
             std::mem::take(&mut streams.open)
         };
@@ -85,7 +85,7 @@ impl Producer {
     }
 
     pub(super) fn forget(&self, key: u64) {
-        lock(&self.streams).open.remove(&key);
+        self.streams.lock().open.remove(&key);
     }
 
     #[inline]

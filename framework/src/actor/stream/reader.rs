@@ -3,7 +3,7 @@
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use futures_core::{FusedStream, Stream};
@@ -12,7 +12,7 @@ use tokio::task::coop;
 use super::{Channel, NextItem, StreamError};
 use crate::header::exit::ExitReason;
 use crate::id::NodeId;
-use crate::runtime::sync::Mutex;
+use crate::runtime::lock::Mutex;
 
 /// The items that an actor sends to one reader, in this process or on another node. A method makes
 /// one with [`Context::stream`](crate::Context::stream) or
@@ -75,7 +75,7 @@ impl<T> Stream for ReplyStream<T> {
                 ready!(channel.poll_next(task))
             }
             StreamSource::Remote(remote) => {
-                let remote = remote.get_mut().unwrap_or_else(PoisonError::into_inner);
+                let remote = remote.get_mut();
                 ready!(remote.poll_next(task))
             }
             StreamSource::Local(_) | StreamSource::Gone => {

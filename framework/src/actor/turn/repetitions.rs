@@ -1,11 +1,11 @@
 //! [`Repetitions`]: the knowledge of a system about methods that run again, across restarts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use super::verdict::TurnWarning;
 use crate::actor::Actor;
 use crate::actor::context::{AnyContext, Context};
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// The most messages whose attempts are counted. Beyond that, all counts begin again.
@@ -37,7 +37,7 @@ impl<A: Actor> Context<A> {
 impl Repetitions {
     /// Counts an attempt, and returns the number of those before it.
     pub(crate) fn begin(&self, message: u64) -> u32 {
-        let mut attempts = lock(&self.attempts);
+        let mut attempts = self.attempts.lock();
         if attempts.len() >= COUNTED_MAX {
             attempts.clear();
         }
@@ -46,7 +46,7 @@ impl Repetitions {
     }
 
     pub(crate) fn end(&self, message: u64) {
-        lock(&self.attempts).remove(&message);
+        self.attempts.lock().remove(&message);
     }
 }
 
@@ -70,13 +70,14 @@ impl AnyContext<'_> {
                  port or a pipe open, whose work may be lost; save a reminder for that work first"
             }
         };
-        let is_first = lock(&self.system().repetitions().warned).insert((actor, method, warning));
+        let is_first = self
+            .system()
+            .repetitions()
+            .warned
+            .lock()
+            .insert((actor, method, warning));
         if is_first {
             tracing::warn!(target: "quorate::exit", actor, method, "{text}");
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,9 +1,9 @@
 //! [`OwnSchema`]: the layout and the text of a type of this program, computed at their first use.
 
 use std::collections::BTreeMap;
-use std::sync::{PoisonError, RwLock};
 
 use super::{Layout, Schema};
+use crate::runtime::lock::RwLock;
 
 /// Has an entry for each constant of the program that was asked for, by its address.
 static KNOWN: RwLock<BTreeMap<usize, &OwnSchema>> = RwLock::new(BTreeMap::new());
@@ -21,17 +21,13 @@ impl Schema {
     /// Returns the layout and the text of this type.
     pub fn own(&'static self) -> &'static OwnSchema {
         let address = std::ptr::from_ref(self).addr();
-        if let Some(known) = KNOWN
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(&address)
-        {
+        if let Some(known) = KNOWN.read().get(&address) {
             return known;
         }
         let whole = Layout::of(self);
         let layout = Layout::parse(&whole.to_string()).unwrap_or_else(|_| whole.collapsed());
         let text = layout.to_string();
-        let mut known = KNOWN.write().unwrap_or_else(PoisonError::into_inner);
+        let mut known = KNOWN.write();
         known
             .entry(address)
             .or_insert_with(|| Box::leak(Box::new(OwnSchema { layout, text })))

@@ -4,11 +4,12 @@
 //! the messages of one sender keep their order.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use crate::id::NodeId;
+use crate::runtime::lock::Mutex;
 
 /// The most bytes that all ended sessions of a system keep.
 const BYTES_MAX: usize = 256 << 20;
@@ -80,7 +81,7 @@ impl EndedSessions {
 
     /// Locks the table, and removes the backlogs that were delivered.
     fn waiting(&self) -> MutexGuard<'_, HashMap<NodeId, BTreeMap<u64, Delivered>>> {
-        let mut waiting = self.backlogs.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.backlogs.lock();
         waiting.retain(|_, of_node| {
             of_node.retain(|_, delivered| delivered.0.has_changed().is_ok());
             !of_node.is_empty()

@@ -5,7 +5,7 @@
 //! from either side. When `close` returns, every caller, lookup and watcher has its answer.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, MutexGuard, OnceLock};
 use std::task::Waker;
 use std::time::{Duration, Instant};
 
@@ -34,6 +34,7 @@ use crate::remote::wire::handshake::Features;
 use crate::remote::wire::header::{ARCHIVE_BYTES_MAX, BODY_BYTES_MAX};
 use crate::remote::wire::outgoing::{AppendError, BATCH_BYTES, OUTGOING_BYTES_MAX, Outgoing};
 use crate::remote::{CloseReason, Heartbeat};
+use crate::runtime::lock::Mutex;
 
 /// The longest time for which an end waits for a silent peer after its last frame. After a failure,
 /// it is also the longest time for writing the last frames.
@@ -123,22 +124,18 @@ impl OpenSession {
     }
 
     pub(crate) fn session(&self) -> MutexGuard<'_, Session<DriverHandles>> {
-        self.session.lock().unwrap_or_else(PoisonError::into_inner)
+        self.session.lock()
     }
 
     /// Locks the batch. A user's serialiser may panic under this lock, and leaves the batch whole.
     pub(crate) fn outgoing(&self) -> MutexGuard<'_, Outgoing> {
-        self.outgoing.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn fallback(&self) -> MutexGuard<'_, Outgoing> {
-        self.fallback.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outgoing.lock()
     }
 
     /// Notes the features of the peer, before the first frame is written.
     pub(super) fn set_features(&self, features: Features) {
         let (mut outgoing, form) = (self.outgoing(), features.ref_form);
-        let fallback = std::mem::take(&mut *self.fallback());
+        let fallback = std::mem::take(&mut *self.fallback.lock());
         if self.ref_form.set(form).is_ok() && form == Form::Address {
             *outgoing = fallback;
         }
@@ -402,7 +399,7 @@ impl OpenSession {
             form.scope(|| append(&mut outgoing))?;
         } else {
             Form::Message.scope(|| append(&mut outgoing))?;
-            let mut fallback = self.fallback();
+            let mut fallback = self.fallback.lock();
             if Form::Address.scope(|| append(&mut fallback)).is_err() {
                 // A ref has no address. The frame is accepted already, so it goes with the name,
                 // which such a peer takes for that of a node that is down.

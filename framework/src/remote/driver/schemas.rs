@@ -5,13 +5,14 @@
 
 use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use super::open_session::OpenSession;
 use crate::actor::request::Interface;
 use crate::message::schema::{CallConversion, CallConversions, Mismatch, OwnMethod};
 use crate::message::{Archive, Body, Message, decode_reply, shape};
 use crate::remote::wire::frame::{Frame, RequestHead};
+use crate::runtime::lock::Mutex;
 
 /// The id of an [`Announcement`].
 pub(super) const ID: u64 = shape::message_id("quorate", "schemas");
@@ -38,7 +39,7 @@ pub(super) struct Announced(Mutex<(BTreeSet<TypeId>, usize)>);
 impl Announced {
     /// Sends the signatures of an actor's methods, unless they were sent.
     pub(super) fn announce(&self, session: &OpenSession, interface: &Interface) {
-        let announced = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let announced = || self.0.lock();
         if announced().0.contains(&interface.id) || !session.is_open() {
             return;
         }

@@ -13,8 +13,8 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, TryLockError};
 use std::task::{Context, Poll, Wake, Waker, ready};
 use std::time::Instant;
 
@@ -26,6 +26,7 @@ use tokio::task::coop;
 use super::large_writes::{LargeWrites, SMALL_WRITE_BYTES};
 use super::open_session::OpenSession;
 use crate::remote::transport::socket::Connection;
+use crate::runtime::lock::Mutex;
 
 /// Fewer calls than this do not pay for a write of their own.
 const HALF_MIN: usize = 16;
@@ -105,10 +106,8 @@ impl Writer {
         if !self.may_write.load(Ordering::Relaxed) {
             return;
         }
-        let mut half = match self.half.try_lock() {
-            Ok(half) => half,
-            Err(TryLockError::Poisoned(half)) => half.into_inner(),
-            Err(TryLockError::WouldBlock) => return,
+        let Some(mut half) = self.half.try_lock() else {
+            return;
         };
         let Some(half) = &mut *half else { return };
         // A sender that does not await has soon spent the budget of its task.
@@ -123,7 +122,7 @@ impl Writer {
 
     /// Writes until the session has ended, and then what is left, for as long as that may take.
     pub(super) async fn run(&self, session: &OpenSession, connection: WriteHalf<Connection>) {
-        *self.half() = Some(Half {
+        *self.half.lock() = Some(Half {
             connection,
             batch: AlignedVec::new(),
             written: 0,
@@ -144,12 +143,12 @@ impl Writer {
 
     /// Closes this half of the connection. Refs to the other node may outlive it.
     pub(super) fn close(&self) {
-        *self.half() = None;
+        *self.half.lock() = None;
     }
 
     /// Writes as much as the connection takes. `None` when it has failed or is closed.
     fn write_all(&self, session: &OpenSession) -> Option<Poll<()>> {
-        let written = self.poll(self.half().as_mut()?, session, usize::MAX);
+        let written = self.poll(self.half.lock().as_mut()?, session, usize::MAX);
         if let Poll::Ready(Err(error)) = written {
             tracing::debug!(
                 target: "quorate::remote", peer = %session.peer(), %error, "a write failed"
@@ -167,7 +166,7 @@ impl Writer {
         while self.write_all(session) == Some(Poll::Pending) {
             self.work.0.notified().await;
         }
-        let _ = poll_fn(|cx| match &mut *self.half() {
+        let _ = poll_fn(|cx| match &mut *self.half.lock() {
             Some(half) => Pin::new(&mut half.connection).poll_shutdown(cx),
             None => Poll::Ready(Ok(())),
         })
@@ -219,10 +218,6 @@ impl Writer {
             session.metrics.sent.increment(count as u64);
             session.written.notify_waiters();
         }
-    }
-
-    fn half(&self) -> std::sync::MutexGuard<'_, Option<Half>> {
-        self.half.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

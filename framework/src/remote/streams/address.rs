@@ -18,7 +18,7 @@ use crate::message::schema::Schema;
 use crate::message::{Message, shape};
 use crate::remote::refs::{ActorAddress, ActorAddressResolver, ArchivedActorAddress};
 use crate::runtime::erased::erased;
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 
 impl<T: Encodable> ReplyStream<T> {
     /// Offers the stream to other nodes. A message may be archived twice, so this may be repeated.
@@ -44,7 +44,7 @@ impl<T: Encodable> ReplyStream<T> {
                 Ok(ActorAddress::own(system, number))
             }
             (_, StreamSource::Remote(remote)) => {
-                let (node, number) = lock(remote).pass_on();
+                let (node, number) = remote.lock().pass_on();
                 Ok(ActorAddress::at(&node, number))
             }
         }

@@ -29,7 +29,7 @@ use super::frame::RequestHead;
 use super::session::{CALLS_MAX, CloseReason};
 use crate::actor::system::System;
 use crate::message::shape;
-use crate::runtime::sync::Mutex;
+use crate::runtime::lock::Mutex;
 
 /// The id of all messages of streams. The field `shape` has one of the following kinds.
 pub(super) const ID: u64 = shape::message_id("quorate", "stream");

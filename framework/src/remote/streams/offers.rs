@@ -14,7 +14,7 @@ use crate::message::codec::{Codec, Coded};
 use crate::message::schema::OwnSchema;
 use crate::message::{Encodable, encode};
 use crate::runtime::erased::erased;
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 
 /// The time after which a stream without a reader is cancelled. Its message may be lost.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -48,7 +48,7 @@ pub(super) trait OfferedStream: Any + Send + Sync {
 impl Offers {
     /// Offers a stream, unless it is offered already. Returns false if there is no room.
     pub(super) fn add(&self, number: u64, stream: Arc<dyn OfferedStream>) -> bool {
-        let mut offers = lock(&self.0);
+        let mut offers = self.0.lock();
         if offers.len() >= OFFERS_MAX {
             return offers.contains_key(&number);
         }
@@ -64,14 +64,15 @@ impl Offers {
     }
 
     pub(super) fn get(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
-        lock(&self.0)
+        self.0
+            .lock()
             .get(&number)
             .map(|(stream, _)| Arc::clone(stream))
     }
 
     /// Returns the stream if it has no other reader.
     pub(super) fn claim(&self, number: u64) -> Option<Arc<dyn OfferedStream>> {
-        let (stream, timer) = lock(&self.0).remove(&number)?;
+        let (stream, timer) = self.0.lock().remove(&number)?;
         timer.abort();
         stream.claim().then_some(stream)
     }

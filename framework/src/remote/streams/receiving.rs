@@ -27,7 +27,6 @@ use crate::message::{Body, Encodable};
 use crate::remote::driver::open_session::OpenSession;
 use crate::remote::driver::session_link::SessionLink;
 use crate::remote::frame::{Frame, RequestHead};
-use crate::runtime::sync::lock;
 
 const NODE_DOWN: StreamError = StreamError::Interrupted(ExitReason::NodeDown);
 const GONE: StreamError = StreamError::Interrupted(ExitReason::Gone);
@@ -86,7 +85,7 @@ pub(super) fn accept(
         singleton: head.singleton,
         epoch: head.epoch,
     };
-    let mut streams = lock(&session.streams.received);
+    let mut streams = session.streams.received.lock();
     let Some(stream) = streams.by_number.get_mut(&head.target) else {
         // The batch has crossed a cancellation.
         return true;
@@ -160,7 +159,11 @@ impl<T> Drop for RemoteStream<T> {
     fn drop(&mut self) {
         // A copy of this stream may have a reader in the same session.
         if let (Some(link), None, false) = (&self.link, &self.claim, self.is_passed_on)
-            && !lock(&link.session().streams.received)
+            && !link
+                .session()
+                .streams
+                .received
+                .lock()
                 .by_number
                 .contains_key(&self.number)
         {
@@ -175,7 +178,7 @@ impl Claim {
         number: u64,
         schema: &'static str,
     ) -> Result<Self, StreamError> {
-        lock(&link.session().streams.received).add(number)?;
+        link.session().streams.received.lock().add(number)?;
         let (reply, answer) = oneshot::channel();
         let mut claim = Self {
             link,
@@ -217,7 +220,7 @@ impl Claim {
             });
         }
         let session = self.link.session();
-        let mut streams = lock(&session.streams.received);
+        let mut streams = session.streams.received.lock();
         let ReceivedStreams { by_number, growth } = &mut *streams;
         let stream = by_number.get_mut(&self.number).ok_or(GONE)?;
         let Some((items, was_limited)) = stream.batches.pop_front() else {
@@ -243,7 +246,7 @@ impl Claim {
 impl Drop for Claim {
     fn drop(&mut self) {
         let session = self.link.session();
-        let _arrived = lock(&session.streams.received).remove(self.number);
+        let _arrived = session.streams.received.lock().remove(self.number);
         if let (Some(call), None) = (self.call, &self.end) {
             self.link.forget(call);
             cast(session, CANCEL, self.number, &[]);

@@ -23,7 +23,7 @@ use crate::remote::driver::open_session::OpenSession;
 use crate::remote::frame::{Reply, RequestHead};
 use crate::remote::outgoing::{AppendError, Outgoing};
 use crate::runtime::erased::erased;
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 
 /// Streams wait while so many of their bytes are in the send buffer, where calls queue behind them.
 const BUFFERED_BYTES_MAX: usize = 512 << 10;
@@ -60,18 +60,18 @@ struct Transfer {
 
 impl SentStreams {
     pub(super) fn grant(&self, number: u64, bytes: u32) {
-        if let Some(granted) = lock(&self.granted).get(&number) {
+        if let Some(granted) = self.granted.lock().get(&number) {
             granted.send_modify(|it| *it = it.saturating_add(bytes.into()));
         }
     }
 
     pub(super) fn remove(&self, number: u64) {
-        lock(&self.granted).remove(&number);
+        self.granted.lock().remove(&number);
     }
 
     fn add(&self, number: u64) -> Option<watch::Receiver<u64>> {
         let (mut all, first) = (
-            lock(&self.granted),
+            self.granted.lock(),
             watch::Sender::new(window::FIRST_BYTES as u64),
         );
         (all.len() < SESSION_STREAMS_MAX).then(|| all.entry(number).or_insert(first).subscribe())

@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 
 /// A refusal that goes on is logged again after this time, with its count.
@@ -43,7 +43,7 @@ impl RefusalLog {
 
     /// Counts a refusal. Returns the number that a warning stands for, when one is due.
     fn count(&self, key: RefusalKey, now: Instant) -> Option<u64> {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         let fresh = Warned { at: now, since: 0 };
         if let Some(warned) = known.get_mut(&key) {
             warned.since += 1;

@@ -13,13 +13,14 @@
 //!
 //! Pure: reads no socket. Never panics, whatever the bytes.
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use bytes::{Buf, Bytes};
 use rkyv::util::AlignedVec;
 
 use super::frame::{Frame, FrameError, FrameHeader, HEADER_BYTES};
 use super::series::{self, ReceivedSeries};
+use crate::runtime::lock::Mutex;
 
 /// The most bytes of one read, unless a frame is longer.
 pub const RECEIVE_BYTES: usize = 64 << 10;
@@ -70,9 +71,8 @@ impl Drop for Lent {
     fn drop(&mut self) {
         if self.buffer.len() <= SPARE_BYTES_MAX
             && let Some(spare) = self.spare.upgrade()
-            && let Ok(mut spare) = spare.lock()
         {
-            *spare = Some(std::mem::take(&mut self.buffer));
+            *spare.lock() = Some(std::mem::take(&mut self.buffer));
         }
     }
 }
@@ -218,7 +218,7 @@ impl Incoming {
         // A buffer that a read has filled was too short.
         let wanted = if filled == length { length * 2 } else { length };
         let wanted = wanted.min(RECEIVE_BYTES);
-        let spare = self.spare.lock().ok().and_then(|mut it| it.take());
+        let spare = self.spare.lock().take();
         let spare = spare.filter(|it| it.len() >= wanted);
         let lent = Lent {
             buffer: std::mem::replace(&mut self.buffer, spare.unwrap_or_else(|| fresh(wanted))),

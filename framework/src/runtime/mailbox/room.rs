@@ -12,7 +12,7 @@ use std::task::{Context, Poll, Waker};
 use super::node::MessageNode;
 use super::queue::Mailbox;
 use super::turn::Schedule;
-use crate::runtime::sync::{Arc, Mutex, lock};
+use crate::runtime::sync::{Arc, Mutex};
 
 /// The senders that wait for room in one mailbox, in the order of their arrival.
 #[derive(Default)]
@@ -100,7 +100,7 @@ impl<T, O: HasMailbox<T>> Future for Reserve<T, O> {
             };
         };
         {
-            let mut state = lock(&waiter.0);
+            let mut state = waiter.0.lock();
             if let WaiterState::Waiting(waker) = &mut *state {
                 waker.clone_from(cx.waker());
                 return Poll::Pending;
@@ -132,7 +132,7 @@ impl<T> Mailbox<T> {
 
     /// Returns the number of senders that wait, and of messages beyond the bound.
     pub(crate) fn waiting(&self) -> usize {
-        lock(&self.room.0).len()
+        self.room.0.lock().len()
     }
 
     #[cold]
@@ -147,7 +147,7 @@ impl<T> Mailbox<T> {
         waker: &Waker,
         join: fn(&mut VecDeque<Arc<Waiter>>, Arc<Waiter>),
     ) -> Option<Arc<Waiter>> {
-        let mut queue = lock(&self.room.0);
+        let mut queue = self.room.0.lock();
         let mut word = self.word();
         loop {
             let (count, bound) = (word.count(), self.filled().1);
@@ -169,7 +169,7 @@ impl<T> Mailbox<T> {
     }
 
     fn stop_waiting(&self, waiter: &Arc<Waiter>) {
-        let mut queue = lock(&self.room.0);
+        let mut queue = self.room.0.lock();
         let at = queue.iter().position(|other| Arc::ptr_eq(other, waiter));
         if at.and_then(|at| queue.remove(at)).is_some() {
             self.set_awaited(!queue.is_empty(), 0);
@@ -183,12 +183,12 @@ impl<T> Mailbox<T> {
     /// Gives room to the senders that wait, and the rest to all.
     pub(super) fn grant(&self, mut count: usize) {
         let mut wakers = Vec::new();
-        let mut queue = lock(&self.room.0);
+        let mut queue = self.room.0.lock();
         while count > 0
             && let Some(waiter) = queue.pop_front()
         {
             if let WaiterState::Waiting(waker) =
-                std::mem::replace(&mut *lock(&waiter.0), WaiterState::Granted)
+                std::mem::replace(&mut *waiter.0.lock(), WaiterState::Granted)
             {
                 wakers.push(waker);
             }

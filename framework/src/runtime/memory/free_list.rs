@@ -13,9 +13,10 @@
 use std::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use std::cell::UnsafeCell;
 use std::ptr::NonNull;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 
 use super::prefetch;
+use crate::runtime::lock::Mutex;
 
 /// Bytes that a thread keeps of each size.
 const OWN_BYTES_MAX: usize = 128 * 1024;
@@ -138,7 +139,7 @@ fn with_own<R>(size: usize, f: impl FnOnce(&mut FreeList) -> R) -> Option<R> {
 }
 
 fn common(size: usize) -> MutexGuard<'static, FreeList> {
-    COMMON[size].lock().unwrap_or_else(PoisonError::into_inner)
+    COMMON[size].lock()
 }
 
 #[cold]

@@ -112,7 +112,7 @@ impl LocalQueue {
         let mut all = self.all.borrow_mut();
         let version = self.scheduler.queues_version.load(Ordering::Acquire);
         if all.0 != version {
-            *all = (version, Arc::clone(&self.scheduler.lock_queues()));
+            *all = (version, Arc::clone(&self.scheduler.queues.lock()));
         }
         let mut queues = all.1.iter().filter(|queue| queue.number != self.number);
         queues.find_map(f)

@@ -38,7 +38,7 @@ mod loom_tests;
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::task::Waker;
 
 use crossbeam_deque::{Injector, Steal, Stealer};
@@ -52,6 +52,7 @@ pub(crate) use self::runnable::{Runnable, Schedulable, TurnEnd};
 use self::stall_monitor::{QueueProgress, StallMonitor};
 use super::sync::set;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 
 /// The schedulers of all runtimes that have one.
 static ALL: Mutex<Vec<(runtime::Id, Weak<Scheduler>)>> = Mutex::new(Vec::new());
@@ -85,7 +86,7 @@ struct Queue {
 impl Scheduler {
     /// Returns the scheduler of a runtime, and starts it if there is none.
     pub(crate) fn of(runtime: &Handle) -> Arc<Self> {
-        let mut all = ALL.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = ALL.lock();
         all.retain(|(_, scheduler)| scheduler.strong_count() > 0);
         let id = runtime.id();
         let known = all.iter().find(|(of, _)| *of == id);
@@ -190,7 +191,7 @@ impl Scheduler {
     /// Gives a dispatcher the queue of the thread that it runs on, in exchange for the queue that
     /// it has emptied so far: tokio may move a dispatcher to another thread.
     fn take_over(&self, dispatcher: usize, number: usize) {
-        let queues = self.lock_queues();
+        let queues = self.queues.lock();
         let Some(own) = queues.iter().find(|queue| queue.number == number) else {
             return;
         };
@@ -227,13 +228,9 @@ impl Scheduler {
     }
 
     fn change_queues(&self, change: impl FnOnce(&[Queue]) -> Arc<[Queue]>) {
-        let mut queues = self.lock_queues();
+        let mut queues = self.queues.lock();
         *queues = change(&queues);
         self.queues_version.fetch_add(1, Ordering::Release);
-    }
-
-    fn lock_queues(&self) -> MutexGuard<'_, Arc<[Queue]>> {
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Finds work for a dispatcher whose thread has an empty queue: in the common queue, in queues
@@ -262,7 +259,7 @@ impl Scheduler {
             self.monitor.unpark();
         }
         self.drop_injected();
-        let queues = Arc::clone(&self.lock_queues());
+        let queues = Arc::clone(&self.queues.lock());
         for queue in &*queues {
             while let Some(runnable) = retried(|| queue.stealer.steal()) {
                 runnable.cancel();

@@ -198,7 +198,7 @@ impl Scheduler {
             has_injected: !self.injected.is_empty(),
         };
         let (mut has_moved, mut is_stalled) = (false, false);
-        let queues = Arc::clone(&self.lock_queues());
+        let queues = Arc::clone(&self.queues.lock());
         for queue in &*queues {
             let turns = (queue.number, queue.progress.turns.load(Ordering::Relaxed));
             let is_unchanged = last.turns.contains(&turns);

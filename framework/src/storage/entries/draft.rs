@@ -65,7 +65,7 @@ impl<'a> Draft<'a> {
     ) -> Self {
         Self {
             entries,
-            known: entries.known(),
+            known: entries.known.lock(),
             next,
             now,
             adds_value: false,

@@ -60,8 +60,8 @@ impl ActorEntries {
                     pause = PAUSE_MAX.min(2 * pause);
                     continue;
                 }
-                (_, Filing::Space(space)) => self.known().tail.note_created(space),
-                (_, Filing::Rows(filed)) => self.known().tail.note_filed(&filed),
+                (_, Filing::Space(space)) => self.known.lock().tail.note_created(space),
+                (_, Filing::Rows(filed)) => self.known.lock().tail.note_filed(&filed),
             }
             pause = PAUSE_MIN;
             self.filed.notify_waiters();
@@ -76,7 +76,7 @@ impl ActorEntries {
         passed: SystemTime,
         only_removals: bool,
     ) -> Option<(Filing, Storing<()>)> {
-        let known = self.known();
+        let known = self.known.lock();
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for (space, key, version) in known.tail.unfiled() {
             let is_created = known.tail.is_created(space.id);
@@ -113,9 +113,9 @@ impl ActorEntries {
         adds_value: bool,
         gate: Option<&Arc<dyn SaveGate>>,
     ) -> Result<(), SaveError> {
-        let is_tail_full = || adds_value && self.known().tail.bytes() > TAIL_BYTES_MAX;
+        let is_tail_full = || adds_value && self.known.lock().tail.bytes() > TAIL_BYTES_MAX;
         let lacks_room = || is_tail_full() || record.bytes() > bytes_max;
-        if !lacks_room() && self.known().tail.replaced_bytes() <= REPLACED_BYTES_MAX {
+        if !lacks_room() && self.known.lock().tail.replaced_bytes() <= REPLACED_BYTES_MAX {
             return Ok(());
         }
         // The earlier saves of a pipelined method are not even written before it waits.
@@ -125,7 +125,7 @@ impl ActorEntries {
         let waiting = async {
             loop {
                 let filed = self.filed.notified();
-                if !lacks_room() || self.known().tail.unfiled().next().is_none() {
+                if !lacks_room() || self.known.lock().tail.unfiled().next().is_none() {
                     return;
                 }
                 filed.await;

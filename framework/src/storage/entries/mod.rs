@@ -21,7 +21,7 @@ mod task;
 
 use std::any::TypeId;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use tokio::sync::Notify;
@@ -36,6 +36,7 @@ use super::outbox::SharedOutbox;
 use super::record::{Contents, TAG_BYTES, append_tail};
 use super::stored::StoredState;
 use super::stores::{RowKey, RowStore};
+use crate::runtime::lock::Mutex;
 
 /// The entries of one actor, from one load of its record on. The actor shares them with its tasks.
 pub(crate) struct ActorEntries {
@@ -84,15 +85,11 @@ impl ActorEntries {
 
     /// Takes back the changes of a save that has failed, after the one with this number.
     pub(super) fn discard_after(&self, number: u64) {
-        self.known().tail.discard_after(number);
+        self.known.lock().tail.discard_after(number);
     }
 
     fn may_get_rows(&self) -> bool {
         self.rows.as_ref().is_some_and(|it| it.is_ready())
-    }
-
-    fn known(&self) -> MutexGuard<'_, KnownEntries> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -108,7 +105,9 @@ impl UnwrittenRecord {
     /// Returns an upper bound for the size of the record, while it is that of the last save.
     pub(crate) fn bytes(&self) -> usize {
         let save = self.save.0.as_ref();
-        let tail = save.map_or(0, |(entries, ..)| TAG_BYTES + entries.known().tail.bytes());
+        let tail = save.map_or(0, |(entries, ..)| {
+            TAG_BYTES + entries.known.lock().tail.bytes()
+        });
         self.without_tail.as_ref().map_or(0, |it| it.bytes.len()) + tail
     }
 
@@ -121,7 +120,7 @@ impl UnwrittenRecord {
         if let (Some(record), Some((entries, number, spaces))) = (&mut record, &save.0) {
             append_tail(
                 &mut record.bytes,
-                &entries.known().tail.encode(*number, spaces),
+                &entries.known.lock().tail.encode(*number, spaces),
             );
         }
         (record, save)
@@ -132,7 +131,7 @@ impl UnconfirmedSave {
     /// Lets the entries of this save be filed, and its messages be sent.
     pub(crate) fn confirm(self) {
         if let Some((entries, number, spaces)) = self.0 {
-            entries.known().tail.confirm(number, &spaces);
+            entries.known.lock().tail.confirm(number, &spaces);
             entries.confirmed.notify_one();
             entries.outbox.confirm(number);
         }

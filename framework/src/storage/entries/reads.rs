@@ -24,17 +24,20 @@ impl ActorEntries {
 
     /// Returns the value of an entry that never changes, and keeps it in memory.
     pub(crate) async fn schema(&self, key: RowKey) -> Result<Option<Bytes>, SaveError> {
-        if let Some(schema) = self.known().schemas.get(&key.1) {
+        if let Some(schema) = self.known.lock().schemas.get(&key.1) {
             return Ok(Some(schema.clone()));
         }
         let schema = self.get(key.clone()).await?;
-        self.known().schemas.extend(Some(key.1).zip(schema.clone()));
+        self.known
+            .lock()
+            .schemas
+            .extend(Some(key.1).zip(schema.clone()));
         Ok(schema)
     }
 
     /// Returns whether reading these entries needs a request to the store.
     pub(crate) fn needs_store(&self, keys: &[RowKey]) -> bool {
-        let known = self.known();
+        let known = self.known.lock();
         let is_known = |key| known.read_ahead.contains_key(key) || known.tail.get(key).is_some();
         keys.iter()
             .any(|key| known.tail.is_created(key.0) && !is_known(key))
@@ -44,7 +47,7 @@ impl ActorEntries {
     pub(crate) async fn read_ahead(&self, keys: BTreeSet<RowKey>) -> Result<(), SaveError> {
         let keys = Vec::from_iter(keys);
         let values = self.get_all(&keys).await?;
-        self.known().read_ahead = keys.into_iter().zip(values).collect();
+        self.known.lock().read_ahead = keys.into_iter().zip(values).collect();
         Ok(())
     }
 
@@ -52,7 +55,7 @@ impl ActorEntries {
     pub(crate) async fn get_all(&self, keys: &[RowKey]) -> Result<Vec<Option<Bytes>>, SaveError> {
         let (mut values, mut missing) = (vec![None; keys.len()], Vec::new());
         {
-            let known = self.known();
+            let known = self.known.lock();
             for (index, key) in keys.iter().enumerate() {
                 match known
                     .read_ahead
@@ -84,7 +87,7 @@ impl ActorEntries {
         range: RowRange,
     ) -> Result<(Vec<(Bytes, Bytes)>, Option<RowRange>), SaveError> {
         let (mut entries, is_created) = {
-            let tail = &self.known().tail;
+            let tail = &self.known.lock().tail;
             (tail.range(space, &range), tail.is_created(space))
         };
         let page = if is_created {
@@ -93,7 +96,7 @@ impl ActorEntries {
             RowPage::default()
         };
         if EntryFault::ReadsTailLate.is_planted() {
-            entries = self.known().tail.range(space, &range);
+            entries = self.known.lock().tail.range(space, &range);
         }
         if let Some(last) = &page.last {
             entries.retain(|key, _| {
@@ -125,7 +128,7 @@ impl ActorEntries {
         (table, key_type): (&'static str, TypeId),
         fits: fn(&[u8]) -> bool,
     ) -> Result<Option<Bytes>, SaveError> {
-        if self.known().key_types.contains(&(table, key_type)) {
+        if self.known.lock().key_types.contains(&(table, key_type)) {
             return Ok(None);
         }
         let stored = StoredTable(table);
@@ -152,7 +155,7 @@ impl ActorEntries {
         let (first, last) = tokio::try_join!(end(false), end(true))?;
         let misfit = first.or(last);
         if misfit.is_none() {
-            self.known().key_types.insert((table, key_type));
+            self.known.lock().key_types.insert((table, key_type));
         }
         Ok(misfit)
     }

@@ -5,12 +5,13 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::Poll;
 
 use tokio::task::JoinHandle;
 
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 
 type Work = Mutex<Option<Pin<Box<dyn Future<Output = ()> + Send>>>>;
 
@@ -22,7 +23,7 @@ impl ScopedTask {
         let work: Arc<Work> = Arc::new(Mutex::new(Some(Box::pin(work))));
         let polled = Arc::clone(&work);
         let task = tokio::spawn(erased(poll_fn(move |task| {
-            let mut work = polled.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut work = polled.lock();
             work.as_mut()
                 .map_or(Poll::Ready(()), |it| it.as_mut().poll(task))
         })));
@@ -32,7 +33,7 @@ impl ScopedTask {
 
 impl Drop for ScopedTask {
     fn drop(&mut self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.0.lock() = None;
         self.1.abort();
     }
 }

@@ -2,7 +2,7 @@
 
 use std::future::poll_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::Notify;
@@ -15,6 +15,7 @@ use super::receivers::Receivers;
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
 use crate::header::panics;
 use crate::lease::Lease;
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::entries::{SpaceKind, Spaces};
 use crate::storage::pauses::random_share;
@@ -143,7 +144,7 @@ impl SharedOutbox {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Outbox> {
-        self.outbox.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outbox.lock()
     }
 }
 

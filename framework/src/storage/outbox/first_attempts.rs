@@ -4,13 +4,13 @@
 //! pause, a sender that is called often, or that sends to itself, could keep its messages for ever.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::time::Instant;
 
 use super::queue::SendBatch;
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
+use crate::runtime::lock::Mutex;
 
 /// The most lanes that are remembered. A lane that is forgotten only draws its pause again.
 const LANES_MAX: usize = 16_384;
@@ -46,7 +46,7 @@ impl FirstAttempts {
         drawn: Instant,
     ) -> (Instant, bool) {
         let (key, position) = (lane_of(first), (first.mark.number, is_confirmed));
-        let mut lanes = self.lanes();
+        let mut lanes = self.0.lock();
         let last = lanes.remove(&key).map(|it| (it.position, it.stage));
         let at = match last {
             Some((earlier, _)) if earlier < position => Instant::now(),
@@ -68,14 +68,10 @@ impl FirstAttempts {
     /// Notes the start or the end of a batch.
     pub(super) fn note(&self, batch: &SendBatch, stage: AttemptStage) {
         if let Some(first) = batch.messages.first()
-            && let Some(lane) = self.lanes().get_mut(&lane_of(first))
+            && let Some(lane) = self.0.lock().get_mut(&lane_of(first))
         {
             lane.stage = stage;
         }
-    }
-
-    fn lanes(&self) -> MutexGuard<'_, BTreeMap<(u128, RefName), LoadedLane>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

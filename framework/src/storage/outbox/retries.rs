@@ -1,10 +1,10 @@
 //! [`Retries`]: lets an operator end the pauses of the couriers in this process.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 
+use crate::runtime::lock::Mutex;
 use crate::storage::StoredState;
 use crate::storage::entries::SpaceKind;
 
@@ -17,7 +17,7 @@ impl Retries {
     pub(crate) fn request(&self, record: &StoredState) {
         for space in record.extras().unwrap_or_default().spaces.0 {
             if let SpaceKind::Outbox { life, .. } = space.kind {
-                self.paused().remove(&life);
+                self.0.lock().remove(&life);
             }
         }
     }
@@ -29,7 +29,7 @@ impl Retries {
         impl Drop for Waiting<'_> {
             fn drop(&mut self) {
                 // The next courier of this life may wait already.
-                let mut paused = self.0.paused();
+                let mut paused = self.0.0.lock();
                 if paused.get(&self.1).is_some_and(watch::Sender::is_closed) {
                     paused.remove(&self.1);
                 }
@@ -37,11 +37,7 @@ impl Retries {
         }
 
         let _waiting = Waiting(self, life);
-        let mut removal = self.paused().entry(life).or_default().subscribe();
+        let mut removal = self.0.lock().entry(life).or_default().subscribe();
         let _ = removal.changed().await;
-    }
-
-    fn paused(&self) -> MutexGuard<'_, BTreeMap<u128, watch::Sender<()>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, MutexGuard, OnceLock};
 
 use bytes::Bytes;
 
@@ -17,6 +17,7 @@ use super::{
     RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing, checksum,
     save_number,
 };
+use crate::runtime::lock::Mutex;
 use crate::storage::{SaveError, StoredState};
 
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
@@ -66,7 +67,7 @@ impl FileStore {
 impl StateStore for FileStore {
     fn load(&self) -> Storing<Option<StoredState>> {
         self.0.run(|file, number| {
-            let mut last = lock(&file.last);
+            let mut last = file.last.lock();
             begin(&mut last, number)?;
             // The list comes first, so that it has no space which is newer than the state.
             let found = file.find_spaces();
@@ -94,7 +95,7 @@ impl StateStore for FileStore {
 
     fn save(&self, mut state: Option<StoredState>) -> Storing<()> {
         self.0.run(move |file, number| {
-            let mut last = lock(&file.last);
+            let mut last = file.last.lock();
             if *last == 0 {
                 let filed = save_number::filed(&file.rows_path(), file.find_spaces().into_iter());
                 file.firm.store(filed, Ordering::Relaxed);
@@ -118,7 +119,7 @@ impl StateStore for FileStore {
 
 impl RowStore for FileRows {
     fn create(&self, space: RowSpace) -> Storing<()> {
-        lock(&self.0.spaces).insert(space.id);
+        self.0.spaces.lock().insert(space.id);
         self.0.run(move |file, number| {
             let mut folder = file.folder()?;
             begin(&mut folder.last, number)?;
@@ -182,10 +183,10 @@ impl StateFile {
 
     fn folder(&self) -> io::Result<MutexGuard<'_, RowFolder>> {
         if let Some(folder) = self.folder.get() {
-            return Ok(lock(folder));
+            return Ok(folder.lock());
         }
         let folder = RowFolder::shared(&self.rows_path())?;
-        Ok(lock(self.folder.get_or_init(|| folder)))
+        Ok(self.folder.get_or_init(|| folder).lock())
     }
 
     fn rows_path(&self) -> PathBuf {
@@ -209,21 +210,21 @@ impl StateFile {
     /// Notes and returns the spaces that have a file.
     fn find_spaces(&self) -> Vec<SpaceId> {
         let found = RowFolder::list(&self.rows_path());
-        lock(&self.spaces).extend(&found);
+        self.spaces.lock().extend(&found);
         found
     }
 
     /// Deletes the spaces that a firm state does not name (T8). The next save repeats a deletion
     /// that fails.
     fn clean(&self, state: Option<&StoredState>, number: u64) {
-        let spaces = lock(&self.spaces).clone();
+        let spaces = self.spaces.lock().clone();
         for space in spaces {
             if !state.is_some_and(|it| it.may_name(space))
                 && let Ok(mut folder) = self.folder()
             {
                 folder.last = folder.last.max(number);
                 if folder.delete(space).is_ok() {
-                    lock(&self.spaces).remove(&space);
+                    self.spaces.lock().remove(&space);
                 }
             }
         }
@@ -234,7 +235,7 @@ impl Drop for StateFile {
     fn drop(&mut self) {
         // The files close while the folder is still shared, so that no new store finds them locked.
         if let Some(folder) = self.folder.get() {
-            lock(folder).close();
+            folder.lock().close();
         }
     }
 }
@@ -302,8 +303,4 @@ fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut path = path.as_os_str().to_owned();
     path.push(suffix);
     path.into()
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

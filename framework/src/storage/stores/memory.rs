@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId, StateStore, Storing};
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 use crate::storage::clock::{RuntimeClock, WallClock};
 use crate::storage::{SaveError, StoredState};
 
@@ -24,13 +24,13 @@ struct Kept {
 
 impl StateStore for MemoryStore {
     fn load(&self) -> Storing<Option<StoredState>> {
-        Box::pin(ready(Ok(lock(&self.0).state.clone())))
+        Box::pin(ready(Ok(self.0.lock().state.clone())))
     }
 
     fn save(&self, state: Option<StoredState>) -> Storing<()> {
         let kept = Arc::clone(&self.0);
         Box::pin(async move {
-            let mut kept = lock(&kept);
+            let mut kept = kept.lock();
             kept.spaces
                 .retain(|id, _| state.as_ref().is_some_and(|it| it.may_name(*id)));
             kept.state = state;
@@ -59,12 +59,12 @@ impl Kept {
 
 impl RowStore for Mutex<Kept> {
     fn create(&self, space: RowSpace) -> Storing<()> {
-        lock(self).spaces.entry(space.id).or_default();
+        self.lock().spaces.entry(space.id).or_default();
         Box::pin(ready(Ok(())))
     }
 
     fn write(&self, rows: Vec<(RowKey, Option<Bytes>)>) -> Storing<()> {
-        let mut kept = lock(self);
+        let mut kept = self.lock();
         let written = rows.into_iter().try_for_each(|((space, key), value)| {
             let rows = kept.rows_of(space)?;
             match value {
@@ -77,13 +77,13 @@ impl RowStore for Mutex<Kept> {
     }
 
     fn get(&self, keys: Vec<RowKey>) -> Storing<Vec<Option<Bytes>>> {
-        let mut kept = lock(self);
+        let mut kept = self.lock();
         let value = |(space, key): &RowKey| Ok(kept.rows_of(*space)?.get(key).cloned());
         Box::pin(ready(keys.iter().map(value).collect()))
     }
 
     fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
-        let mut kept = lock(self);
+        let mut kept = self.lock();
         let rows = match kept.rows_of(space) {
             Ok(rows) => rows.range(range.from..range.to),
             Err(error) => return Box::pin(ready(Err(error))),

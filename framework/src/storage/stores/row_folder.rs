@@ -5,15 +5,16 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::{fs, io};
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use super::file::{directory_of, lock, remove_file, sync_directory_of};
+use super::file::{directory_of, remove_file, sync_directory_of};
 use super::space_file::{SpaceFile, SpaceRows};
 use super::{SpaceId, save_number};
 use crate::checked_file::CheckedFile;
+use crate::runtime::lock::Mutex;
 use crate::runtime::panics;
 
 /// The most files that stay open in this process. Any further one is opened for each use, so that
@@ -38,7 +39,7 @@ impl RowFolder {
     pub(super) fn shared(path: &Path) -> io::Result<Arc<Mutex<Self>>> {
         let name = path.file_name().unwrap_or_default();
         let path = directory_of(path).canonicalize()?.join(name);
-        let mut folders = lock(&FOLDERS);
+        let mut folders = FOLDERS.lock();
         let known = folders.entry(path.clone()).or_default();
         let new = || Self {
             path,
@@ -167,7 +168,7 @@ fn failed(path: &Path, error: &redb::Error) -> io::Error {
 
 impl Drop for RowFolder {
     fn drop(&mut self) {
-        let mut folders = lock(&FOLDERS);
+        let mut folders = FOLDERS.lock();
         if folders
             .get(&self.path)
             .is_some_and(|it| it.strong_count() == 0)

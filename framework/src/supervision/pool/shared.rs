@@ -1,8 +1,8 @@
 //! The state that all refs of one pool share. It looks at the workers, and carries out what the
 //! [queue](super::queue) decides.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
@@ -16,6 +16,7 @@ use crate::actor::cell::ActorCell;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::raw_ref::To;
 use crate::runtime::erased::erased;
+use crate::runtime::lock::Mutex;
 
 /// The time after its return for which a worker that runs counts as free. A caller may get its
 /// reply before the worker's turn is over, and that looks like a handler that blocks its thread.
@@ -95,7 +96,7 @@ impl<A: Actor> PoolShared<A> {
 
     /// Takes a worker back, and serves the callers that wait.
     pub(super) fn checkin(self: &Arc<Self>, worker: usize) {
-        let mut loans = self.loans();
+        let mut loans = self.loans.lock();
         loans.returned_at[worker] = Instant::now();
         loans.queue.checkin(worker);
         drop(loans);
@@ -108,7 +109,7 @@ impl<A: Actor> PoolShared<A> {
                 Serve::Lend(worker, caller) => {
                     // The caller may have gone away in the meantime.
                     if let Err(worker) = caller.send(worker) {
-                        self.loans().queue.checkin(worker);
+                        self.loans.lock().queue.checkin(worker);
                     }
                 }
                 Serve::LookAgain => return self.serve_later(),
@@ -149,7 +150,7 @@ impl<A: Actor> PoolShared<A> {
             &dyn Fn(usize) -> WorkerState,
         ) -> R,
     ) -> R {
-        let Loans { queue, returned_at } = &mut *self.loans();
+        let Loans { queue, returned_at } = &mut *self.loans.lock();
         decide(queue, &|worker| match self.cell(worker) {
             Some(cell) => state_of(cell, returned_at[worker]),
             None => WorkerState::Dead,
@@ -165,10 +166,6 @@ impl<A: Actor> PoolShared<A> {
 
     fn runtime(&self) -> Option<&Handle> {
         Some(self.cell(0)?.system().runtime())
-    }
-
-    fn loans(&self) -> MutexGuard<'_, Loans> {
-        self.loans.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -207,7 +204,7 @@ impl<A: Actor> WaitingCaller<A> {
 
 impl<A: Actor> Drop for WaitingCaller<A> {
     fn drop(&mut self) {
-        if self.shared.loans().queue.leave(self.ticket) {
+        if self.shared.loans.lock().queue.leave(self.ticket) {
             return;
         }
         // A worker was sent to this caller. If `worker` has not received it, it goes back.

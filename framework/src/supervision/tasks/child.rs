@@ -1,7 +1,7 @@
 //! A task as a child of its supervisor.
 
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::task::Poll;
 
 use tokio::sync::oneshot;
@@ -14,6 +14,7 @@ use crate::header::exit::ExitReason;
 use crate::header::policy::{ChildPolicy, DEFAULT_SHUTDOWN, Restart, SharedPolicy, Shutdown};
 use crate::header::signals::Signal;
 use crate::header::{Header, HeaderRef, panics};
+use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::log_limited;
 
 /// The task's future. It sends its own result, and returns the exit reason.
@@ -62,10 +63,7 @@ impl TaskChild {
     }
 
     fn take_work(&self) -> Option<Work> {
-        self.work
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
+        self.work.lock().take()
     }
 }
 

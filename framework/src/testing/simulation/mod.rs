@@ -13,13 +13,13 @@ mod parent;
 
 use std::cell::Cell;
 use std::ops::Range;
-use std::sync::Mutex;
 use std::time::Duration;
 
 use self::child::RunOrder;
 pub use self::failure::SimulationFailure;
 pub use self::outcome::{SimulationError, SimulationOutcome};
 use self::parent::TestProgram;
+use crate::runtime::lock::Mutex;
 use crate::runtime::machine::parallelism;
 
 /// Runs a test in virtual time, with clocks, random numbers, sockets and an order of tasks that all
@@ -148,7 +148,7 @@ impl Simulation {
         let seeds = self.chosen_seeds();
         let replays = variable("QUORATE_REPLAYS").unwrap_or(self.replays);
         let progress = Mutex::new((seeds.clone(), Duration::ZERO, Vec::new()));
-        let progress = || progress.lock().expect("no code panics under this lock");
+        let progress = || progress.lock();
         let next_seed = || {
             let (rest, _, failures) = &mut *progress();
             rest.next().filter(|_| failures.is_empty())

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{ActorRef, CallError};
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -136,21 +136,21 @@ impl Holders {
                 }
             }
             survey.unlisted = self.survey_unlisted(&survey).await;
-            let mut known = self.known();
+            let mut known = self.known.lock();
             let answered = survey
                 .answers()
                 .map(|(it, _)| (it.name.clone(), it.clone()));
             known.asked.extend(answered);
             known.survey = Arc::new(survey);
         }
-        Arc::clone(&self.known().survey)
+        Arc::clone(&self.known.lock().survey)
     }
 
     /// Returns the last known holder of a part, and waits for one if there is none.
     pub(super) async fn of(&self, part: &Part) -> Result<AskedNode, String> {
         let (deadline, mut survey) = (
             Instant::now() + UNHELD_MAX,
-            Arc::clone(&self.known().survey),
+            Arc::clone(&self.known.lock().survey),
         );
         loop {
             if let Some(node) = survey.holder(part) {
@@ -162,7 +162,7 @@ impl Holders {
                     part.name, survey.silent
                 ));
             }
-            self.known().wanted.insert(part.name.clone());
+            self.known.lock().wanted.insert(part.name.clone());
             survey = self.survey().await;
         }
     }
@@ -208,14 +208,14 @@ impl Holders {
     /// Drops the cut of a part that has been read. After a failure, it ends with the command.
     pub(super) async fn close_cut(&self, part: &Part) {
         let request = &BackupRequest::Close(part.clone());
-        let holder = self.known().survey.holder(part).cloned();
+        let holder = self.known.lock().survey.holder(part).cloned();
         if let Some(holder) = holder {
             drop(timeout(SURVEY_TIMEOUT, holder.ask::<()>(request)).await);
         }
     }
 
     async fn tell_all(&self, request: &BackupRequest) {
-        let nodes = self.known().asked.clone();
+        let nodes = self.known.lock().asked.clone();
         join_all(
             nodes
                 .values()
@@ -270,13 +270,9 @@ impl Holders {
             inspector,
             run: self.run,
         };
-        let request = BackupRequest::Survey(self.known().wanted.clone());
+        let request = BackupRequest::Survey(self.known.lock().wanted.clone());
         let data = node.ask(&request).await.map_err(|it| it.to_string())?;
         Ok((node, data))
-    }
-
-    fn known(&self) -> MutexGuard<'_, KnownHolders> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

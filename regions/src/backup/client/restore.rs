@@ -12,7 +12,9 @@ mod types;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
+
+use quorate::host::Mutex;
 
 use self::hold::CommandHold;
 use self::plan::RestorePlan;

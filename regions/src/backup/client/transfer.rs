@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
-use quorate::host::EntryReader;
+use quorate::host::{EntryReader, Mutex};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
@@ -153,7 +153,7 @@ impl ChunkJob {
     /// Takes the items of one request off the rest. Anything that is left begins with an entry.
     fn read(&mut self, rest: &mut Range<u64>) -> Result<Vec<BackupItem>, String> {
         let transfer = &*self.transfer;
-        let mut file = transfer.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = transfer.file.lock();
         file.seek(SeekFrom::Start(rest.start))
             .map_err(|it| unread(&it))?;
         let (mut lines, mut items) = (Lines::new((&*file).take(rest.end - rest.start)), Vec::new());

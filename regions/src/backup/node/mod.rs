@@ -13,9 +13,10 @@ mod runs;
 mod writing;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use metrics::{describe_gauge, gauge};
+use quorate::host::Mutex;
 use serde::Serialize;
 use tokio::sync::Semaphore;
 

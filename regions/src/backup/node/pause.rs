@@ -4,7 +4,7 @@
 //! Drain <--> Hold --> Mark --> Resume          the limit ends each of them, and drops the cuts
 //! ```
 
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::host::{Hold, erased};
@@ -59,7 +59,7 @@ impl NodeBackups {
         let parts = parts.collect::<Result<_, BackupError>>()?;
         let (sender, mut steps) = mpsc::channel(1);
         {
-            let mut open = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut open = self.pause.lock();
             if open.as_ref().is_some_and(|(_, it)| !it.is_closed()) {
                 return Err(BackupError::Transient(
                     "another backup has paused the node".to_owned(),
@@ -87,11 +87,7 @@ impl NodeBackups {
         number: u64,
         step: PauseStep,
     ) -> Result<BusyActor, BackupError> {
-        let open = self
-            .pause
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let open = self.pause.lock().clone();
         let answer = async {
             let (done, answer) = oneshot::channel();
             open.filter(|it| it.0 == number)?

@@ -1,9 +1,9 @@
 //! The state that a node keeps for each run of a command. It ends by itself if the command dies.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use tokio::time::{Instant, sleep_until};
 
 use super::writing::IncomingActor;
@@ -43,7 +43,7 @@ impl CommandRuns {
         number: u64,
         work: impl FnOnce(&mut CommandRun) -> T,
     ) -> Result<T, BackupError> {
-        let mut runs = lock(&self.0);
+        let mut runs = self.0.lock();
         if runs.len() >= RUNS_MAX && !runs.contains_key(&number) {
             return Err(BackupError::Refused(format!(
                 "a node serves at most {RUNS_MAX} backups and restores at once"
@@ -61,28 +61,24 @@ impl CommandRuns {
     }
 
     pub(super) fn keep_alive(&self, number: u64) {
-        if let Some(run) = lock(&self.0).get_mut(&number) {
+        if let Some(run) = self.0.lock().get_mut(&number) {
             run.deadline = Instant::now() + SILENCE_MAX;
         }
     }
 
     pub(super) fn end(&self, number: u64) {
-        lock(&self.0).remove(&number);
+        self.0.lock().remove(&number);
     }
 }
 
 async fn end_when_silent(runs: Weak<Runs>, number: u64) {
     let next_deadline = || {
         let runs = runs.upgrade()?;
-        let mut runs = lock(&runs);
+        let mut runs = runs.lock();
         runs.retain(|_, it| it.deadline > Instant::now());
         Some(runs.get(&number)?.deadline)
     };
     while let Some(deadline) = next_deadline() {
         sleep_until(deadline).await;
     }
-}
-
-fn lock(runs: &Runs) -> MutexGuard<'_, BTreeMap<u64, CommandRun>> {
-    runs.lock().unwrap_or_else(PoisonError::into_inner)
 }

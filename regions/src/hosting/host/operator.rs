@@ -1,17 +1,16 @@
 //! An operator's access to the saved data of a singleton, whether its actor runs or not (B9).
 
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate::{ExitReason, Lease, SaveError, StartError, StateStore as _};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};
 use crate::hosting::{
     HeldData, KeyResult, LeaseStore, RecordTypes, RestoreTarget, Task, is_vacant_for, stored,
 };
 use crate::records::Record;
-
-use super::{HostedSingleton, KILL_AFTER, KILL_WAIT, SingletonHost as _};
 
 /// The time after an operator's last request for which a failed start keeps its lease.
 const WANTED_TIME: Duration = Duration::from_secs(5);
@@ -26,8 +25,7 @@ impl HostedSingleton {
         lease: Lease,
         store: Arc<LeaseStore>,
     ) -> Result<(), StartError> {
-        *self.store.lock().unwrap_or_else(PoisonError::into_inner) =
-            Some((Arc::downgrade(&store), lease.clone()));
+        *self.store.lock() = Some((Arc::downgrade(&store), lease.clone()));
         if self.is_paused {
             let loaded = store.load().await;
             return loaded
@@ -36,7 +34,7 @@ impl HostedSingleton {
         }
         let started = Arc::clone(&self).spawn(lease, Some(store)).await;
         if started.is_err() {
-            let wanted = || self.wanted_until().filter(|it| *it > Instant::now());
+            let wanted = || self.wanted_until.lock().filter(|it| *it > Instant::now());
             while let Some(until) = wanted()
                 && timeout_at(until, self.stop_requested()).await.is_err()
             {}
@@ -51,16 +49,12 @@ impl HostedSingleton {
     }
 
     pub(super) fn note_wanted(&self) {
-        *self.wanted_until() = Some(Instant::now() + WANTED_TIME);
+        *self.wanted_until.lock() = Some(Instant::now() + WANTED_TIME);
     }
 
     /// Returns the store and the lease, while that is valid.
     pub(super) fn store(&self) -> Option<(Arc<LeaseStore>, Lease)> {
-        let (store, lease) = self
-            .store
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()?;
+        let (store, lease) = self.store.lock().clone()?;
         Some((store.upgrade().filter(|it| it.cell.is_valid())?, lease))
     }
 
@@ -98,12 +92,6 @@ impl HostedSingleton {
 
     fn has_own_store(&self) -> bool {
         self.spec.as_ref().is_some_and(|it| it.has_store())
-    }
-
-    fn wanted_until(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.wanted_until
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,8 +4,9 @@
 //! at the same time share one save of the map. The map has no times, so no lifetime ends here.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use quorate::host::Mutex;
 use quorate::{Archive, MemoryStore, SaveError, StateStore, StoredState, Storing, message};
 use serde::{Deserialize, Serialize};
 
@@ -161,7 +162,14 @@ impl MapStore {
     /// Counts the records, their bytes and their reminders, without waiting for saves.
     pub(in crate::persistence) fn totals(&self) -> ShardTotals {
         let mut totals = ShardTotals::default();
-        for (key, record) in self.0.map().states.iter().flat_map(SavedStates::records) {
+        for (key, record) in self
+            .0
+            .map
+            .lock()
+            .states
+            .iter()
+            .flat_map(SavedStates::records)
+        {
             totals.records += 1;
             totals.bytes += (key.len() + record.size()) as u64;
             totals.reminded += u64::from(record.remind_at.is_some());
@@ -225,7 +233,7 @@ impl ShardStore for MapStore {
     }
 
     fn shapes(&self) -> SavedShapes {
-        self.0.shapes().clone()
+        self.0.shapes.lock().clone()
     }
 
     /// Does nothing, because the requests end with the lease.
@@ -254,17 +262,13 @@ struct Map {
 }
 
 impl SharedMap {
-    fn map(&self) -> MutexGuard<'_, Map> {
-        self.map.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Loads the map if it is not there, and saves changes that nobody waits for any more: an actor
     /// must not start from a state that can be lost. The caller has the turn.
     async fn settle(&self) -> Result<(), SaveError> {
-        if self.map().states.is_none() {
+        if self.map.lock().states.is_none() {
             let states = SavedStates::decode(self.store.load().await?)?;
-            *self.shapes() = states.shapes();
-            self.map().states = Some(states);
+            *self.shapes.lock() = states.shapes();
+            self.map.lock().states = Some(states);
         }
         self.commit().await
     }
@@ -272,17 +276,17 @@ impl SharedMap {
     /// Saves the map if it has changed. The caller has the turn.
     async fn commit(&self) -> Result<(), SaveError> {
         let (last, state) = {
-            let map = self.map();
+            let map = self.map.lock();
             match &map.states {
                 Some(states) if map.changed > map.saved => {
-                    *self.shapes() = states.shapes();
+                    *self.shapes.lock() = states.shapes();
                     (map.changed, states.encode())
                 }
                 _ => return Ok(()),
             }
         };
         let saved = self.store.save(Some(state)).await;
-        let mut map = self.map();
+        let mut map = self.map.lock();
         if saved.is_ok() {
             map.saved = last;
         } else {
@@ -299,13 +303,8 @@ impl SharedMap {
             // The change of another actor was not saved. Without it, the map is loaded again.
             self.settle().await?;
         }
-        let map = self.map();
+        let map = self.map.lock();
         map.states.as_ref().map(read).ok_or(SaveError::InDoubt)
-    }
-
-    /// Returns the shapes in the map at its last load or save.
-    fn shapes(&self) -> MutexGuard<'_, SavedShapes> {
-        self.shapes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Changes the map and saves it.
@@ -317,19 +316,19 @@ impl SharedMap {
         &self,
         change: impl FnOnce(&mut SavedStates) -> Result<(), SaveError>,
     ) -> Result<(), SaveError> {
-        if self.map().states.is_none() {
+        if self.map.lock().states.is_none() {
             let _turn = self.turn.lock().await;
             self.settle().await?;
         }
         let own = {
-            let mut map = self.map();
+            let mut map = self.map.lock();
             // Another save has failed in this moment.
             change(map.states.as_mut().ok_or(SaveError::InDoubt)?)?;
             map.changed += 1;
             map.changed
         };
         let _turn = self.turn.lock().await;
-        let Map { saved, failed, .. } = *self.map();
+        let Map { saved, failed, .. } = *self.map.lock();
         match own {
             // Another task has saved it.
             _ if own <= failed => Err(SaveError::InDoubt),

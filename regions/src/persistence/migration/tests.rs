@@ -5,9 +5,10 @@ mod lifetimes;
 mod rows;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::host::Mutex;
 use quorate::{SaveError, StateStore, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -75,19 +76,15 @@ fn no_problems() -> Arc<LeaseProblems> {
 }
 
 impl Holder {
-    fn world(&self) -> MutexGuard<'_, World> {
-        self.world.lock().expect("no panic")
-    }
-
     fn random(&self, below: u64) -> u64 {
-        let seed = &mut self.world().seed;
+        let seed = &mut self.world.lock().seed;
         *seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         (*seed >> 33) % below
     }
 
     fn step<T: Send + 'static>(&self, effect: impl FnOnce(&mut World) -> T) -> Storing<T> {
         let latency = Duration::from_millis(1 + self.random(8));
-        let mut world = self.world();
+        let mut world = self.world.lock();
         world.steps += 1;
         let fault = world.fault.filter(|it| it.step == world.steps);
         let has_effect = world.epoch == self.epoch && fault.is_none_or(|it| it.has_effect);
@@ -250,7 +247,7 @@ impl ShardBackend for Holder {
     }
 
     fn is_lease_valid(&self) -> bool {
-        self.world().epoch == self.epoch
+        self.world.lock().epoch == self.epoch
     }
 
     fn move_permits(&self) -> &Semaphore {
@@ -320,9 +317,9 @@ impl Run {
                 run.check_stores(to, from)?;
                 // Saves in doubt appear in the store that was cleaned.
                 let stale = [SLEEPER, "deleted"].map(|key| (key.to_owned(), record(0)));
-                run.holder.world().stores[from as usize].extend(stale);
+                run.holder.world.lock().stores[from as usize].extend(stale);
             }
-            Ok(run.holder.world().steps)
+            Ok(run.holder.world.lock().steps)
         }
         .await;
         run.records.close();
@@ -348,7 +345,7 @@ impl Run {
             let (progress, answer) = tokio::join!(records.move_to(to), self.request());
             match answer {
                 Err(SaveError::Failed(wrong)) => return Err(wrong),
-                Err(error) => assert!(self.holder.world().fault.is_some(), "{error}"),
+                Err(error) => assert!(self.holder.world.lock().fault.is_some(), "{error}"),
                 Ok(()) if progress.is_ok_and(|it| it.is_settled_in(to)) => return Ok(()),
                 Ok(()) => {}
             }
@@ -370,7 +367,7 @@ impl Run {
                 .record
                 .map(|it| it.shape.unwrap_or(0)),
             kind => {
-                let value = (kind > 6).then(|| self.holder.world().steps + 2);
+                let value = (kind > 6).then(|| self.holder.world.lock().steps + 2);
                 allowed.push(value);
                 self.records
                     .save(key, value.map(record).unwrap_or_default(), None)
@@ -417,7 +414,7 @@ impl Run {
     }
 
     fn check_stores(&mut self, to: StoreKind, from: StoreKind) -> Result<(), String> {
-        let mut stores = self.holder.world().stores.clone();
+        let mut stores = self.holder.world.lock().stores.clone();
         assert!(stores[from as usize].is_empty());
         let rows = &mut stores[to as usize];
         assert_eq!(rows[SLEEPER].expires_at, Some(IMPORT_TIME.after(LIFETIME)));

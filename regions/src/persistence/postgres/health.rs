@@ -1,9 +1,10 @@
 //! Collects the failures of all shards of a node, so that an outage is one line in the log.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use quorate::host::Mutex;
 use tokio::time::Instant;
 
 use super::error::DatabaseError;
@@ -27,7 +28,7 @@ struct DatabaseFailures {
 impl DatabaseHealth {
     /// Reports a failure. It is a problem until the result is dropped.
     pub(super) fn report(&self, error: &DatabaseError) -> Arc<DatabaseError> {
-        let (mut failures, error) = (self.lock(), Arc::new(error.clone()));
+        let (mut failures, error) = (self.0.lock(), Arc::new(error.clone()));
         failures.present.retain(|it| it.strong_count() > 0);
         failures.present.push(Arc::downgrade(&error));
         if may_warn(&mut failures.warned_of_failure) {
@@ -38,13 +39,13 @@ impl DatabaseHealth {
 
     /// Reports that the database has lost commits of a name. It is a problem while the node runs.
     pub(super) fn report_loss(&self, name: &str) {
-        if self.lock().lost.insert(name.to_owned()) {
+        if self.0.lock().lost.insert(name.to_owned()) {
             tracing::error!("{}", describe_loss(name));
         }
     }
 
     pub(super) fn report_view(&self, name: &str, key: &str, reason: &str) {
-        if may_warn(&mut self.lock().warned_of_view) {
+        if may_warn(&mut self.0.lock().warned_of_view) {
             tracing::warn!(
                 name,
                 key,
@@ -55,16 +56,12 @@ impl DatabaseHealth {
     }
 
     pub(super) fn problem(&self) -> Option<String> {
-        let failures = self.lock();
+        let failures = self.0.lock();
         if let Some(latest) = failures.present.iter().rev().find_map(Weak::upgrade) {
             return Some(latest.to_string());
         }
         let lost: Vec<_> = failures.lost.iter().map(String::as_str).collect();
         (!lost.is_empty()).then(|| describe_loss(&lost.join(", ")))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, DatabaseFailures> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

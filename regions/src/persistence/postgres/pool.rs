@@ -1,21 +1,20 @@
 //! The connections of a node, and the attempts of a request.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_postgres::Row;
 use tokio_postgres::error::SqlState;
 
-use crate::backoff::Backoff;
-use crate::config::PostgresConfig;
-
 use super::connection::{DatabaseConnection, SqlValues};
 use super::endpoint::{DatabaseEndpoint, ServerAddress};
 use super::error::DatabaseError;
+use crate::backoff::Backoff;
+use crate::config::PostgresConfig;
 
 /// The pauses between the attempts of a request.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
@@ -80,7 +79,7 @@ impl ConnectionPool {
 
     /// Starts the time limit of a request.
     pub(super) fn retries(&self) -> Retries {
-        let (state, limit) = (self.state(), self.section.timeout);
+        let (state, limit) = (self.state.lock(), self.section.timeout);
         let failure = state.failure.as_ref().filter(|it| it.at.elapsed() < limit);
         Retries {
             deadline: Instant::now() + limit,
@@ -97,7 +96,7 @@ impl ConnectionPool {
     ) -> Result<Vec<Row>, DatabaseError> {
         let _permit = self.statements.acquire().await;
         let connection = self.live_connection().await?;
-        let sets_isolation = self.state().sets_isolation;
+        let sets_isolation = self.state.lock().sets_isolation;
         let result = if sets_isolation {
             connection.query_read_committed(sql, values).await
         } else {
@@ -106,14 +105,14 @@ impl ConnectionPool {
         if let Err(error) = &result
             && error.code() == Some(&SqlState::T_R_SERIALIZATION_FAILURE)
         {
-            self.state().sets_isolation = true;
+            self.state.lock().sets_isolation = true;
         }
         let result = result.map_err(DatabaseError::from);
         // A new connection may lead to another server, as after a fail-over.
         match &result {
             Err(DatabaseError::Interrupted(_)) => {}
-            Err(error @ DatabaseError::Unavailable(_)) => self.state().fail(error),
-            _ => self.state().idle.push((connection, Instant::now())),
+            Err(error @ DatabaseError::Unavailable(_)) => self.state.lock().fail(error),
+            _ => self.state.lock().idle.push((connection, Instant::now())),
         }
         result
     }
@@ -124,7 +123,8 @@ impl ConnectionPool {
     /// connection. The statement itself cannot serve as that test, because a commit may be slow.
     async fn live_connection(self: &Arc<Self>) -> Result<DatabaseConnection, DatabaseError> {
         loop {
-            let idle = std::iter::from_fn(|| self.state().idle.pop()).find(|it| !it.0.is_closed());
+            let idle =
+                std::iter::from_fn(|| self.state.lock().idle.pop()).find(|it| !it.0.is_closed());
             let Some((connection, answered_at)) = idle else {
                 self.grow().await?;
                 continue;
@@ -134,7 +134,7 @@ impl ConnectionPool {
                 return Ok(connection);
             }
             // A firewall or a fail-over that has killed this connection has killed the others too.
-            self.state().idle.clear();
+            self.state.lock().idle.clear();
         }
     }
 
@@ -142,10 +142,10 @@ impl ConnectionPool {
     /// waited long would otherwise abandon one handshake after the other.
     async fn grow(self: &Arc<Self>) -> Result<(), DatabaseError> {
         let mut server = Arc::clone(&self.server).lock_owned().await;
-        if !self.state().idle.is_empty() {
+        if !self.state.lock().idle.is_empty() {
             return Ok(());
         }
-        if let Some(failure) = &self.state().failure
+        if let Some(failure) = &self.state.lock().failure
             && failure.at.elapsed() < failure.delay
         {
             return Err(failure.error.clone());
@@ -153,7 +153,7 @@ impl ConnectionPool {
         let pool = Arc::clone(self);
         let attempt = tokio::spawn(erased(async move {
             let made = pool.connect(&mut server).await;
-            let mut state = pool.state();
+            let mut state = pool.state.lock();
             let connection = made.inspect_err(|error| state.fail(error))?;
             state.idle.push((connection, Instant::now()));
             state.failure = None;
@@ -174,10 +174,6 @@ impl ConnectionPool {
         let (connection, found) = endpoint.connect(*server, session).await?;
         *server = found;
         Ok(connection)
-    }
-
-    fn state(&self) -> MutexGuard<'_, PoolState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,10 +1,10 @@
 //! Carries operations on records to one region. Those that wait at the same time share a request.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::Duration;
 
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -177,8 +177,7 @@ impl RegionLink {
     }
 
     fn queue(&self, is_write: bool) -> MutexGuard<'_, Queue> {
-        let queue = self.queues[usize::from(is_write)].lock();
-        queue.unwrap_or_else(PoisonError::into_inner)
+        self.queues[usize::from(is_write)].lock()
     }
 }
 

@@ -3,21 +3,20 @@
 //! Callers and links take their steps under a lock. One task keeps the deadlines.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use futures_util::future::try_join_all;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{SaveError, Storing};
 use tokio::sync::{Notify, oneshot};
 
+use super::store::QuorumStore;
 use crate::lease::Time;
 use crate::persistence::{KeyPage, LoadedRecord, ShardStore};
 use crate::records::{
     Agenda, DuePage, KeyRange, ListedKey, OpAnswer, OpTag, PageRoom, Record, RecordFailure,
     RecordOutcome, RecordPage, RecordTicket, SavedShapes, ShardCommand, ShardHolder, WallTime,
 };
-
-use super::store::QuorumStore;
 
 /// The result of a request, with the pin of a load.
 type Completed = Result<(RecordOutcome, Option<Pin>), RecordFailure>;
@@ -90,7 +89,7 @@ impl Driver {
 
     /// Passes an input to the holder, and carries out its commands. `None` if the shard is closed.
     fn step<T>(self: &Arc<Self>, input: impl FnOnce(&mut Open, Time) -> T) -> Option<T> {
-        let mut guard = self.lock();
+        let mut guard = self.open.lock();
         let open = guard.as_mut()?;
         let deadline = open.holder.next_deadline();
         let result = input(open, self.store.now());
@@ -159,10 +158,6 @@ impl Driver {
             let pin = Box::new(pin);
             Ok(LoadedRecord { record, pin })
         })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Option<Open>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -297,16 +292,21 @@ impl ShardStore for QuorumShard {
     }
 
     fn unconfirmed(&self, key: &str) -> Option<Record> {
-        self.0.lock().as_ref()?.holder.saving(key)?.clone()
+        self.0.open.lock().as_ref()?.holder.saving(key)?.clone()
     }
 
     fn shapes(&self) -> SavedShapes {
-        let shapes = self.0.lock().as_ref().map(|it| it.holder.shapes().clone());
+        let shapes = self
+            .0
+            .open
+            .lock()
+            .as_ref()
+            .map(|it| it.holder.shapes().clone());
         shapes.unwrap_or_default()
     }
 
     fn close(&self) {
-        let open = self.0.lock().take();
+        let open = self.0.open.lock().take();
         drop(open);
         self.0.changed.notify_one();
     }
@@ -321,7 +321,7 @@ impl Drop for QuorumShard {
 impl Drop for Pin {
     fn drop(&mut self) {
         if let Some(driver) = self.0.upgrade()
-            && let Some(open) = driver.lock().as_mut()
+            && let Some(open) = driver.open.lock().as_mut()
         {
             open.holder.unpin(&self.1);
         }

@@ -1,13 +1,13 @@
 //! The regions as one store of records, for all shards of a node.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
 use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
-use quorate::host::erased;
+use quorate::host::{Mutex, erased};
 use quorate::{SaveError, Storing};
 use tokio::runtime::Handle;
 use tokio::sync::{OnceCell, oneshot, watch};
@@ -111,20 +111,12 @@ impl QuorumStore {
 
     /// Returns the regions that this node repairs, each with the records that are left to compare.
     pub(crate) fn backlog(&self) -> BTreeMap<RegionName, u64> {
-        self.0
-            .backlog
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.0.backlog.lock().clone()
     }
 
     /// Replaces the share of one shard in the [`backlog`](Self::backlog).
     pub(super) fn change_backlog(&self, old: &[(RegionName, u64)], new: &[(RegionName, u64)]) {
-        let mut sums = self
-            .0
-            .backlog
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut sums = self.0.backlog.lock();
         let old = old
             .iter()
             .map(|(region, it)| (region.clone(), it.wrapping_neg()));
@@ -234,7 +226,7 @@ impl QuorumStore {
 
     fn link(&self, region: &RegionName, traffic: Traffic) -> Arc<RegionLink> {
         let shared = &*self.0;
-        let mut links = shared.links.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut links = shared.links.lock();
         let link = links.entry((region.clone(), traffic)).or_insert_with(|| {
             let (runtime, remotes) = (
                 shared.runtime.clone(),

@@ -1,11 +1,11 @@
 //! The state that the actors, the cleaner and the mover of one lease share about their rows.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, MutexGuard, Weak};
 use std::time::Duration;
 
 use quorate::SaveError;
-use quorate::host::SpaceId;
+use quorate::host::{Mutex, SpaceId};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::Instant;
 
@@ -154,6 +154,6 @@ impl LeaseRows {
     }
 
     pub(super) fn work(&self) -> MutexGuard<'_, RowWork> {
-        self.work.lock().unwrap_or_else(PoisonError::into_inner)
+        self.work.lock()
     }
 }

@@ -1,10 +1,10 @@
 //! [`DiskHealth`]: the findings about a replica's files that an operator or a repair needs.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use quorate::host::DamagedPage;
+use quorate::host::{DamagedPage, Mutex};
 use tokio::sync::watch;
 
 use super::super::error::StopCause;
@@ -73,30 +73,26 @@ impl DiskHealth {
 
     /// Returns a sentence for each problem that does not stop the replica.
     pub(in super::super) fn problems(&self) -> Vec<String> {
-        let problems = [&self.missing_file, &self.overdue_erasure].map(|it| lock(it).clone());
+        let problems = [&self.missing_file, &self.overdue_erasure].map(|it| it.lock().clone());
         problems.into_iter().flatten().collect()
     }
 
     /// Sets or clears the problem of a missing file. Returns the earlier one.
     pub(in super::super) fn set_missing_file(&self, problem: Option<String>) -> Option<String> {
-        std::mem::replace(&mut lock(&self.missing_file), problem)
+        std::mem::replace(&mut self.missing_file.lock(), problem)
     }
 
     /// Sets or clears the problem of the erasure. Returns the earlier one.
     pub(in super::super) fn set_overdue_erasure(&self, problem: Option<String>) -> Option<String> {
-        std::mem::replace(&mut lock(&self.overdue_erasure), problem)
+        std::mem::replace(&mut self.overdue_erasure.lock(), problem)
     }
 
     /// Returns the time since all pages were last found whole.
     pub(in super::super) fn unchecked_for(&self) -> Duration {
-        lock(&self.checked_at).elapsed()
+        self.checked_at.lock().elapsed()
     }
 
     pub(in super::super) fn note_checked(&self) {
-        *lock(&self.checked_at) = Instant::now();
+        *self.checked_at.lock() = Instant::now();
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,11 +6,11 @@
 
 use std::io;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
-use quorate::host::{CheckedFile, spawn_disk_work};
+use quorate::host::{CheckedFile, Mutex, spawn_disk_work};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
@@ -122,8 +122,7 @@ impl Writer {
 
     /// Returns the checksums of the file, for a scrub.
     pub(in super::super) fn checksums(&self) -> CheckedFile {
-        let checksums = self.shared.checksums.lock();
-        checksums.unwrap_or_else(PoisonError::into_inner).clone()
+        self.shared.checksums.lock().clone()
     }
 
     /// Reads log entries, after all writes that are queued.
@@ -329,8 +328,7 @@ impl DataFile {
 
     /// Changes to a copy of the file, and returns the old one.
     fn replace(&mut self, copy: CheckedDatabase) -> CheckedDatabase {
-        let checksums = self.shared.checksums.lock();
-        *checksums.unwrap_or_else(PoisonError::into_inner) = copy.checksums();
+        *self.shared.checksums.lock() = copy.checksums();
         std::mem::replace(&mut self.database, copy)
     }
 

@@ -1,9 +1,10 @@
 //! The leader's knowledge of the other replicas' disks, and of the entries that they still need.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 use std::time::{Duration, Instant};
 
+use quorate::host::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::id::RaftId;
@@ -73,7 +74,7 @@ fn recent<T>(
     news: &Mutex<BTreeMap<RaftId, (Instant, T)>>,
     age_max: Duration,
 ) -> MutexGuard<'_, BTreeMap<RaftId, (Instant, T)>> {
-    let mut news = news.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut news = news.lock();
     news.retain(|_, (at, _)| at.elapsed() < age_max);
     news
 }

@@ -11,12 +11,13 @@ use std::collections::VecDeque;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, Range, RangeBounds};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::time::{Duration, Instant};
 
 use futures_util::{Stream, TryStreamExt as _, stream};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
 use openraft::{EntryPayload, OptionalSend, RaftLogReader};
+use quorate::host::Mutex;
 use tokio::sync::watch;
 
 use super::super::disk::{DiskKey, Write, Writer};
@@ -193,7 +194,7 @@ impl Log {
 
     fn cache(&self) -> MutexGuard<'_, LogCache> {
         // Each change of the copy is one step, so the copy is complete even after a panic.
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
+        self.cache.lock()
     }
 }
 

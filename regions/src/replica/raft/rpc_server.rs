@@ -3,21 +3,15 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::RaftError;
 use openraft::raft::AppendEntriesRequest;
-use quorate::host::spawn_disk_work;
+use quorate::host::{Mutex, spawn_disk_work};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-use crate::format::{self, DecodeError, FormatVersion};
-use crate::id::{RaftGroupId, RaftId, StartId};
-use crate::lease::Request;
-use crate::records::RecordRequest;
-use crate::replica::disk::RecordsFile;
 
 use super::super::doubts::Doubts;
 use super::super::formats::Formats;
@@ -32,6 +26,12 @@ use super::messages::{
 use super::remote_replica::RpcNetwork;
 use super::state::StateMachine;
 use super::{LogId, Raft, Types, Vote};
+use crate::format;
+use crate::format::{DecodeError, FormatVersion};
+use crate::id::{RaftGroupId, RaftId, StartId};
+use crate::lease::Request;
+use crate::records::RecordRequest;
+use crate::replica::disk::RecordsFile;
 
 /// The size of committed entries that wait to be applied, at which a replica says it is behind.
 const UNAPPLIED_BYTES_BEHIND: u64 = 8 << 20;
@@ -264,10 +264,7 @@ impl RpcServer {
     /// Logs an error, once for each foreign group. A region with two groups is a mistake in the
     /// deployment.
     fn report(&self, group: RaftGroupId, from: RaftId) {
-        let mut other_groups = self
-            .other_groups
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut other_groups = self.other_groups.lock();
         if other_groups.len() < OTHER_GROUPS_MAX && other_groups.insert(group) {
             tracing::error!(ours = %self.group, theirs = %group, %from, "a replica of another Raft group calls this one; the region has formed twice, or an address is wrong");
         }
@@ -328,17 +325,13 @@ impl RpcServer {
             spawn_disk_work(move || drop(file));
         }
         let answer = self.raft.append_entries(request).await?;
-        *self.heard_at() = Some(Instant::now());
+        *self.heard_at.lock() = Some(Instant::now());
         Ok(answer.into())
     }
 
     /// Returns whether a leader was heard within this time.
     pub(in super::super) fn has_heard_within(&self, time: Duration) -> bool {
-        self.heard_at().is_some_and(|at| at.elapsed() <= time)
-    }
-
-    fn heard_at(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.heard_at.lock().unwrap_or_else(PoisonError::into_inner)
+        self.heard_at.lock().is_some_and(|at| at.elapsed() <= time)
     }
 
     /// Returns whether the log of the present leader lacks an entry that this replica has applied.

@@ -61,7 +61,7 @@ impl ShardActors {
 
     /// Returns whether a key has a courier, which also notes the times of that key.
     pub(in crate::sharding) fn has_courier(&self, key: &str) -> bool {
-        self.known().couriers.contains(key)
+        self.known.lock().couriers.contains(key)
     }
 
     pub(super) async fn search_on_request(self: Arc<Self>) {
@@ -113,7 +113,7 @@ impl ShardActors {
     }
 
     fn spawn_courier(self: &Arc<Self>, key: String, slot: OwnedSemaphorePermit, slice: Duration) {
-        if self.name.is_paused || !self.known().couriers.insert(key.clone()) {
+        if self.name.is_paused || !self.known.lock().couriers.insert(key.clone()) {
             return;
         }
         let actors = Arc::clone(self);
@@ -122,7 +122,7 @@ impl ShardActors {
                 biased;
                 () = actors.run_courier(&key) => {}
                 () = actors.keep_slot(slot, slice) => {
-                    actors.known().couriers.remove(&key);
+                    actors.known.lock().couriers.remove(&key);
                     actors.find_outboxes();
                 }
             }
@@ -146,7 +146,7 @@ impl ShardActors {
             let turn = self.turns.lock(key).await;
             {
                 // Under one lock, or the end of that actor could count on this courier.
-                let mut known = self.known();
+                let mut known = self.known.lock();
                 if known.actors.contains_key(key) {
                     known.couriers.remove(key);
                     return;
@@ -158,7 +158,7 @@ impl ShardActors {
                 delivered = self.deliver_all(key) => delivered,
             };
             if let Ok(due) = delivered {
-                self.known().couriers.remove(key);
+                self.known.lock().couriers.remove(key);
                 return self.note_asleep(due);
             }
             drop(turn);

@@ -73,7 +73,7 @@ impl ShardActors {
 
     /// Returns a key whose actor is in a handler or a hook. This needs no turn.
     pub(in crate::sharding) fn busy_key(&self) -> Option<String> {
-        let known = self.known();
+        let known = self.known.lock();
         known
             .actors
             .iter()

@@ -145,7 +145,7 @@ impl ShardActors {
     ///
     /// The actor blocks, or has not ended within [`STOP_PATIENCE`].
     pub(in crate::sharding) async fn stop(self: &Arc<Self>, key: &str) -> Result<(), NotStopped> {
-        let Some(running) = self.known().actors.get(key).cloned() else {
+        let Some(running) = self.known.lock().actors.get(key).cloned() else {
             return Ok(());
         };
         if running.stop.is_blocking() {
@@ -169,7 +169,7 @@ impl ShardActors {
         self: &Arc<Self>,
         key: &str,
     ) -> Result<(), NotStopped> {
-        let Some(running) = self.known().actors.get(key).cloned() else {
+        let Some(running) = self.known.lock().actors.get(key).cloned() else {
             return Ok(());
         };
         if let Ok(Ok(())) = timeout(KILL_AFTER, self.stop(key)).await {
@@ -186,7 +186,7 @@ impl ShardActors {
 
     /// Waits until the present actor of a key has ended, however long that takes.
     pub(in crate::sharding) async fn until_ended(&self, key: &str) {
-        let found = self.known().actors.get(key).cloned();
+        let found = self.known.lock().actors.get(key).cloned();
         if let Some(found) = found {
             found.removed().await;
         }
@@ -225,7 +225,7 @@ impl ShardActors {
     async fn run_round(&self, round: usize, may_stay: bool) -> bool {
         // Before the list is taken: `start` looks at the gate under the lock of that list.
         self.gate().enter(Phase::Holding);
-        let mut actors = self.known().actors.clone();
+        let mut actors = self.known.lock().actors.clone();
         actors.retain(|_, running| !running.stop.is_stuck());
         let ends = actors.iter().map(async |(key, running)| {
             let has_ended = self.end(key, running).await.is_ok();
@@ -284,7 +284,7 @@ impl ShardActors {
 
     /// Notes that an actor blocks, unless it has ended meanwhile.
     pub(super) fn note_blocking(&self, key: &str, actor: ActorId) {
-        if let Some(running) = self.known().actors.get(key)
+        if let Some(running) = self.known.lock().actors.get(key)
             && running.actor.id() == actor
         {
             running.stop.is_blocking.store(true, Ordering::Release);

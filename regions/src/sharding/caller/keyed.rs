@@ -2,12 +2,12 @@
 
 use std::fmt;
 use std::marker::PhantomData;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Instant;
 
 #[cfg(doc)]
 use quorate::CallError;
-use quorate::host::CastLimits;
+use quorate::host::{CastLimits, Mutex};
 use quorate::{Actor, ActorRef, ExitReason, Redirector, System};
 use tokio::runtime::Handle;
 
@@ -190,8 +190,7 @@ impl KeyedName {
         if key.len() > KEY_BYTES_MAX {
             return failing(&too_long(key));
         }
-        let known = self.known[shard_of(key)].lock();
-        let mut known = known.unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known[shard_of(key)].lock();
         known.get(key, Instant::now(), || self.redirector(key))
     }
 

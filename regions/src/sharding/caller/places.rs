@@ -4,7 +4,8 @@
 //! differ may fail a call, but never send one address to two shards.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, PoisonError};
+
+use quorate::host::Mutex;
 
 use crate::config::{Config, SingletonScope};
 use crate::id::{NameError, PlaceName, RegionName, ResourceId, ResourceName, Scope, ShardName};
@@ -192,7 +193,7 @@ impl<T: Clone> Places<T> {
 /// once, however many clients a process connects.
 pub(crate) fn intern(text: &str) -> &'static str {
     static TEXTS: Mutex<BTreeSet<&str>> = Mutex::new(BTreeSet::new());
-    let mut texts = TEXTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut texts = TEXTS.lock();
     let known = texts.get(text).copied();
     let text = known.unwrap_or_else(|| Box::leak(text.into()));
     texts.insert(text);

@@ -20,7 +20,11 @@ impl ShardChildren {
     pub(super) async fn carry_out(&self, id: &str, action: KeyAction) -> Result<(), Refused> {
         self.listed().await?;
         let _turn = self.actors.turns.lock(id).await;
-        let failure = self.children().get(id).map(|child| child.failure.clone());
+        let failure = self
+            .children
+            .lock()
+            .get(id)
+            .map(|child| child.failure.clone());
         let failure = failure.ok_or(Refused::NotFound)?;
         if matches!(action, KeyAction::Forget) {
             return self.delete(id).await;
@@ -73,7 +77,7 @@ impl ShardChildren {
 
     /// Ends the task that would start a child again. Returns false if there is no such child.
     async fn end_task(&self, id: &str) -> Result<bool, Refused> {
-        let task = match self.children().get_mut(id) {
+        let task = match self.children.lock().get_mut(id) {
             // Without a task, another request is stopping the child.
             Some(child) => child.task.take().ok_or(Refused::Moving)?,
             None => return Ok(false),
@@ -92,7 +96,7 @@ impl ShardChildren {
     ) -> Result<bool, SaveError> {
         let _turn = self.actors.turns.lock(&id).await;
         // A child that is being started has no record yet.
-        let stays = !replaces && self.children().contains_key(&id);
+        let stays = !replaces && self.children.lock().contains_key(&id);
         if stays || !self.actors.make_way(&id, &record, replaces).await? {
             return Ok(false);
         }

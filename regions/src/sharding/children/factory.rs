@@ -1,10 +1,10 @@
 //! [`ChildrenFactory`]: the part of a cluster supervisor that outlives the leases of its shards.
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
 
 use quorate::System;
-use quorate::host::{SharedLog, StoredTypes};
+use quorate::host::{Mutex, SharedLog, StoredTypes};
 use tokio::sync::watch;
 
 use crate::hosting::RecordTypes;

@@ -100,7 +100,7 @@ impl ShardChildren {
         self: &Arc<Self>,
         id: &str,
     ) -> Result<Option<LoadedRecord>, SaveError> {
-        if self.children().contains_key(id) {
+        if self.children.lock().contains_key(id) {
             return Ok(None);
         }
         let mut loaded = self.data().records.load(id).await?;
@@ -156,7 +156,7 @@ impl ShardChildren {
     /// Takes a child without a task out of the list in memory.
     pub(super) fn forget_child(&self, id: &str) {
         self.data().store.problems.table().note_deletion(id);
-        if let Some(child) = self.children().remove(id) {
+        if let Some(child) = self.children.lock().remove(id) {
             self.data().arguments().remove(child.shape);
         }
     }

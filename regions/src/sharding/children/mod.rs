@@ -21,27 +21,8 @@ mod list;
 mod pauses;
 
 pub(crate) use self::arguments::OlderArguments;
-pub(crate) use self::factory::ChildrenFactory;
-
-use std::any::Any;
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
-
-use quorate::ExitReason;
-use quorate::host::{LAST_WRITE_FAILED, MarkQuery, SharedLog, erased};
-use quorate::prelude::*;
-use tokio::sync::{oneshot, watch};
-use tokio::task::JoinHandle;
-use tokio::time::Instant;
-
-use crate::backoff::Backoff;
-use crate::hosting::{Obstacle, Task};
-use crate::persistence::ShapedBytes;
-use crate::records::Record;
-
 use self::arguments::{MakeChild, UNKNOWN_ARGUMENTS};
+pub(crate) use self::factory::ChildrenFactory;
 use self::list::{ListResult, Removal};
 use super::actors::{ShardActors, interrupted};
 use super::key_action::KeyAction;
@@ -49,6 +30,23 @@ use super::key_spec::SupervisedSpec;
 use super::keyed::{caught, too_long};
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, KeyAddress, Opened, Refused};
+use crate::backoff::Backoff;
+use crate::hosting::{Obstacle, Task};
+use crate::persistence::ShapedBytes;
+use crate::records::Record;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use quorate::ExitReason;
+use quorate::host::{LAST_WRITE_FAILED, MarkQuery, Mutex, SharedLog, erased};
+use quorate::prelude::*;
+use tokio::sync::{oneshot, watch};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 /// The pause before a child that has failed too often starts again. It doubles up to the maximum.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), PAUSE_MAX);
@@ -106,10 +104,6 @@ struct Child {
 }
 
 impl ShardChildren {
-    fn children(&self) -> MutexGuard<'_, BTreeMap<String, Child>> {
-        self.children.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn spec(&self, id: &str, arguments: ShapedBytes) -> Result<Box<dyn SupervisedSpec>, String> {
         let make = || (self.spec)(id, arguments.into());
         let spec = caught(|| self.actors.system.read_saved(make))??;
@@ -127,7 +121,7 @@ impl ShardChildren {
         pin: Box<dyn Any + Send + Sync>,
         origin: Origin,
     ) {
-        let mut children = self.children();
+        let mut children = self.children.lock();
         let child = Child {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             shape: arguments.shape,
@@ -244,7 +238,8 @@ impl ShardChildren {
     }
 
     fn has_unknown_arguments(&self, id: &str) -> bool {
-        self.children()
+        self.children
+            .lock()
             .get(id)
             .is_some_and(|child| !child.is_readable)
     }
@@ -269,7 +264,7 @@ impl ShardChildren {
         if let Err(refused) = self.listed().await {
             return refused.into();
         }
-        match self.children().get(id) {
+        match self.children.lock().get(id) {
             None => return Refused::NotFound.into(),
             Some(Child {
                 failure: Some(why), ..
@@ -332,7 +327,7 @@ impl ShardChildren {
             return Err(Refused::NotFound);
         }
         drop(turn);
-        let saved = self.children().get(id).map(|child| child.shape);
+        let saved = self.children.lock().get(id).map(|child| child.shape);
         let is_known = |it| Some(it) == saved || self.data().readable.arguments.contains(&it);
         let removal = if arguments.is_none_or(is_known) && !self.has_unknown_arguments(id) {
             Removal::WithState
@@ -347,12 +342,12 @@ impl ShardChildren {
             // that has repeated its request that the child has ended.
             Ok::<_, Refused>((child.number, child.task.take().ok_or(Refused::Moving)?))
         };
-        let (number, task) = child(&mut self.children())?;
+        let (number, task) = child(&mut self.children.lock())?;
         task.abort();
         // Waits for the end of the task, which could start the actor again after the stop below.
         let _ = task.await;
         let is_own = |child: &Child| child.number == number;
-        if !self.children().get(id).is_some_and(is_own) {
+        if !self.children.lock().get(id).is_some_and(is_own) {
             // The child has ended by itself meanwhile.
             return Ok(());
         }
@@ -370,7 +365,7 @@ impl ShardChildren {
     /// Waits for children that have ended and are being removed from the list.
     async fn finish(&self) {
         let tasks = || {
-            let mut children = self.children();
+            let mut children = self.children.lock();
             // One that waits for its next start is not removed.
             let ending = children.values_mut().filter(|it| it.failure.is_none());
             ending
@@ -384,7 +379,7 @@ impl ShardChildren {
 
     async fn list(&self) -> Result<Vec<ChildEntry>, Refused> {
         self.listed().await?;
-        let children = self.children();
+        let children = self.children.lock();
         let entries = children.iter().map(|(id, child)| ChildEntry {
             id: id.clone(),
             node: self.node.clone(),

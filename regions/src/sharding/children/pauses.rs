@@ -61,7 +61,7 @@ impl ShardChildren {
     }
 
     fn set_failure(&self, id: &str, failure: Option<String>) {
-        if let Some(child) = self.children().get_mut(id) {
+        if let Some(child) = self.children.lock().get_mut(id) {
             child.failure = failure;
         }
     }

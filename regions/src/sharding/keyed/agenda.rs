@@ -1,19 +1,19 @@
 //! Carries out the schedule of one agenda of a shard: waits, lists, and acts for the due keys.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;
+use quorate::host::Mutex;
 use tokio::sync::Notify;
 
+use super::schedule::{AgendaSchedule, AgendaStep};
 use crate::hosting::Task;
 use crate::records::{Agenda, WallTime};
 use crate::sharding::limits::AgendaTurn;
 use crate::sharding::name::HostedName;
 use crate::sharding::readers::ShardData;
 use crate::sharding::shard::RELIST_INTERVAL;
-
-use super::schedule::{AgendaSchedule, AgendaStep};
 
 /// The entries in one page.
 const PAGE_KEYS: u16 = 64;
@@ -43,7 +43,7 @@ impl AgendaDriver {
 
     /// Notes the time of a key whose actor does not run.
     pub(super) fn note(&self, time: Option<WallTime>) {
-        if time.is_some_and(|time| self.schedule().note(time)) {
+        if time.is_some_and(|time| self.schedule.lock().note(time)) {
             self.noted.notify_one();
         }
     }
@@ -64,7 +64,7 @@ impl AgendaDriver {
     async fn list_all_at_times(&self, data: &ShardData) {
         loop {
             let changed = data.records.changed();
-            self.schedule().list_all();
+            self.schedule.lock().list_all();
             self.noted.notify_one();
             let _ = tokio::time::timeout(RELIST_INTERVAL, changed).await;
         }
@@ -74,7 +74,7 @@ impl AgendaDriver {
         let clock = &data.store.clock;
         loop {
             let now = clock.passed();
-            let step = self.schedule().next_step(now);
+            let step = self.schedule.lock().next_step(now);
             let keys = match step {
                 AgendaStep::List(after) => self.list(data, after, now).await,
                 AgendaStep::Retry(keys) => keys,
@@ -97,9 +97,9 @@ impl AgendaDriver {
                 // The next keys do not wait for this one, whose handler may be slow.
                 data.records.spawn(async move {
                     if acting.await {
-                        driver.schedule().handle_success(&key);
+                        driver.schedule.lock().handle_success(&key);
                     } else {
-                        driver.schedule().handle_failure(clock.passed(), key);
+                        driver.schedule.lock().handle_failure(clock.passed(), key);
                     }
                     driver.noted.notify_one();
                 });
@@ -115,14 +115,10 @@ impl AgendaDriver {
         now: WallTime,
     ) -> Vec<String> {
         if let Ok(page) = data.records.due(self.agenda, after, PAGE_KEYS).await {
-            return self.schedule().handle_page(now, page);
+            return self.schedule.lock().handle_page(now, page);
         }
-        self.schedule().list_all();
+        self.schedule.lock().list_all();
         tokio::time::sleep(FAILURE_PAUSE).await;
         Vec::new()
-    }
-
-    fn schedule(&self) -> MutexGuard<'_, AgendaSchedule> {
-        self.schedule.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -9,16 +9,13 @@ mod schedule;
 
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use quorate::host::{DurableAttempt, Released, SharedLog, StoredTypes, read_mark, release_mark};
+use quorate::host::{
+    DurableAttempt, Mutex, Released, SharedLog, StoredTypes, read_mark, release_mark,
+};
 use quorate::{ActorId, Restart, StartError, StoredState, System};
-
-use crate::hosting::{Obstacle, RecordTypes, Task};
-use crate::persistence::stored;
-use crate::records::{Agenda, Record, WallTime};
-use crate::report::ActorProblem;
 
 use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
@@ -31,6 +28,10 @@ use super::limits::AgendaTurn;
 use super::name::HostedName;
 use super::readers::ShardData;
 use super::shard::{HeldShard, KEY_BYTES_MAX, Opened, Refused, ShardFactory};
+use crate::hosting::{Obstacle, RecordTypes, Task};
+use crate::persistence::stored;
+use crate::records::{Agenda, Record, WallTime};
+use crate::report::ActorProblem;
 
 /// How long an actor lives without a message, if its spec does not say otherwise.
 const IDLE_DEFAULT: Duration = Duration::from_mins(10);
@@ -182,7 +183,7 @@ impl KeyedShard {
             return false;
         };
         let id = running.actor.id();
-        self.woken().insert(key.clone(), id);
+        self.woken.lock().insert(key.clone(), id);
         drop(turn);
         agenda.end_load();
         let is_delivered = running.delivered(now).await;
@@ -201,10 +202,10 @@ impl KeyedShard {
             return;
         };
         let _turn = shard.actors.turns.lock(&key).await;
-        if shard.woken().get(&key) != Some(&id) {
+        if shard.woken.lock().get(&key) != Some(&id) {
             return;
         }
-        shard.woken().remove(&key);
+        shard.woken.lock().remove(&key);
         if let Some(running) = shard.actors.find(&key).await {
             running.actor.set_evicted(true);
         }
@@ -254,17 +255,13 @@ impl KeyedShard {
         }
         Ok(Released::Done)
     }
-
-    fn woken(&self) -> MutexGuard<'_, HashMap<String, ActorId>> {
-        self.woken.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl HeldShard for KeyedShard {
     fn open(self: Arc<Self>, key: String) -> Task<Opened> {
         Box::pin(async move {
             let turn = self.actors.turns.lock(&key).await;
-            self.woken().remove(&key);
+            self.woken.lock().remove(&key);
             let running: Result<_, StartError> = match self.actors.find(&key).await {
                 Some(running) => {
                     running.actor.set_evicted(false);

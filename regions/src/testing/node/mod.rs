@@ -4,17 +4,13 @@ mod machine;
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use quorate::host::Mutex;
 use quorate::message::Storable;
 use quorate::{Actor, ActorRef, Addressable, Name};
 use tokio::sync::watch;
-
-use crate::config::{Config, Overrun};
-use crate::groups::{Group, GroupName};
-use crate::node::{Cluster, ClusterBuilder, JoinOptions};
-use crate::sharding::{ClusterSupervisor, KeyedActors};
 
 pub use self::machine::DiskCopy;
 use self::machine::NodeMachine;
@@ -22,6 +18,10 @@ use super::WAIT_MAX;
 use super::error::TestClusterError;
 use super::network::Network;
 use super::runtime::AppRuntime;
+use crate::config::{Config, Overrun};
+use crate::groups::{Group, GroupName};
+use crate::node::{Cluster, ClusterBuilder, JoinOptions};
+use crate::sharding::{ClusterSupervisor, KeyedActors};
 
 /// Nodes on one machine answer soon, so they ask each other often while the cluster forms.
 const POLL_INTERVAL: Duration = Duration::from_millis(150);
@@ -77,7 +77,7 @@ impl TestNode {
 
     /// Returns whether the node has joined, and has not been ended since.
     pub fn is_running(&self) -> bool {
-        self.state().running.is_some()
+        self.state.lock().running.is_some()
     }
 
     /// Returns the handle that `join` has returned. Drop it before the node is ended.
@@ -137,7 +137,7 @@ impl TestNode {
         self.unplug();
         let running = if let Some(machine) = &self.machine {
             machine.host.kill();
-            self.state().running.take()
+            self.state.lock().running.take()
         } else {
             self.take()
                 .map(|(cluster, runtime)| (Arc::new(cluster), runtime))
@@ -177,7 +177,7 @@ impl TestNode {
     /// [`TestClusterError`].
     pub async fn restart(&self) -> Result<(), TestClusterError> {
         self.kill().await;
-        let program = Arc::clone(&self.state().program);
+        let program = Arc::clone(&self.state.lock().program);
         let builder = Cluster::builder(self.config()?);
         let (network, name) = (Arc::clone(&self.network), self.name.clone());
         let listens = move |at| network.change(&name, |host| host.listens_at = Some(at));
@@ -200,7 +200,7 @@ impl TestNode {
         let error = match joined.await {
             Some(Ok(Ok(cluster))) => {
                 self.note("has joined");
-                self.state().running = Some((Arc::new(cluster), runtime));
+                self.state.lock().running = Some((Arc::new(cluster), runtime));
                 return Ok(());
             }
             Some(Ok(Err(error))) => TestClusterError::Join(error),
@@ -224,7 +224,7 @@ impl TestNode {
         &self,
         program: impl Fn(ClusterBuilder) -> ClusterBuilder + Send + Sync + 'static,
     ) -> Result<(), TestClusterError> {
-        self.state().program = Arc::new(program);
+        self.state.lock().program = Arc::new(program);
         self.restart().await
     }
 
@@ -270,7 +270,7 @@ impl TestNode {
     }
 
     fn running(&self) -> Option<Arc<Cluster>> {
-        Some(Arc::clone(&self.state().running.as_ref()?.0))
+        Some(Arc::clone(&self.state.lock().running.as_ref()?.0))
     }
 
     pub(super) fn config(&self) -> Result<Config, TestClusterError> {
@@ -279,7 +279,8 @@ impl TestNode {
 
     /// Returns whether the test has a handle from [`cluster`](Self::cluster).
     pub(super) fn is_borrowed(&self) -> bool {
-        self.state()
+        self.state
+            .lock()
             .running
             .as_ref()
             .is_some_and(|it| Arc::strong_count(&it.0) > 1)
@@ -297,15 +298,11 @@ impl TestNode {
     }
 
     fn take(&self) -> Option<(Cluster, AppRuntime)> {
-        let (cluster, runtime) = self.state().running.take()?;
+        let (cluster, runtime) = self.state.lock().running.take()?;
         let Some(cluster) = Arc::into_inner(cluster) else {
             panic!("drop the handle of {} before the node ends", self.name);
         };
         Some((cluster, runtime))
-    }
-
-    fn state(&self) -> MutexGuard<'_, NodeState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

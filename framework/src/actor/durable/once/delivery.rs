@@ -19,8 +19,8 @@ use crate::lease::fencing::FencingToken;
 use crate::message::form::Form;
 use crate::message::schema::OwnMethod;
 use crate::message::{Body, Message, decode_reply, encode};
+use crate::runtime::lock::Mutex;
 use crate::runtime::memory::pooled_future::PooledFuture;
-use crate::runtime::sync::{Mutex, lock};
 use crate::storage::{
     AttemptAnswer, DurableAttempt, REQUEST_KEY_BYTES_MAX, ReceivedAttempt, ReceivedRequest,
     SaveError,
@@ -115,12 +115,12 @@ impl OnceDelivery {
 
     /// Drops the caller's port without an answer, as its creator answers.
     pub(crate) fn defuse(&self) {
-        lock(&self.route).caller.defuse();
+        self.route.lock().caller.defuse();
     }
 
     /// Answers that a durable message has changed nothing, for this reason.
     pub(crate) fn refuse(&self, why: String) {
-        lock(&self.route).send(
+        self.route.lock().send(
             FencingToken::NONE,
             AttemptAnswer::NotSaved(SaveError::Failed(why)),
         );
@@ -140,7 +140,7 @@ impl OnceDelivery {
 
     /// Sends this answer, or else the method's reply, which may still come.
     fn release(&self, actor: &mut dyn AnyActor, answer: Option<AttemptAnswer>) {
-        let mut route = lock(&self.route);
+        let mut route = self.route.lock();
         route.holds = false;
         route.gated = actor.gated();
         let header = actor.cx().header();
@@ -197,7 +197,7 @@ impl Answer for OnceDelivery {
                 return self.fail(id, Failure::Lost(CallError::reply_not_encoded(&error)));
             }
         };
-        let mut route = lock(&self.route);
+        let mut route = self.route.lock();
         if route.holds {
             route.held = Some(reply);
         } else if let Some(answer) = route.answer_with(&reply) {
@@ -207,7 +207,7 @@ impl Answer for OnceDelivery {
 
     fn fail(&self, _: RequestId, failure: Failure) {
         if !(self.is_durable() && matches!(failure, Failure::Lost(CallError::NoReply))) {
-            lock(&self.route).caller.fail(failure);
+            self.route.lock().caller.fail(failure);
         }
     }
 }
@@ -264,7 +264,7 @@ async fn serve(actor: &mut dyn AnyActor, call: Arc<OnceDelivery>) {
         Err(CallError::NotSaved(error)) => {
             call.release(actor, Some(AttemptAnswer::NotSaved(error)));
         }
-        Err(error) => lock(&call.route).caller.fail(Failure::Lost(error)),
+        Err(error) => call.route.lock().caller.fail(Failure::Lost(error)),
     }
 }
 
@@ -274,7 +274,7 @@ async fn finish(cx: &mut AnyContext<'_>, call: &OnceDelivery, id: u64) -> Result
         return Err(CallError::NotSaved(SaveError::InDoubt));
     };
     let reply = {
-        let mut route = lock(&call.route);
+        let mut route = call.route.lock();
         route.is_error = verdict.repeats;
         route.held.clone()
     };

@@ -19,7 +19,7 @@ use crate::header::exit::ExitReason;
 use crate::id::NodeId;
 use crate::lease::fencing::FencingToken;
 use crate::message::{Body, Message, decode_reply, encode};
-use crate::runtime::sync::{Mutex, lock};
+use crate::runtime::lock::Mutex;
 use crate::storage::{AttemptAnswer, SaveError};
 use crate::trace;
 
@@ -137,7 +137,7 @@ struct LocalCaller(System, Mutex<Option<ReplySender>>);
 
 impl LocalCaller {
     fn answer(&self, answer: Result<Body, Failure>) {
-        if let Some(caller) = lock(&self.1).take() {
+        if let Some(caller) = self.1.lock().take() {
             drop(caller.send(answer.map(|body| (body, self.0.clone()))));
         }
     }

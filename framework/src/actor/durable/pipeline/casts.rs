@@ -5,7 +5,7 @@
 //! takes such casts beyond its bound. Another node keeps casts for a full mailbox anyway.
 
 use std::pin::Pin;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -48,7 +48,7 @@ pub(crate) fn hold_message<A: Actor>(to: &RawRef<A>, message: A::Message) -> Cas
 }
 
 fn hold<A: Actor>(to: &RawRef<A>, message: A::Message, cast: CastNow<A>) -> CastResult<A> {
-    let Some(pipeline) = running().filter(|it| it.gate().has_room()) else {
+    let Some(pipeline) = running().filter(|it| it.gate.lock().has_room()) else {
         return Err(CastError::Overloaded(message));
     };
     match &to.to {
@@ -139,18 +139,13 @@ impl AcceptedCast {
     }
 
     fn is_stalled(&self, receiver: ActorId) -> bool {
-        let stall = *self.stall();
+        let stall = *self.pipeline.stall.lock();
         current::id() == Some(receiver)
             || stall.is_some_and(|(of, at)| of == receiver && self.since <= at)
     }
 
     fn note_stall(&self, receiver: ActorId) {
-        *self.stall() = Some((receiver, Instant::now()));
-    }
-
-    fn stall(&self) -> MutexGuard<'_, Option<(ActorId, Instant)>> {
-        let stall = self.pipeline.stall.lock();
-        stall.unwrap_or_else(PoisonError::into_inner)
+        *self.pipeline.stall.lock() = Some((receiver, Instant::now()));
     }
 }
 

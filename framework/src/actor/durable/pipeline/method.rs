@@ -71,7 +71,7 @@ pub(crate) fn flush() -> Option<Flushing> {
 
 #[cold]
 pub(super) fn join_and_wait(pipeline: Arc<Pipeline>) -> Flushing {
-    pipeline.gate().join();
+    pipeline.gate.lock().join();
     if !pipeline.may_begin(false)
         && let Some((actor, method)) = current::handling()
     {
@@ -101,7 +101,7 @@ pub(crate) async fn run(pipeline: Arc<Pipeline>, mut method: PooledFuture<'_, ()
         }
     }
 
-    pipeline.gate().begin_method();
+    pipeline.gate.lock().begin_method();
     let unfinished = Unfinished(&pipeline);
     poll_fn(|task| {
         let _restore = Restore(RUNNING.replace(Some(Arc::clone(&pipeline))));
@@ -109,7 +109,7 @@ pub(crate) async fn run(pipeline: Arc<Pipeline>, mut method: PooledFuture<'_, ()
     })
     .await;
     std::mem::forget(unfinished);
-    pipeline.gate().end_method();
+    pipeline.gate.lock().end_method();
     pipeline.work.notify_one();
 }
 

@@ -21,7 +21,6 @@ mod simulation;
 mod writer;
 
 use std::sync::Arc;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -33,6 +32,7 @@ pub(crate) use self::method::{Flushing, flush, hook, run, running};
 pub(crate) use self::writer::GateWriter;
 use crate::actor::request::CallError;
 use crate::id::ActorId;
+use crate::runtime::lock::Mutex;
 use crate::storage::{SaveError, SaveGate, UnwrittenRecord};
 
 type ActorGate = Gate<UnwrittenRecord, Effect>;
@@ -60,28 +60,28 @@ impl Pipeline {
 
     /// See [`Gate::may_begin`].
     pub(crate) fn may_begin(&self, is_pipelined: bool) -> bool {
-        self.gate().may_begin(is_pipelined)
+        self.gate.lock().may_begin(is_pipelined)
     }
 
     /// See [`Gate::is_open`].
     pub(crate) fn is_open(&self) -> bool {
-        self.gate().is_open()
+        self.gate.lock().is_open()
     }
 
     pub(crate) fn has_failed(&self) -> bool {
-        self.gate().failure().is_some()
+        self.gate.lock().failure().is_some()
     }
 
     /// See [`Gate::check`].
     pub(crate) fn check(&self) -> Result<(), SaveError> {
-        self.gate().check()
+        self.gate.lock().check()
     }
 
     /// Waits until such code may begin, or the gate has failed.
     pub(crate) async fn ready(&self, is_pipelined: bool) -> Result<(), SaveError> {
         self.until(|gate| gate.may_begin(is_pipelined) || gate.failure().is_some())
             .await;
-        self.gate().check()
+        self.gate.lock().check()
     }
 
     /// Waits until all writes have ended, and all effects have left or are dropped.
@@ -91,7 +91,7 @@ impl Pipeline {
 
     /// See [`Gate::hold`].
     pub(crate) fn hold(&self, effect: Effect, is_returned_error: bool) {
-        let held = self.gate().hold(effect, is_returned_error);
+        let held = self.gate.lock().hold(effect, is_returned_error);
         match held {
             Ok(()) => self.work.notify_one(),
             Err(dropped) => effects::fail(dropped),
@@ -104,7 +104,7 @@ impl Pipeline {
     }
 
     fn fail(&self, change: impl FnOnce(&mut ActorGate) -> Dropped<Effect>) {
-        let dropped = change(&mut self.gate());
+        let dropped = change(&mut self.gate.lock());
         effects::fail(dropped);
         self.progress.notify_waiters();
     }
@@ -112,15 +112,11 @@ impl Pipeline {
     async fn until(&self, holds: impl Fn(&ActorGate) -> bool) {
         loop {
             let progress = self.progress.notified();
-            if holds(&self.gate()) {
+            if holds(&self.gate.lock()) {
                 return;
             }
             progress.await;
         }
-    }
-
-    fn gate(&self) -> MutexGuard<'_, ActorGate> {
-        self.gate.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -130,7 +126,7 @@ impl SaveGate for Pipeline {
         if bytes > bytes_max {
             return Err(SaveError::TooLarge(bytes_max as u64));
         }
-        self.gate().save(state, bytes)
+        self.gate.lock().save(state, bytes)
     }
 
     fn flush(self: Arc<Self>) -> Flushing {

@@ -43,7 +43,7 @@ impl GateWriter {
         let current = Current::of(&header);
         if let Some(hold) = header.hold_state() {
             let own = Arc::downgrade(&pipeline);
-            let is_empty = move || own.upgrade().is_none_or(|it| it.gate().is_empty());
+            let is_empty = move || own.upgrade().is_none_or(|it| it.gate.lock().is_empty());
             hold.set_gate(header.id, Some(Box::new(is_empty)));
         }
         let writing = Writing {
@@ -76,7 +76,7 @@ impl GateWriter {
     }
 
     fn abort(&self, error: CallError) {
-        if self.pipeline.gate().is_writing() {
+        if self.pipeline.gate.lock().is_writing() {
             self.store.abandon();
         }
         // An empty gate stays open for the ports that outlive their actor.
@@ -109,7 +109,7 @@ impl Writing {
         let mut lanes = CastLanes::default();
         loop {
             if beginning.is_none() {
-                let state = pipeline.gate().poll_write(origin.elapsed());
+                let state = pipeline.gate.lock().poll_write(origin.elapsed());
                 let store = Arc::clone(&self.store);
                 beginning = state.map(|state| Box::pin(begin_write(store, state)) as _);
             }
@@ -120,7 +120,8 @@ impl Writing {
             .await;
             pipeline.progress.notify_waiters();
             let next_write = pipeline
-                .gate()
+                .gate
+                .lock()
                 .next_write_at()
                 .filter(|_| beginning.is_none());
             tokio::select! {
@@ -128,7 +129,7 @@ impl Writing {
                 written = outcome(begun.front_mut()) => {
                     begun.pop_front();
                     match written {
-                        Ok(()) => pipeline.gate().confirm_write(),
+                        Ok(()) => pipeline.gate.lock().confirm_write(),
                         Err(error) => self.fail(error),
                     }
                 }
@@ -139,7 +140,7 @@ impl Writing {
                         Err(error) => self.fail(error),
                     }
                 }
-                count = poll_fn(|task| lanes.poll(task)) => pipeline.gate().left(count),
+                count = poll_fn(|task| lanes.poll(task)) => pipeline.gate.lock().left(count),
                 () = pipeline.work.notified() => {}
                 () = sleep_until(origin + next_write.unwrap_or_default()), if next_write.is_some() => {}
             }
@@ -149,7 +150,7 @@ impl Writing {
 
     fn release(&self, lanes: &mut CastLanes, task: &mut Context<'_>) {
         let released: Vec<_> = {
-            let mut gate = self.pipeline.gate();
+            let mut gate = self.pipeline.gate.lock();
             std::iter::from_fn(|| gate.poll_release()).collect()
         };
         let mut left = released.len();
@@ -162,7 +163,7 @@ impl Writing {
                 }
             }
         }
-        self.pipeline.gate().left(left);
+        self.pipeline.gate.lock().left(left);
     }
 
     fn fail(&self, error: SaveError) {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 use std::task::{Poll, Waker};
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use crate::actor::Actor;
 use crate::actor::refs::raw_ref::RawRef;
 use crate::header::current;
+use crate::runtime::lock::Mutex;
 
 /// The most due casts that wait in a lane whose first cast is late by [`LATE`].
 const WAITING_MAX: usize = 16_384;
@@ -107,5 +108,5 @@ impl Drop for LanePlace {
 
 fn lanes(key: u64) -> MutexGuard<'static, BTreeMap<u64, Lane>> {
     let table = &LANES[key as usize % TABLES];
-    table.lock().unwrap_or_else(PoisonError::into_inner)
+    table.lock()
 }

@@ -19,8 +19,8 @@ pub(super) fn take_over(
         problems: no_problems(),
         permits: Arc::new(Semaphore::new(2)),
     };
-    let epoch = holder.world().epoch + 1;
-    holder.world().epoch = epoch;
+    let epoch = holder.world.lock().epoch + 1;
+    holder.world.lock().epoch = epoch;
     holder.epoch = epoch;
     let records = Run::open(&holder, Mutations::default());
     (holder, records)
@@ -71,8 +71,8 @@ async fn a_state_is_not_reported_absent_while_its_delete_is_in_doubt() {
     let world = world_with(&["a"]).await;
     let (holder, records) = take_over(&world, END);
     records.opened().await;
-    let delete = holder.world().steps + 2;
-    holder.world().fault = Some(Fault {
+    let delete = holder.world.lock().steps + 2;
+    holder.world.lock().fault = Some(Fault {
         step: delete,
         has_effect: false,
         ends_lease: false,

@@ -125,11 +125,11 @@ async fn play(seed: u64, fault: Option<Fault>) -> u64 {
             }
             sleep(Duration::from_millis(1)).await;
         }
-        let counts = [to, from].map(|it| holder.world().stores[2 + it as usize].len());
+        let counts = [to, from].map(|it| holder.world.lock().stores[2 + it as usize].len());
         assert_eq!(counts, [owner.entries.len(), 0], "{fault:?}");
     }
     records.close();
-    holder.world().steps
+    holder.world.lock().steps
 }
 
 #[tokio::test(start_paused = true)]

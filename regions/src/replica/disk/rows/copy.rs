@@ -8,7 +8,7 @@ use std::io;
 
 use bytes::Bytes;
 
-use super::file::{Checkpoint, FileState, NewRecordsFile, ROWS, RecordsFile, RowDatabase, lock};
+use super::file::{Checkpoint, FileState, NewRecordsFile, ROWS, RecordsFile, RowDatabase};
 use super::stored::StoredRows;
 use super::view::{ChangedRow, RowView};
 use crate::replica::disk::closed;
@@ -58,7 +58,7 @@ impl RecordsFile {
     /// Copies the next page, and begins a copy if there is none. Returns whether the copy is
     /// complete. An error removes the copy.
     pub(in crate::replica) fn copy_page(&self) -> io::Result<bool> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let FileState::Open(database, place) = &mut *state else {
             return Err(closed());
         };
@@ -86,7 +86,7 @@ impl RecordsFile {
         &self,
         last: &Checkpoint,
     ) -> io::Result<Option<(StoredRows, ReplacedFile)>> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         let FileState::Open(database, place) = &mut *state else {
             return Err(closed());
         };

@@ -9,26 +9,26 @@
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use quorate::host::CheckedFile;
+use quorate::host::{CheckedFile, Mutex};
 use redb::{Database, ReadableDatabase, TableDefinition, WriteTransaction};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
-
-use crate::format::{self, DecodeError, FormatVersion};
-use crate::formation::DiskId;
-use crate::os::disk::{CheckedDatabase, sync_dir};
-use crate::replica::disk::{TemporaryPath, closed, invalid, io_error};
-use crate::replica::error::OpenError;
-use crate::replica::raft::{SnapshotMeta, encoded};
 
 use super::copy::RowCopy;
 use super::room::DiskRoom;
 use super::stored::{Row, StoredRows, with_checksum};
 use super::view::{ChangedRow, RowView};
+use crate::format;
+use crate::format::{DecodeError, FormatVersion};
+use crate::formation::DiskId;
+use crate::os::disk::{CheckedDatabase, sync_dir};
+use crate::replica::disk::{TemporaryPath, closed, invalid, io_error};
+use crate::replica::error::OpenError;
+use crate::replica::raft::{SnapshotMeta, encoded};
 
 /// The name of the file in the data directory.
 pub(in crate::replica) const FILE: &str = "records.redb";
@@ -144,12 +144,12 @@ impl RecordsFile {
 
     /// Returns the size of the last checkpoint; 0 without a file.
     pub(in crate::replica) fn bytes(&self) -> u64 {
-        lock(&self.sizes).bytes
+        self.sizes.lock().bytes
     }
 
     /// Returns the checksums of the file, if it is open. Waits for a write that is under way.
     pub(in crate::replica) fn checksums(&self) -> Option<CheckedFile> {
-        match &*lock(&self.state) {
+        match &*self.state.lock() {
             FileState::Open(file, _) => Some(file.database.checksums()),
             FileState::Absent | FileState::Closed => None,
         }
@@ -157,13 +157,16 @@ impl RecordsFile {
 
     /// Returns how full the disk is. Waits for no write.
     pub(in crate::replica) fn room(&self) -> DiskRoom {
-        let last = lock(&self.room).filter(|(at, _)| at.elapsed() < ROOM_AGE_MAX);
+        let last = self
+            .room
+            .lock()
+            .filter(|(at, _)| at.elapsed() < ROOM_AGE_MAX);
         if let Some((_, room)) = last {
             return room;
         }
-        let sizes = *lock(&self.sizes);
+        let sizes = *self.sizes.lock();
         let room = DiskRoom::measure(&self.dir, sizes);
-        *lock(&self.room) = Some((Instant::now(), room));
+        *self.room.lock() = Some((Instant::now(), room));
         room
     }
 
@@ -174,7 +177,7 @@ impl RecordsFile {
         meta: &SnapshotMeta,
         acceptor: &[u8],
     ) -> io::Result<StoredRows> {
-        if let FileState::Open(database, copy) = &mut *lock(&self.state) {
+        if let FileState::Open(database, copy) = &mut *self.state.lock() {
             // The pages that the last checkpoint has replaced were still read at its commit. An
             // empty commit frees them, so that this checkpoint need not grow the file.
             database.begin()?.commit().map_err(io_error)?;
@@ -194,7 +197,7 @@ impl RecordsFile {
 
     /// Creates an empty file that can replace this one.
     pub(in crate::replica) fn create(&self) -> io::Result<NewRecordsFile> {
-        if matches!(*lock(&self.state), FileState::Closed) {
+        if matches!(*self.state.lock(), FileState::Closed) {
             return Err(closed());
         }
         self.create_new()
@@ -229,7 +232,7 @@ impl RecordsFile {
         meta: &SnapshotMeta,
         acceptor: &[u8],
     ) -> io::Result<StoredRows> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if matches!(*state, FileState::Closed) {
             return Err(closed());
         }
@@ -255,7 +258,7 @@ impl RecordsFile {
 
     /// Waits for a write that is under way, and closes the file. Later reads and writes fail.
     pub(in crate::replica) fn close(&self) {
-        *lock(&self.state) = FileState::Closed;
+        *self.state.lock() = FileState::Closed;
     }
 
     fn commit(
@@ -278,7 +281,7 @@ impl RecordsFile {
         values.insert(HEADER, &header[..]).map_err(io_error)?;
         drop(values);
         transaction.commit().map_err(io_error)?;
-        *lock(&self.sizes) = database.sizes;
+        *self.sizes.lock() = database.sizes;
         database.read(ROWS)
     }
 }
@@ -411,9 +414,4 @@ fn open_error(dir: &Path, source: io::Error) -> OpenError {
             what: format!("{FILE}: {source}"),
         },
     }
-}
-
-/// Locks a mutex even after a panic. That has stopped the replica, and the file must still close.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

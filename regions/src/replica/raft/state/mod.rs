@@ -11,10 +11,11 @@ mod records;
 mod row_threads;
 
 pub(super) use checkpoints::{SnapshotRows, SnapshotState};
+use quorate::host::Mutex;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, MutexGuard, OnceLock};
 
 use futures_util::{Stream, StreamExt};
 use openraft::storage::{EntryResponder, RaftStateMachine};
@@ -204,7 +205,7 @@ impl StateMachine {
     fn applied(&self) -> MutexGuard<'_, Applied> {
         // A panic while an entry is applied stops the replica. Readers still see the state at that
         // moment.
-        self.applied.lock().unwrap_or_else(PoisonError::into_inner)
+        self.applied.lock()
     }
 }
 
