@@ -99,6 +99,7 @@
 //! metrics, trace/ numbers for the program's recorder; traces through actors and nodes
 //! message/, id    archives and shapes of messages; ids
 //! checked_file    files of redb whose pages are checked at each read
+//! mutations       the list of deliberate faults, which only the tests of the repository plant
 //! runtime/        mailboxes, run queues, pooled memory: knows nothing of actors
 //! world/          simulated machines, clocks and sockets (feature `test-util`)
 //! ```
@@ -144,6 +145,7 @@ mod id;
 mod lease;
 pub mod message;
 mod metrics;
+mod mutations;
 pub mod prelude;
 pub mod registry;
 pub mod remote;

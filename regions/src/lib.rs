@@ -78,6 +78,7 @@
 //!
 //! ```text
 //! id           names and numbers that all modules share
+//! mutations    the list of deliberate faults, which only the tests of the repository plant
 //! format       the version in front of every value on disk and between nodes
 //! backoff      pauses that double up to a maximum                                     pure
 //! lease        acceptor, candidate and holder: the whole lease protocol               pure
@@ -120,7 +121,7 @@
 //!
 //! Each one is checked by a test in `tests/tests/tidy.rs`.
 //!
-//! - `lease` uses no module but `id`: no store, no network, no actor.
+//! - `lease` uses no module but `id` and `mutations`: no store, no network, no actor.
 //! - Pure modules take `now` and return commands. They read no clock, random source or socket.
 //! - No lease depends on a wall clock. A node reads it only for reminders and lifetimes.
 //! - Every queue has a bound, and there is no unsafe code.
@@ -158,6 +159,11 @@ mod hosting;
 pub mod id;
 #[doc(hidden)]
 pub mod lease;
+#[cfg(not(feature = "mutations"))]
+mod mutations;
+#[cfg(feature = "mutations")]
+#[doc(hidden)]
+pub mod mutations;
 mod node;
 mod os;
 mod persistence;

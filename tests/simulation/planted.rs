@@ -1,27 +1,22 @@
 //! The sweeps find deliberate faults in the code that joins the protocols.
 
+use quorate::host::plant;
 use quorate::testing::Simulation;
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::Faults;
 
 use crate::workload::Program;
 use crate::{Outcome, sweeps};
 
 /// Asserts that some seed of the scenario fails with the fault, and for this reason.
-pub(crate) fn is_found(fault: Mutation, scenario: impl AsyncFn() -> Outcome + Sync, reason: &str) {
-    is_found_by(fault, || fault.plant(), scenario, reason);
-}
-
-/// As [`is_found`], for a fault of any type.
-pub(crate) fn is_found_by(
-    fault: impl std::fmt::Debug,
-    plant: impl Fn() + Sync,
+pub(crate) fn is_found(
+    fault: impl std::fmt::Debug + Copy + Send + Sync + 'static,
     scenario: impl AsyncFn() -> Outcome + Sync,
     reason: &str,
 ) {
     let search = Simulation::new().seeds(200).one_at_a_time().replays(0);
     let failure = search.find_failure(async || {
-        plant();
+        let _fault = plant(Some(fault));
         scenario().await
     });
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));

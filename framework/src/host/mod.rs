@@ -85,8 +85,13 @@ pub use crate::checked_file::{CheckedFile, DamagedPage};
 pub use crate::runtime::erased::erased;
 pub use crate::runtime::lock::{Mutex, RwLock};
 pub use crate::runtime::machine::{is_simulated, parallelism, spawn_disk_work};
-#[cfg(feature = "test-util")]
-pub use crate::storage::EntryFault;
+
+// Deliberate faults.
+#[cfg(feature = "mutations")]
+pub use crate::mutations::ActorMutation;
+pub use crate::runtime::planted::is_planted;
+#[cfg(feature = "mutations")]
+pub use crate::runtime::planted::{PlantedFault, plant};
 
 /// The simulated machines, on which a host builds its nodes for tests.
 #[cfg(feature = "test-util")]

@@ -9,6 +9,7 @@
 //! machine    threads for the disk and the number of cores, which a simulation replaces
 //! erased     tasks without their types, which compile once
 //! lock       locks that a panic does not poison
+//! planted    deliberate faults, for the tests of this workspace
 //! memory     free lists for messages, calls and handlers
 //! panics, stopwatch, sync   panics as values; cheap deadlines; atomics that loom can replace
 //! ```
@@ -22,6 +23,7 @@ pub(crate) mod mailbox;
 pub(crate) mod memory;
 pub(crate) mod oneshot;
 pub(crate) mod panics;
+pub(crate) mod planted;
 pub(crate) mod scheduler;
 pub(crate) mod stopwatch;
 pub(crate) mod sync;

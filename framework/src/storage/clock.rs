@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 
 use tokio::time::Instant;
 
-use super::EntryFault;
+use crate::mutations::ActorMutation;
 
 /// The longest sleep without a look at the clock, which may be set meanwhile.
 const SLEEP_MAX: Duration = Duration::from_mins(1);
@@ -70,7 +70,7 @@ impl ClockReading {
     }
 
     fn new(clock: &dyn WallClock, now: SystemTime) -> Self {
-        let passed = if EntryFault::ExpiresByLatestTime.is_planted() {
+        let passed = if ActorMutation::ExpiresByLatestTime.is_planted() {
             now
         } else {
             clock.passed(now)

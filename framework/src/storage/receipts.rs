@@ -12,12 +12,12 @@ use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::record::{PackedInput, REQUEST_LIFETIME, REQUESTS_MAX, SavedRequest};
 use super::{
-    Change, DurableAttempt, EntryFault, Mark, OpenRecord, ReceivedRequest, RowKey, SaveError,
-    StoredState,
+    Change, DurableAttempt, Mark, OpenRecord, ReceivedRequest, RowKey, SaveError, StoredState,
 };
 use crate::header::Header;
 use crate::message::Body;
 use crate::message::schema::OwnMethod;
+use crate::mutations::ActorMutation;
 
 /// The shortest lifetime of a key. It outlasts the attempts of a call with the default timeout.
 const KEY_LIFETIME_MIN: Duration = Duration::from_mins(1);
@@ -272,11 +272,12 @@ fn admit_durable(
             .then_some(Receipt::Release(mark))
             .ok_or(AttemptAnswer::AlreadyHandled);
     }
-    if mark.number <= highest && !EntryFault::IgnoresMark.is_planted() {
+    if mark.number <= highest && !ActorMutation::IgnoresMark.is_planted() {
         return Err(AttemptAnswer::AlreadyHandled);
     }
-    let is_early = attempt.previous > highest && !EntryFault::IgnoresOrder.is_planted();
-    let is_late = attempt.valid_until < now.latest && !EntryFault::TakesLateAttempts.is_planted();
+    let is_early = attempt.previous > highest && !ActorMutation::IgnoresOrder.is_planted();
+    let is_late =
+        attempt.valid_until < now.latest && !ActorMutation::TakesLateAttempts.is_planted();
     if is_early || is_late {
         return Err(AttemptAnswer::TooOld);
     }

@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep_until};
 
 use super::clock::millis_of;
 use super::outbox::ATTEMPT_LASTS;
-use super::{Contents, DurableAttempt, EntryFault, StoredState};
+use super::{Contents, DurableAttempt, StoredState};
+use crate::mutations::ActorMutation;
 
 /// The tag of the hold in the packed form.
 const HOLD_TAG: u8 = 32;
@@ -65,14 +66,14 @@ impl RestoreHold {
     pub fn refusal(&self, attempt: &DurableAttempt) -> Option<&'static str> {
         let phase = *self.0.borrow();
         match phase {
-            HoldPhase::Held if !EntryFault::AcceptsUnderHold.is_planted() => {
+            HoldPhase::Held if !ActorMutation::AcceptsUnderHold.is_planted() => {
                 Some("a restore holds the messages of its receiver back")
             }
             // The instant bounds the refusals after a clock that was far ahead.
             HoldPhase::Ended(at, time)
                 if attempt.valid_until <= time.saturating_add(ATTEMPT_LASTS)
                     && at.elapsed() < Duration::from_millis(ATTEMPT_LASTS)
-                    && !EntryFault::TakesAttemptsFromBeforeHold.is_planted() =>
+                    && !ActorMutation::TakesAttemptsFromBeforeHold.is_planted() =>
             {
                 Some("it was sent before its receiver was restored")
             }
@@ -84,7 +85,7 @@ impl RestoreHold {
         let phase = *self.0.borrow();
         match phase {
             HoldPhase::Unused => true,
-            HoldPhase::Held => EntryFault::SendsUnderHold.is_planted(),
+            HoldPhase::Held => ActorMutation::SendsUnderHold.is_planted(),
             HoldPhase::Ended(at, _) => at.elapsed() >= SENDING_DELAY,
         }
     }
@@ -100,12 +101,12 @@ impl RestoreHold {
 
     /// Completes when a batch that is under way must be given up.
     pub(super) async fn sending_stopped(&self) {
-        self.until(|it| *it == HoldPhase::Held && !EntryFault::SendsUnderHold.is_planted())
+        self.until(|it| *it == HoldPhase::Held && !ActorMutation::SendsUnderHold.is_planted())
             .await;
     }
 
     pub(crate) fn keeps_reminders(&self) -> bool {
-        self.is_held() && !EntryFault::RemindsUnderHold.is_planted()
+        self.is_held() && !ActorMutation::RemindsUnderHold.is_planted()
     }
 
     async fn until(&self, condition: fn(&HoldPhase) -> bool) {

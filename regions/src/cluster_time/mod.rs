@@ -24,7 +24,7 @@ use self::table::{ClockSample, ClockTable, Interval};
 use crate::config::HostPort;
 use crate::discovery::Contacts;
 use crate::id::{RegionName, ResourceId};
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::os::wall_clock;
 use crate::records::WallTime;
 use crate::rpc::{HeardClocks, KnownRegions, RemoteActors, Voter};

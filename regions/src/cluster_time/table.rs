@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::id::RegionName;
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::records::WallTime;
 use crate::rpc::HeardClock;
 

@@ -13,9 +13,10 @@ use std::time::Duration;
 use crate::format::FormatVersion;
 use crate::id::{Ballot, ConfigVersion, ProcessId, RegionName, ResourceId};
 use crate::lease::{
-    Acceptor, Binding, ConfigVote, Mutation, OpKind, Outcome, Recovery, RecoveryCommand, RegionSet,
-    Reply, Request, RequestKind, SavedState, SettleProgress, Time, VoteProposal, VoteRecovery,
+    Acceptor, Binding, ConfigVote, OpKind, Outcome, Recovery, RecoveryCommand, RegionSet, Reply,
+    Request, RequestKind, SavedState, SettleProgress, Time, VoteProposal, VoteRecovery,
 };
+use crate::mutations::Mutation;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
 
 use super::message::{ControllerCommand, ControllerNote, ImportPurpose, ReplicaView};
@@ -178,7 +179,7 @@ impl RegionRecovery {
     /// Without its vote the region could help to decide a second set for one version. Without the
     /// records it could be part of a majority that lacks a confirmed save.
     fn may_end(&self, acceptor: &Acceptor) -> bool {
-        let skips_import = acceptor.mutations().has(Mutation::EndsRecoveryEarly);
+        let skips_import = Mutation::EndsRecoveryEarly.is_planted();
         self.vote.is_complete(acceptor) && (self.has_imported(acceptor) || skips_import)
     }
 }

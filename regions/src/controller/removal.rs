@@ -3,7 +3,8 @@
 
 use crate::formation::{RegionReports, newest};
 use crate::id::{ConfigVersion, RegionName};
-use crate::lease::{Acceptor, Mutation};
+use crate::lease::Acceptor;
+use crate::mutations::Mutation;
 
 /// Returns the version that has removed a region, once the reports of the other regions show that
 /// they need its data no more. `removed` is the state of the removed region.
@@ -16,5 +17,5 @@ pub fn completed_removal(removed: &Acceptor, reports: &RegionReports) -> Option<
     };
     // A later version was decided only after a majority had settled.
     let is_needed = set.version == own.version && !set.has_majority(has_settled);
-    (!is_needed || removed.mutations().has(Mutation::EndsRemovedEarly)).then_some(own.version)
+    (!is_needed || Mutation::EndsRemovedEarly.is_planted()).then_some(own.version)
 }

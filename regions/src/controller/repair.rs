@@ -6,7 +6,8 @@
 use std::time::Duration;
 
 use crate::id::{RaftGroupId, RaftId, RegionName};
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 
 /// The time after a repair in which further damage is not repaired. Such a disk is failing, and
 /// each repair would cost the region another copy of all its records.

@@ -10,7 +10,8 @@
 use std::time::Duration;
 
 use crate::format::FormatVersion;
-use crate::lease::{Acceptor, CopyCursor, Mutation, SettleCommand, SettleProgress, Settling, Time};
+use crate::lease::{Acceptor, CopyCursor, SettleCommand, SettleProgress, Settling, Time};
+use crate::mutations::Mutation;
 use crate::records::{ImportAnswer, ImportTag, RecordImport};
 
 use super::message::{ControllerCommand, ControllerNote, ImportPurpose, ReplicaView};
@@ -93,8 +94,7 @@ impl RegionSettling {
         let spent = now.since(*self.began.get_or_insert(now));
         let progress = self.progress(now, acceptor, spent);
         // The next change relies on a region that has settled, and may remove the other copies.
-        let may_settle =
-            self.has_imported(acceptor) || acceptor.mutations().has(Mutation::SettlesEarly);
+        let may_settle = self.has_imported(acceptor) || Mutation::SettlesEarly.is_planted();
 
         let mut commands = vec![ControllerCommand::ShowProgress(Some(progress))];
         let import = |request| ControllerCommand::Import(ImportPurpose::Settling, request);

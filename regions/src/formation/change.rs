@@ -13,9 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::id::{ConfigVersion, ProcessId, RegionName};
 use crate::lease::{
-    ChangeOp, ConfigBallot, Introduction, Mutation, Mutations, RegionReport, RegionSet,
-    RequestKind, majority,
+    ChangeOp, ConfigBallot, Introduction, RegionReport, RegionSet, RequestKind, majority,
 };
+use crate::mutations::Mutation;
 
 use super::change_steps::{ChangeObstacle, ChangeSend, ChangeStep, RegionGoal};
 use super::proposal::Proposal;
@@ -28,7 +28,6 @@ pub type RegionReports = BTreeMap<RegionName, RegionReport>;
 pub struct RegionChange {
     process: ProcessId,
     proposal: Option<Proposal>,
-    mutations: Mutations,
 }
 
 /// The goal, beside the newest set and the reports.
@@ -36,7 +35,6 @@ struct Situation<'a> {
     goal: &'a RegionGoal,
     set: &'a RegionSet,
     reports: &'a RegionReports,
-    mutations: Mutations,
 }
 
 impl RegionChange {
@@ -45,15 +43,7 @@ impl RegionChange {
         Self {
             process,
             proposal: None,
-            mutations: Mutations::default(),
         }
-    }
-
-    /// Returns a proposer with these mutations, for mutation tests.
-    #[cfg(any(test, feature = "mutations"))]
-    #[must_use]
-    pub fn with_mutations(self, mutations: Mutations) -> Self {
-        Self { mutations, ..self }
     }
 
     /// Returns the next step towards `goal`. `known` is any common set of this cluster. `cleared`
@@ -68,7 +58,6 @@ impl RegionChange {
             goal,
             set: newest(known, reports),
             reports,
-            mutations: self.mutations,
         };
         self.step(&now, cleared).unwrap_or_else(ChangeStep::Blocked)
     }
@@ -247,13 +236,13 @@ impl<'a> Situation<'a> {
         let mut regions = next.regions.iter();
         let added = regions.find(|(name, _)| !self.set.regions.contains_key(*name));
         if let Some((name, group)) = added
-            && !self.mutations.has(Mutation::OldRegionsAreFirst)
+            && !Mutation::OldRegionsAreFirst.is_planted()
         {
             let report = self.reports.get(name).filter(|it| it.group == *group);
             let is_given_up = matches!(self.goal, RegionGoal::Remove { .. })
                 && self.goal.regions().any(|it| it == name);
             match report {
-                Some(report) if self.mutations.has(Mutation::NewRegionRecovers) => {
+                Some(report) if Mutation::NewRegionRecovers.is_planted() => {
                     let kind = RequestKind::ActivateConfig(next.clone());
                     return Ok(ChangeStep::Send(vec![lease((name, report), kind)]));
                 }
@@ -324,13 +313,13 @@ impl<'a> Situation<'a> {
             let mut voters = self.voters();
             voters.any(|(name, it)| name == region && it.is_settled)
         };
-        self.mutations.has(Mutation::ChangesUnsettled) || self.is_enough_for(next, is_settled)
+        Mutation::ChangesUnsettled.is_planted() || self.is_enough_for(next, is_settled)
     }
 
     /// Returns whether these regions are a quorum, and also a majority of those that stay.
     fn is_enough_for(&self, next: &RegionSet, counts: impl Fn(&RegionName) -> bool) -> bool {
         let is_removal = next.regions.len() < self.set.regions.len()
-            && !self.mutations.has(Mutation::OldMajorityRemoves);
+            && !Mutation::OldMajorityRemoves.is_planted();
         let count = self.set.regions.keys().filter(|it| counts(it)).count();
         count >= self.quorum() && (!is_removal || next.has_majority(counts))
     }

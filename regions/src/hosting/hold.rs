@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::problems::LeaseProblems;
 use super::store::LeaseStore;
 use crate::cluster_time::ClusterTime;
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::report::ActorProblem;
 
 /// The longest time for which a change of the hold waits for saves, and lets later ones wait.

@@ -17,9 +17,9 @@ use super::message::{
     Answer, HolderRow, LiveGrant, MemberRow, PROBED_MAX, ProbeResult, Reply, Request, RequestKind,
     Seq,
 };
-use super::mutations::Mutation;
 use super::op::{ExpiryEvidence, Op, OpIndex, OpKind, Outcome, Refusal};
 use super::time::Time;
+use crate::mutations::Mutation;
 
 /// The times, by this replica's clock, at which it applied grants, renewals and promises.
 #[derive(Debug, Clone, Default)]
@@ -324,18 +324,14 @@ impl ApplyTimes {
             .config()
             .map(|config| config.drift)
             .unwrap_or_default();
-        let unstretched = acceptor.mutations().has(Mutation::NoDriftStretch);
+        let unstretched = Mutation::NoDriftStretch.is_planted();
         let term = if unstretched {
             grant.term
         } else {
             drift.stretch(grant.term)
         };
         let ExpiryEvidence { granted, renewed } = acceptor.evidence(grant);
-        if acceptor
-            .mutations()
-            .has(Mutation::UnknownApplyTimeIsExpired)
-            && !self.grants.contains_key(resource)
-        {
+        if Mutation::UnknownApplyTimeIsExpired.is_planted() && !self.grants.contains_key(resource) {
             return Duration::ZERO;
         }
         let granted = apply_time(&mut self.grants, resource, granted, now);

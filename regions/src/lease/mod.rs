@@ -48,7 +48,6 @@ mod fence;
 mod holder;
 mod members_digest;
 mod message;
-mod mutations;
 mod op;
 mod recovery;
 mod region_set;
@@ -80,11 +79,6 @@ pub use message::{
     Answer, HolderRow, LiveGrant, MemberRow, PROBED_MAX, ProbeResult, Reply, Request, RequestKind,
     Seq, VoterRow,
 };
-#[cfg(any(test, feature = "mutations"))]
-#[doc(hidden)]
-pub use mutations::{Mutation, Mutations};
-#[cfg(not(any(test, feature = "mutations")))]
-pub(crate) use mutations::{Mutation, Mutations};
 pub use op::{
     BALLOT_GAP_MAX, Binding, ExpiryEvidence, GrantTerms, LOCK_DELAY_MAX, MemberRecord, NAMES_MAX,
     NameScope, OPS_MAX, Op, OpIndex, OpKind, Outcome, RECORD_BYTES_MAX, RESOURCES_MAX, Refusal,

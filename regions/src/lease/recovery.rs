@@ -18,11 +18,11 @@ use std::time::Duration;
 use crate::id::{Ballot, RegionName, ResourceId, StartId};
 
 use super::acceptor::Acceptor;
-use super::mutations::Mutation;
 use super::op::{OpIndex, OpKind};
 use super::region_set::{RegionSet, majority};
 use super::saved::SavedState;
 use super::time::Time;
+use crate::mutations::Mutation;
 
 /// How far the ballots in lost entries may lie above all known ones. A version has numbers for
 /// 2^21 recoveries.
@@ -141,7 +141,7 @@ impl Recovery {
     /// Ballots rise more slowly than these floors, so this one is above all that the region has
     /// lost. [`LOST_BALLOTS_MAX`] is not added, because quick recoveries would outrun the time.
     fn timed_floor(&self, acceptor: &Acceptor, config: &RegionSet) -> Option<Ballot> {
-        if config.regions.len() > 1 || acceptor.mutations().has(Mutation::FloorIgnoresTime) {
+        if config.regions.len() > 1 || Mutation::FloorIgnoresTime.is_planted() {
             return None;
         }
         let ballots = |time: Duration| u64::try_from(time.as_millis() * BALLOTS_PER_SECOND / 1_000);

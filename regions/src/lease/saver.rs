@@ -19,12 +19,12 @@ use crate::id::{Epoch, ProcessId, RaftGroupId, RegionName, ResourceId};
 
 use super::attempt::WonAttempt;
 use super::message::{Answer, Reply, Request, Seq};
-use super::mutations::{Mutation, Mutations};
 use super::op::{Binding, Outcome, Refusal};
 use super::region_set::RegionSet;
 use super::saved::{SaveFailure, SaveLabel, State};
 use super::time::Time;
 use super::timing::Timing;
+use crate::mutations::Mutation;
 
 /// Loads and saves the state of one resource under one lease.
 #[derive(Debug)]
@@ -50,7 +50,6 @@ pub struct Saver {
     /// The number of the last request.
     last_seq: u64,
     commands: VecDeque<SaverCommand>,
-    mutations: Mutations,
 }
 
 /// The newest state, which all regions must get.
@@ -123,30 +122,7 @@ impl Saver {
         timing: Timing,
         won: &WonAttempt,
     ) -> Self {
-        Self::create(now, process, near, timing, (won, Mutations::default()))
-    }
-
-    /// As [`new`](Self::new), with these mutations, for mutation tests.
-    #[cfg(any(test, feature = "mutations"))]
-    #[doc(hidden)]
-    pub fn with_mutations(
-        now: Time,
-        process: ProcessId,
-        near: &RegionName,
-        timing: Timing,
-        won: (&WonAttempt, Mutations),
-    ) -> Self {
-        Self::create(now, process, near, timing, won)
-    }
-
-    fn create(
-        now: Time,
-        process: ProcessId,
-        near: &RegionName,
-        timing: Timing,
-        (won, mutations): (&WonAttempt, Mutations),
-    ) -> Self {
-        let few = usize::from(mutations.has(Mutation::LoadsFromTooFew));
+        let few = usize::from(Mutation::LoadsFromTooFew.is_planted());
         let latest = won.saved.values().skip(few).copied().max().flatten();
         let label = SaveLabel {
             epoch: won.terms.epoch,
@@ -181,7 +157,6 @@ impl Saver {
             is_over: false,
             last_seq: asked.0,
             commands: VecDeque::new(),
-            mutations,
         };
         saver.advance(now, true);
         saver
@@ -322,7 +297,7 @@ impl Saver {
     ) -> u64 {
         let label = self.newest.label;
         let mut version = label.version + 1;
-        if is_start && self.mutations.has(Mutation::RepeatsVersions) {
+        if is_start && Mutation::RepeatsVersions.is_planted() {
             version = same.last().map_or(1, |label| label.version + 1);
         }
         let newest = NewState {
@@ -383,7 +358,7 @@ impl Saver {
             }) = self.earlier.pop_front()
         {
             self.acknowledged = (vec![label], state);
-            if self.mutations.has(Mutation::ConfirmsLaterSaves) {
+            if Mutation::ConfirmsLaterSaves.is_planted() {
                 label = self.newest.label;
             }
             self.commands.push_back(SaverCommand::Saved(label.version));
@@ -391,7 +366,7 @@ impl Saver {
     }
 
     fn advance(&mut self, now: Time, is_valid: bool) {
-        let is_valid = is_valid || self.mutations.has(Mutation::SavesAfterLeaseEnd);
+        let is_valid = is_valid || Mutation::SavesAfterLeaseEnd.is_planted();
         self.is_over = !is_valid;
         if !self.is_settled() {
             if is_valid {
@@ -400,7 +375,7 @@ impl Saver {
             let version = self.newest.label.version;
             let quorum = self.config.quorum(&self.resource);
             let is_early = now < self.deadline();
-            let skips = self.newest.is_start && self.mutations.has(Mutation::StartsWithoutSaving);
+            let skips = self.newest.is_start && Mutation::StartsWithoutSaving.is_planted();
             let is_confirmed = self.is_confirmed(now, &self.newest);
             if self.newest.is_loaded && is_valid && (is_confirmed || skips) {
                 let state = self.newest.state.clone();

@@ -13,10 +13,10 @@ use crate::id::{ConfigVersion, RegionName};
 
 use super::acceptor::{Acceptor, SettleAttempt};
 use super::change::CopyCursor;
-use super::mutations::Mutation;
 use super::op::Binding;
 use super::recovery::INTERVAL;
 use super::time::Time;
+use crate::mutations::Mutation;
 
 /// The settling of one region.
 #[derive(Debug, Default)]
@@ -157,12 +157,12 @@ impl Settling {
     /// Returns the time until every lease of the earlier sets has ended.
     pub fn wait_left(&self, now: Time, acceptor: &Acceptor) -> Duration {
         let config = acceptor.config();
-        let config = config.filter(|_| !acceptor.mutations().has(Mutation::SettlesWithoutWaiting));
+        let config = config.filter(|_| !Mutation::SettlesWithoutWaiting.is_planted());
         let wait = config.map_or(Duration::ZERO, |it| it.drift.stretch(it.term_max));
         // One of two regions may decide alone (L41), so its wait must cover the other one too. A
         // copy proves that its source has adopted the set.
         let is_one_of_two = config.is_some_and(|it| it.regions.len() == 2);
-        let since = if is_one_of_two && !acceptor.mutations().has(Mutation::OneOfTwoWaitsAlone) {
+        let since = if is_one_of_two && !Mutation::OneOfTwoWaitsAlone.is_planted() {
             self.copied
         } else {
             self.adopted.map(|(_, at)| at)

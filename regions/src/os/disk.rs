@@ -32,7 +32,7 @@ impl CheckedDatabase {
         #[cfg(feature = "test-util")]
         if let Some(disk) = SimulatedDisk::current() {
             let storage = disk.open(file)?;
-            if crate::lease::Mutation::TrustsPages.is_planted() {
+            if crate::mutations::Mutation::TrustsPages.is_planted() {
                 let (database, file) = (
                     builder.create_with_backend(storage)?,
                     CheckedFile::default(),

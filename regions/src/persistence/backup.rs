@@ -6,7 +6,7 @@ use futures_util::future::try_join_all;
 use quorate::SaveError;
 
 use crate::config::StoreKind;
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::records::{KeyRange, PAGE_KEYS_MAX, PageRoom, Record, RecordPage, WallTime};
 
 use super::lifetime::{after_first_end, stamped};

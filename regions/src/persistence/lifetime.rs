@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use quorate::StoredState;
 
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::records::{Agenda, Record, WallTime};
 
 use super::convert::{record_of, stored};

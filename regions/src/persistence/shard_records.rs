@@ -14,7 +14,8 @@ use tokio::sync::{RwLock, RwLockReadGuard, mpsc, oneshot, watch};
 
 use crate::config::StoreKind;
 use crate::hosting::Shapes;
-use crate::lease::{Mutation, Mutations, STATE_BYTES_MAX};
+use crate::lease::STATE_BYTES_MAX;
+use crate::mutations::Mutation;
 use crate::persistence::{KeyPage, LoadedRecord};
 use crate::records::{Agenda, DuePage, Record, ShardTotals, WallTime};
 use crate::report::{ActorProblem, ProblemTable};
@@ -46,7 +47,6 @@ pub(crate) struct ShardRecords {
     moves: mpsc::Sender<MoveRequest>,
     /// The reason why the last step of the mover failed.
     failure: Mutex<Option<String>>,
-    faults: Mutations,
 }
 
 /// The state of a shard's stores on this node.
@@ -85,11 +85,7 @@ impl ShardStorage {
 
 impl ShardRecords {
     /// Begins to open the records. `state` is the store of the shard's singleton.
-    pub(crate) fn open(
-        state: Arc<dyn StateStore>,
-        backend: Arc<dyn ShardBackend>,
-        faults: Mutations,
-    ) -> Arc<Self> {
+    pub(crate) fn open(state: Arc<dyn StateStore>, backend: Arc<dyn ShardBackend>) -> Arc<Self> {
         let (moves, requests) = mpsc::channel(1);
         let records = Arc::new(Self {
             backend,
@@ -99,7 +95,6 @@ impl ShardRecords {
             running: RunningKeys::default(),
             moves,
             failure: Mutex::default(),
-            faults,
         });
         records.spawn(Mover::new(Arc::clone(&records), state, requests).run());
         records
@@ -396,7 +391,7 @@ impl ShardRecords {
         let large = record.as_ref().is_some_and(is_large).then(String::new);
         self.problems().set(ActorProblem::LargeState, key, large);
         let is_delete = record.is_none();
-        let hides = layout.source.is_some() && !self.faults.has(Mutation::DeletesWithoutBlank);
+        let hides = layout.source.is_some() && !Mutation::DeletesWithoutBlank.is_planted();
         let saving = match record {
             Some(record) if facts.only_removes => layout.store.save_removals(key, record),
             record => layout.store.save(key, record.or_else(|| hides.then(blank))),

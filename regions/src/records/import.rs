@@ -14,9 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::id::{ConfigVersion, RegionName, ResourceId, Scope};
-use crate::lease::{
-    Acceptor, Binding, Mutation, Mutations, OpIndex, RegionSet, SettleAttempt, Time, majority,
-};
+use crate::lease::{Acceptor, Binding, OpIndex, RegionSet, SettleAttempt, Time, majority};
+use crate::mutations::Mutation;
 
 use super::message::{LogPosition, RecordAnswer, RecordOp, RecordReply, RecordRequest};
 use super::shard_import::{ImportOps, OWN, ShardImport};
@@ -52,7 +51,6 @@ pub struct RecordImport {
     /// The number of shards and buckets whose import has ended.
     ended: u64,
     last_request: u64,
-    mutations: Mutations,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -232,8 +230,7 @@ impl RecordImport {
                 answer.replies.ok()
             }
             (ImportAnswer::Answered(answer), _)
-                if answer.position >= region.least
-                    || self.mutations.has(Mutation::ReadsStaleReplicas) =>
+                if answer.position >= region.least || Mutation::ReadsStaleReplicas.is_planted() =>
             {
                 let is_whole = |all: &Vec<_>| {
                     all.len() == request.ops.len() && !all.contains(&RecordReply::Refused)
@@ -263,9 +260,8 @@ impl RecordImport {
         let (Some(config), Some(own)) = (acceptor.config(), acceptor.region()) else {
             return;
         };
-        self.mutations = acceptor.mutations();
         self.patience = config.drift.stretch(config.term_max);
-        let has_waited = elapsed >= self.patience || self.mutations.has(Mutation::ImportsEarly);
+        let has_waited = elapsed >= self.patience || Mutation::ImportsEarly.is_planted();
         if self.subject_of(acceptor).is_none() || !(has_waited || self.is_for_settling) {
             return;
         }
@@ -290,12 +286,12 @@ impl RecordImport {
         let is_second = acceptor.is_new()
             && config.regions.len() == 2
             && config.version.0 == ConfigVersion::FIRST.0 + 1;
-        if self.is_for_settling && (is_second || self.mutations.has(Mutation::TrustsOneRegion)) {
+        if self.is_for_settling && (is_second || Mutation::TrustsOneRegion.is_planted()) {
             self.quorum = 1;
         }
-        if self.mutations.has(Mutation::ImportsFromTooFew) {
+        if Mutation::ImportsFromTooFew.is_planted() {
             self.regions.truncate(self.regions.len() - self.quorum + 2);
-        } else if self.mutations.has(Mutation::ImportsNothing) {
+        } else if Mutation::ImportsNothing.is_planted() {
             self.regions.truncate(1);
         }
         self.subject = self.subject_of(acceptor);
@@ -396,7 +392,7 @@ impl RecordImport {
         {
             self.begun += 1;
             let regions = self.regions.len();
-            let (shard, ops) = ShardImport::new(shard, regions, self.quorum, self.mutations);
+            let (shard, ops) = ShardImport::new(shard, regions, self.quorum);
             self.begin_step(now, Work::Shard(Box::new(shard)), ops);
         }
         if self.steps.is_empty()

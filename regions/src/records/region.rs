@@ -6,7 +6,8 @@
 use std::io;
 
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{Acceptor, Mutation, Mutations, OPS_MAX, Refusal, STATE_BYTES_MAX, SaveLabel};
+use crate::lease::{Acceptor, OPS_MAX, Refusal, STATE_BYTES_MAX, SaveLabel};
+use crate::mutations::Mutation;
 
 use super::message::{
     KeySave, LogPosition, PAGE_KEYS_MAX, RecordAnswer, RecordOp, RecordReply, RecordRequest,
@@ -29,15 +30,13 @@ pub struct RecordRegion<'a> {
     is_recovering: bool,
     is_settling: bool,
     is_new: bool,
-    mutations: Mutations,
 }
 
 impl<'a> RecordRegion<'a> {
     /// Prepares the answer of a replica that applies the entry at `index`, or has applied it last.
     pub fn new(acceptor: &Acceptor, index: u64, request: &'a RecordRequest) -> Self {
-        let mutations = acceptor.mutations();
         let ops = match acceptor.check_binding(&request.binding, None) {
-            Err(refusal) if !mutations.has(Mutation::IgnoresBinding) => Err(refusal),
+            Err(refusal) if !Mutation::IgnoresBinding.is_planted() => Err(refusal),
             _ if request.ops.len() > OPS_MAX => Err(Refusal::LimitReached),
             _ => Ok(&request.ops[..]),
         };
@@ -48,7 +47,6 @@ impl<'a> RecordRegion<'a> {
             is_recovering: acceptor.recovery().is_some(),
             is_settling: acceptor.settling().is_some(),
             is_new: acceptor.is_new(),
-            mutations,
         }
     }
 
@@ -110,7 +108,7 @@ impl<'a> RecordRegion<'a> {
     }
 
     fn serves_holders(&self) -> bool {
-        !self.is_recovering || self.mutations.has(Mutation::ServesWhileRecovering)
+        !self.is_recovering || Mutation::ServesWhileRecovering.is_planted()
     }
 
     fn write(
@@ -121,14 +119,14 @@ impl<'a> RecordRegion<'a> {
         op: &ShardOp,
     ) -> io::Result<RecordReply> {
         let rows = ShardRows::read(table, shard)?;
-        let is_holder = Some(epoch) >= rows.fence || self.mutations.has(Mutation::NoFence);
+        let is_holder = Some(epoch) >= rows.fence || Mutation::NoFence.is_planted();
         let label = |version: &u64| SaveLabel {
             epoch,
             version: *version,
         };
         let is_late = |version: &u64| {
             let is_below = |it: SaveLabel| it.epoch == epoch && label(version) < it;
-            rows.oldest.is_some_and(is_below) && !self.mutations.has(Mutation::TakesLateSaves)
+            rows.oldest.is_some_and(is_below) && !Mutation::TakesLateSaves.is_planted()
         };
         let takes = |version: &u64, record: &Option<Record>| {
             !is_late(version) && record.iter().all(|it| it.size() <= STATE_BYTES_MAX)
@@ -148,7 +146,7 @@ impl<'a> RecordRegion<'a> {
             }
             ShardOp::Sweep { generation, .. } => {
                 *generation == self.position.generation
-                    || self.mutations.has(Mutation::SweepsAfterRecovery)
+                    || Mutation::SweepsAfterRecovery.is_planted()
             }
         };
         if !is_allowed {
@@ -167,7 +165,7 @@ impl<'a> RecordRegion<'a> {
                     record,
                 } => {
                     let head = Head::missing(Some(label(version)));
-                    self.save(table, rows, key, head, record.clone())?;
+                    Self::save(table, rows, key, head, record.clone())?;
                 }
                 ShardOp::SaveMany(saves) => {
                     for KeySave {
@@ -177,16 +175,16 @@ impl<'a> RecordRegion<'a> {
                     } in saves
                     {
                         let head = Head::missing(Some(label(version)));
-                        self.save(table, rows, key, head, record.clone())?;
+                        Self::save(table, rows, key, head, record.clone())?;
                     }
                 }
                 ShardOp::Import(key, row) => {
-                    self.save(table, rows, key, row.head, row.record.clone())?;
+                    Self::save(table, rows, key, row.head, row.record.clone())?;
                 }
                 ShardOp::Sweep {
                     buckets, version, ..
                 } => {
-                    self.sweep(table, rows, *buckets, label(version))?;
+                    Self::sweep(table, rows, *buckets, label(version))?;
                 }
                 ShardOp::ImportFloors(floors) => {
                     for (bucket, floor) in floors {
@@ -200,7 +198,6 @@ impl<'a> RecordRegion<'a> {
 
     /// Writes a row with the label of `head`, unless the key has a later one (K2).
     fn save(
-        &self,
         table: &mut dyn RowTableMut,
         rows: &mut ShardRows,
         key: &str,
@@ -209,7 +206,7 @@ impl<'a> RecordRegion<'a> {
     ) -> io::Result<()> {
         let old = rows.load(table, key)?;
         let is_later = (head.label, !head.is_copy) > (old.head.label, !old.head.is_copy);
-        if is_later || self.mutations.has(Mutation::IgnoresLabels) {
+        if is_later || Mutation::IgnoresLabels.is_planted() {
             (head.has_row, head.size) = (true, record.as_ref().map(|it| it.size() as u32));
             rows.replace(table, key, &old, Versioned { head, record })?;
         }
@@ -217,7 +214,6 @@ impl<'a> RecordRegion<'a> {
     }
 
     fn sweep(
-        &self,
         table: &mut dyn RowTableMut,
         rows: &mut ShardRows,
         buckets: BucketSet,
@@ -225,7 +221,7 @@ impl<'a> RecordRegion<'a> {
     ) -> io::Result<()> {
         let mut room = SWEPT_MAX;
         for bucket in buckets.iter() {
-            if !self.mutations.has(Mutation::NoFloor) {
+            if !Mutation::NoFloor.is_planted() {
                 rows.raise_floor(table, bucket, floor)?;
             }
             let keys = rows.tombstones(table, bucket, floor)?.take(room);

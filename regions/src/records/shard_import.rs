@@ -13,7 +13,8 @@
 use std::collections::BTreeMap;
 
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{Mutation, Mutations, OPS_MAX, STATE_BYTES_MAX, SaveLabel};
+use crate::lease::{OPS_MAX, STATE_BYTES_MAX, SaveLabel};
+use crate::mutations::Mutation;
 
 use super::merge::{self, MergedHeads};
 use super::message::{Order, PAGE_KEYS_MAX, RecordOp, RecordReply, ShardOp, ShardRead};
@@ -46,7 +47,6 @@ pub(super) struct ShardImport {
     loaded: Vec<(String, Versioned)>,
     /// The first key of the next page.
     next: Option<String>,
-    mutations: Mutations,
 }
 
 #[derive(Debug)]
@@ -68,12 +68,7 @@ struct Wanted {
 }
 
 impl ShardImport {
-    pub(super) fn new(
-        shard: ResourceId,
-        regions: usize,
-        quorum: usize,
-        mutations: Mutations,
-    ) -> (Self, ImportOps) {
+    pub(super) fn new(shard: ResourceId, regions: usize, quorum: usize) -> (Self, ImportOps) {
         let import = Self {
             shard,
             parts: Vec::new(),
@@ -86,7 +81,6 @@ impl ShardImport {
             wanted: Vec::new(),
             loaded: Vec::new(),
             next: None,
-            mutations,
         };
         let ops = import.ask_all(&ShardRead::Summary);
         (import, ops)
@@ -125,13 +119,13 @@ impl ShardImport {
             RecordReply::Summary(summary) => Some(summary),
             _ => None,
         });
-        if !self.mutations.has(Mutation::ImportsNoFence) {
+        if !Mutation::ImportsNoFence.is_planted() {
             let fences = summaries.clone().filter_map(|it| it.fence);
             self.fence = fences.fold(self.fence, Ord::max);
         }
         for (bucket, summary) in summaries.clone().flat_map(|it| &it.buckets) {
             if let Some(floor) = summary.floor
-                && !self.mutations.has(Mutation::ImportsNoFloors)
+                && !Mutation::ImportsNoFloors.is_planted()
             {
                 let known = self.floors.entry(*bucket).or_insert(floor);
                 *known = floor.max(*known);
@@ -155,12 +149,7 @@ impl ShardImport {
     /// Gives each differing bucket to a part, with the floor that must follow its rows.
     fn divide(&mut self) {
         for bucket in std::mem::take(&mut self.buckets).iter() {
-            let (new, _) = Self::new(
-                self.shard.clone(),
-                self.regions,
-                self.quorum,
-                self.mutations,
-            );
+            let (new, _) = Self::new(self.shard.clone(), self.regions, self.quorum);
             self.parts.push(Self {
                 stage: ImportStage::Rows,
                 fence: self.fence,
@@ -183,7 +172,7 @@ impl ShardImport {
             let Some((region, last)) = all.max_by_key(|(_, it)| it.label) else {
                 continue;
             };
-            let is_kept = !last.has_row && self.mutations.has(Mutation::KeepsOwnRows);
+            let is_kept = !last.has_row && Mutation::KeepsOwnRows.is_planted();
             // A key without a row gets the floor anyway, unless the floor has risen since.
             let floor = self.floors.get(&bucket_of(&key)).copied();
             let is_covered = !last.has_row && !heads[OWN].has_row && last.label <= floor;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::id::StartId;
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 
 /// How many elections a disk that went back in time may have missed.
 const LOST_TERMS_MAX: u64 = 1 << 20;

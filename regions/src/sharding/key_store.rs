@@ -9,7 +9,8 @@ use quorate::{SaveError, StateStore, StoredState, Storing, WallClock};
 use tokio::sync::{oneshot, watch};
 
 use crate::hosting::LeaseStore;
-use crate::lease::{Mutation, STATE_BYTES_MAX, State};
+use crate::lease::{STATE_BYTES_MAX, State};
+use crate::mutations::Mutation;
 use crate::persistence::{LastRecord, RunningKey, ShardRecords, record_of, stored};
 use crate::records::{Record, WallTime};
 use crate::sharding::lease::KeyValidity;

@@ -13,7 +13,6 @@ use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
 use crate::hosting::{LeaseProblems, LeaseStore, Shapes, Task};
 use crate::id::{Epoch, ResourceId, shard_of};
-use crate::lease::Mutations;
 use crate::persistence::{
     LeaseRows, Marker, MoveStage, ShardBackend, ShardRecords, ShardStore, StoreIdentity, Stores,
     first_end,
@@ -144,7 +143,7 @@ impl HostedName {
             lease,
             actors,
         });
-        let records = ShardRecords::open(store, backend, Mutations::default());
+        let records = ShardRecords::open(store, backend);
         let mut held = self.held.lock();
         held.insert(number, Arc::downgrade(&records));
         records

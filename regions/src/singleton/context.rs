@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::collections::VecDeque;
 
 use crate::id::{RegionName, ResourceId, TextHash};
-use crate::lease::{Answer, Holder, Mutation, Mutations, RegionSet, Request, RequestKind, Time};
+use crate::lease::{Answer, Holder, RegionSet, Request, RequestKind, Time};
 use crate::report::{ShardEvent, ShardLog};
 
 use super::message::{HostCommand, ManagerCommand, Responder};
@@ -20,7 +20,6 @@ pub(super) struct ManagerContext {
     commands: VecDeque<ManagerCommand>,
     shard_log: ShardLog,
     entropy: Cell<u64>,
-    mutations: Mutations,
 }
 
 impl ManagerContext {
@@ -33,7 +32,6 @@ impl ManagerContext {
             commands: VecDeque::new(),
             shard_log: ShardLog::default(),
             entropy: Cell::new(entropy),
-            mutations: Mutations::default(),
         }
     }
 
@@ -61,16 +59,6 @@ impl ManagerContext {
     pub(super) fn random(&self) -> u64 {
         self.entropy.update(|it| it.wrapping_add(1));
         TextHash::of(self.entropy.get()).finish_with(&[])
-    }
-
-    /// Returns whether a test has switched this deliberate fault on.
-    pub(super) fn has(&self, mutation: Mutation) -> bool {
-        self.mutations.has(mutation)
-    }
-
-    #[cfg(feature = "mutations")]
-    pub(super) fn set_mutations(&mut self, mutations: Mutations) {
-        self.mutations = mutations;
     }
 
     pub(super) fn command(&mut self, command: ManagerCommand) {

@@ -7,7 +7,8 @@
 use std::collections::BTreeMap;
 
 use crate::id::{RegionName, ResourceId};
-use crate::lease::{Mutation, Reply, RequestKind, Time};
+use crate::lease::{Reply, RequestKind, Time};
+use crate::mutations::Mutation;
 
 use super::context::ManagerContext;
 use super::outbox::Requester;
@@ -44,7 +45,7 @@ impl GrantingRegions {
                 cx.ask(region, Requester::Granting, probe);
             }
         }
-        granting >= cx.region_set().quorum(resource) || cx.has(Mutation::MovesWhileRecovering)
+        granting >= cx.region_set().quorum(resource) || Mutation::MovesWhileRecovering.is_planted()
     }
 
     pub(super) fn handle_reply(&mut self, now: Time, region: &RegionName, reply: &Reply) {

@@ -18,7 +18,8 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::placement::Campaign;
 use crate::report::{HandOffError, MoveCause, ShardEvent};
 
@@ -156,7 +157,7 @@ impl Handover {
         mut result: HandOffResult,
     ) {
         // The actor has stopped, so no error of the target may say that nothing changed (M3).
-        if result.is_err() && !cx.has(Mutation::PassesRefusalOn) {
+        if result.is_err() && !Mutation::PassesRefusalOn.is_planted() {
             result = Err(HandOffError::Unconfirmed);
         }
         if let Some(done) = self.outgoing.remove(lease).and_then(|it| it.done) {
@@ -185,7 +186,7 @@ impl Handover {
         }
         let lease = leases.get(resource).filter(|it| it.epoch() > after);
         if let Some(lease) =
-            lease.filter(|it| it.has_started() || cx.has(Mutation::ConfirmsBeforeStart))
+            lease.filter(|it| it.has_started() || Mutation::ConfirmsBeforeStart.is_planted())
         {
             cx.respond(done, Ok(around.handed_here(lease.epoch())));
             return Some(lease.epoch());

@@ -12,7 +12,8 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{Mutation, Time, ValidityPeriod};
+use crate::lease::{Time, ValidityPeriod};
+use crate::mutations::Mutation;
 use crate::report::{ShardEvent, metrics};
 
 use super::context::ManagerContext;
@@ -96,7 +97,7 @@ impl Leases {
         validity: ValidityPeriod,
     ) -> bool {
         let (now, epoch) = (cx.now(), validity.epoch);
-        if around.is_draining() && !cx.has(Mutation::StartsWhileDraining) {
+        if around.is_draining() && !Mutation::StartsWhileDraining.is_planted() {
             cx.host(resource, HostCommand::ClearRef);
             cx.holder_mut().release(now, resource, epoch);
             return false;
@@ -145,7 +146,7 @@ impl Leases {
             lease.stop = Some(Stop::Planned);
             let may_stay = lease.has_started && around.is_shard(resource) && !around.is_leaving();
             cx.host(resource, HostCommand::ShutDown { may_stay });
-            if cx.has(Mutation::ReleasesAtShutDown) {
+            if Mutation::ReleasesAtShutDown.is_planted() {
                 let now = cx.now();
                 cx.holder_mut().release(now, resource, lease.epoch);
             }
@@ -191,7 +192,7 @@ impl Leases {
             if let Some(singleton) = around.singleton(&resource) {
                 cx.host(&resource, HostCommand::CheckStopped(singleton.overrun));
             }
-            if cx.has(Mutation::ReleasesWhenStuck) {
+            if Mutation::ReleasesWhenStuck.is_planted() {
                 let now = cx.now();
                 cx.holder_mut().release(now, &resource, lease.epoch);
             }

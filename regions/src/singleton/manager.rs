@@ -86,11 +86,6 @@ impl SingletonManager {
         }
     }
 
-    #[cfg(feature = "mutations")]
-    pub fn set_mutations(&mut self, mutations: crate::lease::Mutations) {
-        self.cx.set_mutations(mutations);
-    }
-
     /// Handles an input. Answers count up to a deadline, so `now` must be read after its arrival.
     pub fn handle(&mut self, now: Time, input: ManagerInput) {
         let (cx, around) = (&mut self.cx, &mut self.around);

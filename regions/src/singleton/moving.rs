@@ -23,7 +23,8 @@ use std::time::Duration;
 use crate::config::HostPort;
 use crate::hosting::Shapes;
 use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::report::{HandOffError, HandOffTarget, MoveCause, ShardEvent};
 
 use super::context::ManagerContext;
@@ -164,7 +165,7 @@ impl Moving {
 
     /// Returns whether a shard waits after a move that it has given up (M10).
     fn is_paused(&self, cx: &ManagerContext, shard: &ResourceId) -> bool {
-        self.given_up.is_waiting(cx.now(), shard) && !cx.has(Mutation::RetriesAtOnce)
+        self.given_up.is_waiting(cx.now(), shard) && !Mutation::RetriesAtOnce.is_planted()
     }
 
     /// Moves a shard away that was spread to this node, and whose actors do not start here.
@@ -205,7 +206,7 @@ impl Moving {
         // Those that have waited longest come first, so that each has its turn.
         due.sort();
         for (_, shard, epoch) in due {
-            if self.under_way(handover) >= SPREAD_MAX && !cx.has(Mutation::SpreadsAllAtOnce) {
+            if self.under_way(handover) >= SPREAD_MAX && !Mutation::SpreadsAllAtOnce.is_planted() {
                 return;
             }
             let nodes = around.ranked_nodes(now, shard);
@@ -257,7 +258,7 @@ impl Moving {
             )
         };
         self.ranked_since = around.ranked_processes().map(since).collect();
-        if !cx.has(Mutation::KeepsOldRanks) {
+        if !Mutation::KeepsOldRanks.is_planted() {
             self.best_here.clear();
         }
     }
@@ -290,7 +291,7 @@ impl Moving {
         reason: Reason,
     ) {
         let need = match &reason {
-            _ if cx.has(Mutation::IgnoresShapes) => Need::Most,
+            _ if Mutation::IgnoresShapes.is_planted() => Need::Most,
             Reason::HandOff(..) | Reason::Failback | Reason::StartsFail => Need::Saved,
             Reason::Drain => Need::Most,
             Reason::Spread => Need::Written,
@@ -315,7 +316,8 @@ impl Moving {
         let ((resource, epoch), reason) = self.searches.remove(&search)?;
         // The lease may have ended meanwhile, or another move may have begun (M1).
         let lease = leases.of(&resource, epoch);
-        let is_current = lease.is_some_and(|it| !it.is_stopping()) || cx.has(Mutation::MovesLate);
+        let is_current =
+            lease.is_some_and(|it| !it.is_stopping()) || Mutation::MovesLate.is_planted();
         let is_here = to.as_ref() == Some(&around.own().address);
         let (cause, done) = match reason {
             Reason::HandOff(region, done) => 'moves: {
@@ -374,7 +376,7 @@ impl Moving {
             return false;
         }
         let (now, membership) = (cx.now(), around.membership());
-        let mut is_over = self.under_way(handover) == 0 || cx.has(Mutation::EndsDrainEarly);
+        let mut is_over = self.under_way(handover) == 0 || Mutation::EndsDrainEarly.is_planted();
         if around.is_leaving() {
             if is_over && let Some(validity) = cx.holder().validity(membership) {
                 cx.holder_mut().release(now, membership, validity.epoch);

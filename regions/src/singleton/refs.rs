@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use crate::config::HostPort;
 use crate::id::{Epoch, ResourceId};
-use crate::lease::{Mutation, ProbeResult, Time};
+use crate::lease::{ProbeResult, Time};
+use crate::mutations::Mutation;
 use crate::placement::Campaign;
 use crate::report::{History, NewHolder};
 
@@ -106,7 +107,7 @@ impl Refs {
     ) {
         let is_due = self.0.get(resource).is_none_or(|known| match known.reach {
             Reach::Failed { retry_at } if known.epoch == epoch => retry_at <= cx.now(),
-            _ if cx.has(Mutation::FollowsOlderHolder) => known.epoch != epoch,
+            _ if Mutation::FollowsOlderHolder.is_planted() => known.epoch != epoch,
             _ => known.epoch < epoch,
         });
         if is_due && at != around.own().address && leases.get(resource).is_none() {

@@ -2,39 +2,39 @@
 //!
 //! The model test of tables among the framework's tests has the faults of the other rules.
 
-use quorate::host::EntryFault;
+use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::prelude::*;
 use tokio::time::sleep;
 
 use super::{Bank, LEAP, transfers};
 use crate::Outcome;
-use crate::planted::is_found_by;
+use crate::planted::is_found;
 
 macro_rules! planted {
     ($($name:ident: $fault:expr, $scenario:ident, $reason:literal;)*) => {$(
         #[test]
         #[ignore = "slow: .ci/run planted"]
         fn $name() {
-            is_found_by($fault, || $fault.plant(), $scenario, $reason);
+            is_found($fault, $scenario, $reason);
         }
     )*};
 }
 
 planted! {
-    a_repeated_number: EntryFault::RepeatsNumbers, transfers, "the transfer";
-    a_send_before_its_save: EntryFault::SendsEarly, lost_save, "without its save";
-    a_sender_that_is_not_woken: EntryFault::WakesNoSender, restart, "does not arrive";
-    an_ignored_mark: EntryFault::IgnoresMark, transfers, "arrives twice";
-    an_ignored_order: EntryFault::IgnoresOrder, transfers, "overtakes";
-    a_dropped_message: EntryFault::DropsFailed, transfers, "overtakes";
-    an_early_release: EntryFault::ReleasesEarly, long_outage, "arrives twice";
-    a_late_attempt: EntryFault::TakesLateAttempts, late_attempt, "arrives twice";
-    forgotten_marks: EntryFault::ForgetsMarks, long_outage, "arrives twice";
+    a_repeated_number: ActorMutation::RepeatsNumbers, transfers, "the transfer";
+    a_send_before_its_save: ActorMutation::SendsEarly, lost_save, "without its save";
+    a_sender_that_is_not_woken: ActorMutation::WakesNoSender, restart, "does not arrive";
+    an_ignored_mark: ActorMutation::IgnoresMark, transfers, "arrives twice";
+    an_ignored_order: ActorMutation::IgnoresOrder, transfers, "overtakes";
+    a_dropped_message: ActorMutation::DropsFailed, transfers, "overtakes";
+    an_early_release: ActorMutation::ReleasesEarly, long_outage, "arrives twice";
+    a_late_attempt: ActorMutation::TakesLateAttempts, late_attempt, "arrives twice";
+    forgotten_marks: ActorMutation::ForgetsMarks, long_outage, "arrives twice";
     a_cleaned_space_that_is_in_use: Mutation::CleansNamedSpace, transfers, "differs from its map";
     an_early_end_of_a_cleaning: Mutation::DropsSpaceRowEarly, transfers, "rows of forgotten";
-    rows_without_their_space: EntryFault::CreatesNoSpace, transfers, "rows of forgotten";
+    rows_without_their_space: ActorMutation::CreatesNoSpace, transfers, "rows of forgotten";
 }
 
 #[test]

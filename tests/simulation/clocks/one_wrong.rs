@@ -3,18 +3,18 @@
 use std::error::Error;
 use std::time::{Duration, SystemTime};
 
-use quorate::host::EntryFault;
+use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
 use quorate_regions::ClusterBuilder;
 use quorate_regions::config::ConfigBuilder;
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::sleep;
 
 use super::account::{self, ACCOUNT, CUSTOMERS, check_reminder, deposit};
 use super::{ROUND, SECOND, clock_problems, until_reported};
 use crate::Outcome;
-use crate::planted::{is_found, is_found_by};
+use crate::planted::is_found;
 use crate::sweeps::{REGIONS, pause};
 
 /// The error of the wrong clock, which is more than the lifetime of an idempotency key.
@@ -49,8 +49,8 @@ fn keys_stay_while_two_clocks_disagree_and_the_third_is_unknown() {
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_keys_that_expire_by_the_latest_time() {
-    let fault = EntryFault::ExpiresByLatestTime;
-    is_found_by(fault, || fault.plant(), repeated_deposits, "booked twice");
+    let fault = ActorMutation::ExpiresByLatestTime;
+    is_found(fault, repeated_deposits, "booked twice");
 }
 
 /// The singleton has so many keys that they are entries. The customer has one, in its record.

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 
 use futures_util::future::join_all;
-use quorate::host::EntryFault;
+use quorate::host::ActorMutation;
 use quorate::testing::{Simulation, SimulationError, note, random_below};
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
@@ -15,7 +15,7 @@ use super::model::{End, Next, Reply, Save, Script, Way};
 use super::player::{POISON, Player, Plays as _, RUNS, watch_panics};
 use super::store::Connection;
 use super::{problems, seconds};
-use crate::planted::is_found_by;
+use crate::planted::is_found;
 use crate::sweeps::{REGIONS, pause, replace_first_region, set_distances, some_faults};
 use crate::{Outcome, observer, one_of};
 
@@ -35,32 +35,38 @@ fn scripts_count_as_the_table_says() {
     Simulation::new().seeds(4).run(scripts);
 }
 
-fn finds(fault: EntryFault, reason: &str) {
-    is_found_by(fault, move || fault.plant(), scripts, reason);
+fn finds(fault: ActorMutation, reason: &str) {
+    is_found(fault, scripts, reason);
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_stop_after_a_failed_write() {
-    finds(EntryFault::StopsAfterFailedWrite, "no child with this id");
+    finds(
+        ActorMutation::StopsAfterFailedWrite,
+        "no child with this id",
+    );
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_failure_that_counts_as_a_delivery() {
-    finds(EntryFault::DeliversFailed, "end: Fail } is lost");
+    finds(ActorMutation::DeliversFailed, "end: Fail } is lost");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_dropped_save_that_costs_the_lease() {
-    finds(EntryFault::AbandonsDropped, "costs the lease");
+    finds(ActorMutation::AbandonsDropped, "costs the lease");
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
 fn finds_a_failed_read_that_is_final() {
-    finds(EntryFault::KeepsFailedRead, "fails_read: true, save: None");
+    finds(
+        ActorMutation::KeepsFailedRead,
+        "fails_read: true, save: None",
+    );
 }
 
 struct Game {

@@ -8,7 +8,7 @@ mod store;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 
-use quorate::host::EntryFault;
+use quorate::host::ActorMutation;
 use quorate::prelude::*;
 use quorate::testing::{Simulation, random_below};
 use quorate::{ReadError, Table};
@@ -228,17 +228,17 @@ macro_rules! finds {
     ($($name:ident: $fault:ident,)*) => {$(
         #[test]
         fn $name() {
-            is_found(EntryFault::$fault);
+            is_found(ActorMutation::$fault);
         }
     )*};
 }
 
-fn is_found(fault: EntryFault) {
+fn is_found(fault: ActorMutation) {
     let failure = Simulation::new()
         .seeds(100)
         .replays(0)
         .find_failure(async || {
-            fault.plant();
+            let _fault = quorate::host::plant(Some(fault));
             scenario().await;
         });
     let failure = failure.unwrap_or_else(|| panic!("no seed finds {fault:?}"));

@@ -6,6 +6,7 @@ use crate::sources::{Rule, allows, keeps, names_other_modules};
 const LAYERS: &[&str] = &[
     "world",
     "runtime",
+    "mutations",
     "checked_file",
     "id",
     "message",

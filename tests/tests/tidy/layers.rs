@@ -5,6 +5,7 @@ use crate::sources::{Rule, allows, keeps, read};
 /// The folders of the regions, lowest first: each may use those before it, and never one after it.
 const REGION_LAYERS: &[&str] = &[
     "id",
+    "mutations",
     "format",
     "backoff",
     "lease",
@@ -134,7 +135,7 @@ fn the_lease_knows_no_module_but_id() {
                 let module = line[at + found.len()..]
                     .split(|c: char| !c.is_alphanumeric() && c != '_')
                     .next();
-                !matches!(module, Some("id" | "lease"))
+                !matches!(module, Some("id" | "mutations" | "lease"))
             });
             strange
                 || line.contains(&beyond)

@@ -14,9 +14,9 @@ use crate::actor::turn::LastSave;
 use crate::header::exit::log_failure;
 use crate::header::{Header, current};
 use crate::message::form::Form;
+use crate::mutations::ActorMutation;
 use crate::storage::{
-    Change, Contents, DueTime, EntryChange, EntryFault, SaveError, SavedMessage, Storing, millis,
-    millis_of,
+    Change, Contents, DueTime, EntryChange, SaveError, SavedMessage, Storing, millis, millis_of,
 };
 
 /// The longest name of a reminder.
@@ -248,7 +248,7 @@ impl Write {
     fn end(&self, cx: &mut AnyContext<'_>) {
         match self.progress {
             Progress::Ended => {}
-            Progress::Collecting(_) if !EntryFault::AbandonsDropped.is_planted() => {
+            Progress::Collecting(_) if !ActorMutation::AbandonsDropped.is_planted() => {
                 self.drop_unpolled(cx);
             }
             _ => {

@@ -221,7 +221,7 @@ impl<A: Actor> ChildSpec<A> {
         self.start = self.start.followed_by(move |cx| {
             cx.durable()
                 .into_iter()
-                .for_each(|it| it.receipts().keep_keys(time))
+                .for_each(|it| it.receipts().keep_keys(time));
         });
         self
     }

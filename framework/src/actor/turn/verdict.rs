@@ -1,7 +1,7 @@
 //! [`TurnFacts::decide`]: what follows from the end of a method. Pure code.
 
 use crate::header::exit::ExitReason;
-use crate::storage::EntryFault;
+use crate::mutations::ActorMutation;
 
 /// All that is known about one turn.
 #[derive(Clone, Copy, Default)]
@@ -164,7 +164,7 @@ impl TurnFacts {
         match self.delivery {
             DeliveryKind::Call | DeliveryKind::Cast => false,
             DeliveryKind::Once | DeliveryKind::Durable if self.has_save() => false,
-            DeliveryKind::Once if EntryFault::KeepsFailedRead.is_planted() => is_unfinished,
+            DeliveryKind::Once if ActorMutation::KeepsFailedRead.is_planted() => is_unfinished,
             DeliveryKind::Once => is_unfinished || (self.has_error() && self.has_failed_read),
             DeliveryKind::Durable => is_unfinished || self.has_error(),
             DeliveryKind::Reminder { .. } => is_unfinished || self.result == MethodResult::Error,
@@ -204,7 +204,7 @@ impl TurnFacts {
             DeliveryKind::Durable | DeliveryKind::Reminder { backs_off: true }
         );
         let has_lost_write = self.fault.is_some_and(|it| it != SaveFault::Overcome)
-            && !EntryFault::StopsAfterFailedWrite.is_planted();
+            && !ActorMutation::StopsAfterFailedWrite.is_planted();
         let has_stray_changes = match self.form {
             FieldForm::Saved => self.fault.is_some() && !self.has_error(),
             FieldForm::Kept | FieldForm::Stateless => repeats && self.has_failed_read,
@@ -247,7 +247,7 @@ impl TurnFacts {
     fn fails_unsaved(self) -> bool {
         self.end == Some(ActorEnd::Fail)
             && !self.has_save()
-            && !EntryFault::DeliversFailed.is_planted()
+            && !ActorMutation::DeliversFailed.is_planted()
     }
 
     /// Returns whether a save of the method is written, or will be.

@@ -7,10 +7,11 @@ use bytes::Bytes;
 use super::spaces::{Space, SpaceKind};
 use super::{ActorEntries, KnownEntries};
 use crate::id::random;
+use crate::mutations::ActorMutation;
 use crate::storage::clock::ClockReading;
 use crate::storage::outbox::{RELEASED_MARK_LASTS, next_number};
 use crate::storage::tables::EncodedEntry;
-use crate::storage::{Change, Contents, EntryFault, Mark, SaveError, SpaceId, UnsentMessage};
+use crate::storage::{Change, Contents, Mark, SaveError, SpaceId, UnsentMessage};
 
 /// The size up to which the entries of a space, or the idempotency keys, stay in the record.
 pub(crate) const SMALL_BYTES_MAX: usize = 4 << 10;
@@ -248,7 +249,7 @@ impl<'a> Draft<'a> {
 
     fn set(&mut self, space: SpaceId, key: Bytes, value: Option<Bytes>) {
         let key = (space, key);
-        if !EntryFault::KeepsLookups.is_planted() {
+        if !ActorMutation::KeepsLookups.is_planted() {
             self.known.read_ahead.remove(&key);
         }
         self.known.tail.set(self.next.number, key, value);

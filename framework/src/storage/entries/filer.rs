@@ -7,10 +7,11 @@ use tokio::time::{sleep, timeout};
 
 use super::tail::EntryVersion;
 use super::{ActorEntries, UnwrittenRecord};
+use crate::mutations::ActorMutation;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::clock::WallClock;
 use crate::storage::pauses::with_jitter;
-use crate::storage::{EntryFault, RowKey, RowStore, SaveError, SaveGate, SpaceId, Storing};
+use crate::storage::{RowKey, RowStore, SaveError, SaveGate, SpaceId, Storing};
 
 /// The size of the tail above which a save that adds a value waits.
 const TAIL_BYTES_MAX: usize = 512 << 10;
@@ -52,7 +53,7 @@ impl ActorEntries {
             let result = request.await;
             is_full = result == Err(SaveError::Full);
             match (result, filing) {
-                (Err(error), _) if !EntryFault::LeavesUnconfirmed.is_planted() => {
+                (Err(error), _) if !ActorMutation::LeavesUnconfirmed.is_planted() => {
                     if pause == PAUSE_MAX {
                         log_not_filed(&error);
                     }
@@ -85,7 +86,7 @@ impl ActorEntries {
                 continue;
             }
             if !is_created {
-                let request = if EntryFault::CreatesNoSpace.is_planted() {
+                let request = if ActorMutation::CreatesNoSpace.is_planted() {
                     Box::pin(async { Ok(()) })
                 } else {
                     rows.create(space)

@@ -9,9 +9,8 @@ use std::ops::Bound;
 use bytes::Bytes;
 
 use super::ActorEntries;
-use crate::storage::{
-    EntryFault, RowKey, RowPage, RowRange, RowStore, SaveError, SpaceId, StoredTable,
-};
+use crate::mutations::ActorMutation;
+use crate::storage::{RowKey, RowPage, RowRange, RowStore, SaveError, SpaceId, StoredTable};
 
 /// The most rows that one request asks for.
 pub(crate) const PAGE_ROWS_MAX: u16 = 1_024;
@@ -95,7 +94,7 @@ impl ActorEntries {
         } else {
             RowPage::default()
         };
-        if EntryFault::ReadsTailLate.is_planted() {
+        if ActorMutation::ReadsTailLate.is_planted() {
             entries = self.known.lock().tail.range(space, &range);
         }
         if let Some(last) = &page.last {

@@ -9,9 +9,10 @@
 //! ```
 //! These bytes are stored for ever. Times are milliseconds since 1970.
 
+use crate::mutations::ActorMutation;
 use crate::storage::outbox::saved_at;
 use crate::storage::record::PackedInput;
-use crate::storage::{EntryFault, RowSpace, SpaceId, time_of};
+use crate::storage::{RowSpace, SpaceId, time_of};
 
 /// The spaces of one record, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -73,7 +74,7 @@ impl Spaces {
     /// Returns the time of the newest message, if there is an outbox.
     pub(crate) fn unsent_since(&self) -> Option<u64> {
         self.0.iter().find_map(|it| match it.kind {
-            SpaceKind::Outbox { last_number, .. } if !EntryFault::WakesNoSender.is_planted() => {
+            SpaceKind::Outbox { last_number, .. } if !ActorMutation::WakesNoSender.is_planted() => {
                 Some(saved_at(last_number))
             }
             _ => None,
@@ -83,7 +84,7 @@ impl Spaces {
     /// Drops the spaces that end with the state (D8).
     pub(crate) fn forget(&mut self) {
         self.remove(self.tables());
-        if EntryFault::ForgetsMarks.is_planted() {
+        if ActorMutation::ForgetsMarks.is_planted() {
             self.remove(self.marks());
         }
     }

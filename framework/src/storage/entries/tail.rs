@@ -14,8 +14,9 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 
 use super::spaces::Spaces;
+use crate::mutations::ActorMutation;
 use crate::storage::record::{PackedInput, put_bytes};
-use crate::storage::{EntryFault, RowKey, RowRange, RowSpace, SpaceId};
+use crate::storage::{RowKey, RowRange, RowSpace, SpaceId};
 
 /// The encoded bytes of a space and of a change, without keys and values.
 const SPACE_BYTES: usize = 21;
@@ -151,7 +152,7 @@ impl Tail {
 
     /// Returns the changes that may be filed (T2).
     pub(super) fn unfiled(&self) -> impl Iterator<Item = (RowSpace, &Bytes, &EntryVersion)> {
-        let firm = if EntryFault::FilesEarly.is_planted() {
+        let firm = if ActorMutation::FilesEarly.is_planted() {
             u64::MAX
         } else {
             self.firm
@@ -180,7 +181,8 @@ impl Tail {
                 .and_then(|it| it.changes.get_mut(key))
             {
                 versions.retain(|it| {
-                    it.number > version.number && !EntryFault::LeavesWithLaterChanges.is_planted()
+                    it.number > version.number
+                        && !ActorMutation::LeavesWithLaterChanges.is_planted()
                 });
             }
         }
@@ -189,7 +191,7 @@ impl Tail {
 
     /// Returns the tail for the record of the save with this number.
     pub(crate) fn encode(&self, number: u64, named: &Spaces) -> Vec<u8> {
-        let number = if EntryFault::WritesLaterChanges.is_planted() {
+        let number = if ActorMutation::WritesLaterChanges.is_planted() {
             u64::MAX
         } else {
             number

@@ -15,13 +15,14 @@ use super::receivers::Receivers;
 use super::unsent::{ATTEMPT_LASTS, Mark, UnsentMessage, saved_at};
 use crate::header::panics;
 use crate::lease::Lease;
+use crate::mutations::ActorMutation;
 use crate::runtime::lock::Mutex;
 use crate::runtime::log_limiter::LogLimiter;
 use crate::storage::entries::{SpaceKind, Spaces};
 use crate::storage::pauses::random_share;
 use crate::storage::{
-    ActorEntries, BatchFault, BatchResult, DurableAttempt, EntryFault, MarkQuery, Released,
-    RestoreHold, SaveError, StateStore, millis_of,
+    ActorEntries, BatchFault, BatchResult, DurableAttempt, MarkQuery, Released, RestoreHold,
+    SaveError, StateStore, millis_of,
 };
 
 /// The most batches of one sender that are under way, each for another receiver.
@@ -99,7 +100,7 @@ impl SharedOutbox {
         drains: bool,
     ) -> Result<(), SaveError> {
         self.lock().add(save, unsent, drains)?;
-        if EntryFault::SendsEarly.is_planted() {
+        if ActorMutation::SendsEarly.is_planted() {
             self.confirm(save);
         }
         Ok(())

@@ -17,7 +17,8 @@ use bytes::Bytes;
 use super::room::OutboxRoom;
 use super::unsent::UnsentMessage;
 use crate::header::ref_name::RefName;
-use crate::storage::{EntryFault, SaveError};
+use crate::mutations::ActorMutation;
+use crate::storage::SaveError;
 
 /// The beginning of the error of a send that finds no room.
 const FULL: &str = "the actor has too many unsent messages";
@@ -259,7 +260,7 @@ impl Outbox {
         let Some(lane) = self.lanes.get_mut(to) else {
             return;
         };
-        if EntryFault::DropsFailed.is_planted() {
+        if ActorMutation::DropsFailed.is_planted() {
             confirmed = batch.messages.len();
         }
         if confirmed > 0 {
@@ -400,7 +401,7 @@ impl Outbox {
         let Some(delivered) = lane.waiting.pop_front() else {
             return;
         };
-        lane.is_releasable = EntryFault::ReleasesEarly.is_planted();
+        lane.is_releasable = ActorMutation::ReleasesEarly.is_planted();
         if let Some(earlier) = lane.last.replace(Arc::clone(&delivered)) {
             self.remove(now, &earlier);
         }

@@ -13,8 +13,9 @@ use std::fmt;
 use bytes::Bytes;
 
 use crate::header::ref_name::RefName;
+use crate::mutations::ActorMutation;
+use crate::storage::SavedMessage;
 use crate::storage::record::{PackedInput, owned, put_bytes, put_state};
-use crate::storage::{EntryFault, SavedMessage};
 
 /// The time for which a receiver takes an attempt (D7).
 pub(crate) const ATTEMPT_LASTS: u64 = 10 * 60_000;
@@ -39,7 +40,7 @@ pub(crate) struct UnsentMessage {
 
 /// Returns the number of a message that is saved at `now` (D1).
 pub(crate) fn next_number(last: u64, now: u64) -> u64 {
-    let step = u64::from(!EntryFault::RepeatsNumbers.is_planted());
+    let step = u64::from(!ActorMutation::RepeatsNumbers.is_planted());
     last.saturating_add(step)
         .max(now.saturating_mul(NUMBERS_PER_MILLI))
 }

@@ -15,7 +15,7 @@ use super::NodeBackups;
 use super::runs::{CommandRuns, MarkedCut};
 use crate::backup::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
 use crate::hosting::{Cut, HeldData};
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 
 /// The time between two looks at the actors.
 const LOOK_INTERVAL: Duration = Duration::from_millis(2);

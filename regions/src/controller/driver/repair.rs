@@ -10,7 +10,7 @@ use crate::controller::message::ControllerNote;
 use crate::controller::repair::{DamageFacts, RepairObstacle};
 use crate::formation::{DiskId, FormationState};
 use crate::id::{RaftGroupId, RaftId};
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::os::random;
 use crate::replica::{CheckedDir, Damage, DamagedDir, StartError};
 

@@ -13,10 +13,10 @@ use crate::id::{
 use super::super::change::{
     ChangeOp, CopyCursor, CopyPage, INTRODUCED_MAX, Introductions, RegionReport, SECTION_BYTES_MAX,
 };
-use super::super::mutations::Mutation;
 use super::super::op::{Binding, ExpiryEvidence, NameScope, OpIndex, Refusal};
 use super::super::region_set::RegionSet;
 use super::Acceptor;
+use crate::mutations::Mutation;
 
 /// The most scopes in one page.
 const PAGE_SCOPES: usize = 1_024;
@@ -92,7 +92,7 @@ impl Acceptor {
 
     /// Returns the sets of which a majority, this region included, has all that it must copy.
     pub fn source_sets(&self) -> impl Iterator<Item = &RegionSet> {
-        let has_previous = !self.mutations.has(Mutation::NeedsTheNewMajority);
+        let has_previous = !Mutation::NeedsTheNewMajority.is_planted();
         let previous = self.changes.previous.iter().filter(move |_| has_previous);
         self.config().into_iter().chain(previous)
     }
@@ -156,7 +156,7 @@ impl Acceptor {
         binding: &Binding,
         from: &CopyCursor,
     ) -> Result<(CopyPage, Option<CopyCursor>), Refusal> {
-        if !self.mutations.has(Mutation::CopiesFromOldSets) {
+        if !Mutation::CopiesFromOldSets.is_planted() {
             self.check_binding(binding, None)?;
         }
         if self.recovery.is_some() {
@@ -253,9 +253,9 @@ impl Acceptor {
 
     fn import(&mut self, page: &CopyPage) -> Result<(), Refusal> {
         match page {
-            CopyPage::States(_) if self.mutations.has(Mutation::CopiesNoStates) => {}
+            CopyPage::States(_) if Mutation::CopiesNoStates.is_planted() => {}
             CopyPage::States(states) => self.add_later_states(states),
-            CopyPage::Scopes(..) if self.mutations.has(Mutation::CopiesNoScopes) => {}
+            CopyPage::Scopes(..) if Mutation::CopiesNoScopes.is_planted() => {}
             CopyPage::Scopes(scopes, introduced) => {
                 for (name, scope) in scopes {
                     let known = self.name_scope(name);

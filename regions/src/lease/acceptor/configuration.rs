@@ -3,10 +3,10 @@
 
 use crate::id::{Ballot, ConfigVersion, RegionName, StoreGeneration};
 
-use super::super::mutations::Mutation;
 use super::super::op::{Binding, OpIndex, Outcome, Refusal};
 use super::super::region_set::{ConfigBallot, ConfigVote, RegionSet};
 use super::{Acceptor, FormedRegion};
+use crate::mutations::Mutation;
 
 impl Acceptor {
     pub(super) fn form(
@@ -109,7 +109,7 @@ impl Acceptor {
         if current.version == ConfigVersion::LOCAL {
             return Err(Refusal::NoCommonConfig);
         }
-        let is_any = self.mutations.has(Mutation::ChangesAnything);
+        let is_any = Mutation::ChangesAnything.is_planted();
         if config.is_some_and(|next| !is_any && !current.may_become(next)) {
             return Err(Refusal::ConfigConflict(Box::new(current.clone())));
         }

@@ -23,7 +23,6 @@ use crate::id::{
     Scope, StoreGeneration,
 };
 
-use super::mutations::Mutations;
 use super::op::{
     Binding, ExpiryEvidence, GrantTerms, MemberRecord, NameScope, OPS_MAX, Op, OpIndex, OpKind,
     Outcome, Refusal,
@@ -59,8 +58,6 @@ pub struct Acceptor {
     /// Encoded after the other fields, so that those stay as in format 1.
     #[serde(skip)]
     changes: ChangeState,
-    #[serde(skip)]
-    mutations: Mutations,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -242,22 +239,9 @@ impl Acceptor {
         }
     }
 
-    /// Returns a copy with these mutations, for mutation tests.
-    #[cfg(any(test, feature = "mutations"))]
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_mutations(mut self, mutations: Mutations) -> Self {
-        self.mutations = mutations;
-        self
-    }
-
     /// Returns the promised ballot of every unknown resource.
     pub(crate) fn floor(&self) -> Ballot {
         self.floor
-    }
-
-    pub(crate) fn mutations(&self) -> Mutations {
-        self.mutations
     }
 
     /// Checks that the message is for this group.

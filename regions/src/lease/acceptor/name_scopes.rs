@@ -14,9 +14,9 @@
 
 use crate::id::{ConfigVersion, ResourceId, ResourceName, SingletonScope};
 
-use super::super::mutations::Mutation;
 use super::super::op::{NAMES_MAX, NameScope, Outcome, Refusal};
 use super::Acceptor;
+use crate::mutations::Mutation;
 
 impl Acceptor {
     /// Returns the recorded scope of a name.
@@ -24,7 +24,7 @@ impl Acceptor {
         self.name_scopes
             .get(name)
             .copied()
-            .filter(|_| !self.mutations.has(Mutation::ScopeIsRewritten))
+            .filter(|_| !Mutation::ScopeIsRewritten.is_planted())
     }
 
     /// Checks that the recorded scope of its name allows `resource` to be promised and granted.
@@ -32,7 +32,7 @@ impl Acceptor {
         let Some(kind) = resource
             .scope
             .kind()
-            .filter(|_| !self.mutations.has(Mutation::ScopeIsRewritten))
+            .filter(|_| !Mutation::ScopeIsRewritten.is_planted())
         else {
             return Ok(());
         };

@@ -2,9 +2,9 @@
 
 use crate::id::{Ballot, ResourceId, Scope};
 
-use super::super::mutations::Mutation;
 use super::super::op::{OpIndex, Outcome, Refusal};
 use super::Acceptor;
+use crate::mutations::Mutation;
 
 impl Acceptor {
     /// Returns the log position where the recovery in progress began.
@@ -18,7 +18,7 @@ impl Acceptor {
     }
 
     pub(super) fn begin_recovery(&mut self, index: OpIndex) -> Outcome {
-        if !self.mutations.has(Mutation::NeverRecovers) {
+        if !Mutation::NeverRecovers.is_planted() {
             self.recovery = Some(index);
         }
         Outcome::Recovery(self.recovery)

@@ -2,10 +2,10 @@
 
 use crate::id::{ProcessId, ResourceId, Scope};
 
-use super::super::mutations::Mutation;
 use super::super::op::{Outcome, Refusal};
 use super::super::saved::{STATE_BYTES_MAX, STATES_BYTES_MAX, SaveLabel, SavedState, State};
 use super::Acceptor;
+use crate::mutations::Mutation;
 
 /// The most bytes of saved states in one message.
 const PAGE_BYTES: usize = 1 << 19;
@@ -137,7 +137,7 @@ impl Acceptor {
     ) -> Result<(), Refusal> {
         let grant = self.grant(resource);
         let is_own = grant.is_some_and(|it| (it.process, it.epoch) == (process, label.epoch));
-        if is_own || self.mutations.has(Mutation::SavesWithoutGrant) {
+        if is_own || Mutation::SavesWithoutGrant.is_planted() {
             Ok(())
         } else {
             Err(Refusal::NoGrant)

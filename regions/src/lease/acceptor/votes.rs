@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use crate::id::{Ballot, ConfigVersion, Epoch, ProcessId, ResourceId};
 
-use super::super::mutations::Mutation;
 use super::super::op::{
     BALLOT_GAP_MAX, ExpiryEvidence, GrantTerms, LOCK_DELAY_MAX, OpIndex, Outcome, RESOURCES_MAX,
     Refusal,
 };
 use super::{Acceptor, Grant, HolderState, ResourceState};
+use crate::mutations::Mutation;
 
 impl Acceptor {
     /// Promises `ballot` and clears an expired grant. Returns the process whose grant was cleared.
@@ -36,7 +36,7 @@ impl Acceptor {
         self.check_ballot(ballot)?;
         let grant = self.grant(resource).copied();
         let others = grant.filter(|grant| grant.process != process);
-        if others.is_some_and(|grant| !self.is_current(evidence, self.evidence(&grant))) {
+        if others.is_some_and(|grant| !Self::is_current(evidence, self.evidence(&grant))) {
             return Err(Refusal::StaleEvidence);
         }
         self.resource_mut(resource)?;
@@ -214,11 +214,11 @@ impl Acceptor {
         }
     }
 
-    fn is_current(&self, given: Option<ExpiryEvidence>, current: ExpiryEvidence) -> bool {
+    fn is_current(given: Option<ExpiryEvidence>, current: ExpiryEvidence) -> bool {
         match given {
-            _ if self.mutations.has(Mutation::NoEvidence) => true,
+            _ if Mutation::NoEvidence.is_planted() => true,
             None => false,
-            Some(given) if self.mutations.has(Mutation::EvidenceWithoutRenewal) => {
+            Some(given) if Mutation::EvidenceWithoutRenewal.is_planted() => {
                 given.granted == current.granted
             }
             Some(given) => given == current,

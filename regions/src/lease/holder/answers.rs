@@ -4,12 +4,12 @@ use crate::id::{Epoch, RegionName, ResourceId, SingletonScope, StoreGeneration};
 
 use super::super::digest::GrantsDigest;
 use super::super::message::{RequestKind, Seq};
-use super::super::mutations::Mutation;
 use super::super::op::{Outcome, Refusal};
 use super::super::time::Time;
 use super::held_lease::HeldLease;
 use super::region_progress::{GenerationCheck, SentKind, SentRequest};
 use super::{Holder, HolderCommand};
+use crate::mutations::Mutation;
 
 impl Holder {
     pub(super) fn handle_outcome(
@@ -87,7 +87,7 @@ impl Holder {
     /// Handles the answer to a renewal that was sent at `sent`. It counts only if the region has
     /// exactly those grants that its answers have named. Otherwise the holder asks for a list.
     fn renewed(&mut self, now: Time, region: &RegionName, sent: Time, digest: GrantsDigest) {
-        let everything = self.mutations.has(Mutation::RenewalExtendsEverything);
+        let everything = Mutation::RenewalExtendsEverything.is_planted();
         let Some(progress) = self.regions.get_mut(region) else {
             return;
         };
@@ -121,7 +121,7 @@ impl Holder {
                 .attempts
                 .get(resource)
                 .is_some_and(|used_ballot| epoch.ballot() > *used_ballot)
-                && !self.mutations.has(Mutation::ReleasesGrantsOfAttempts);
+                && !Mutation::ReleasesGrantsOfAttempts.is_planted();
             match lease.filter(|lease| lease.epoch() == *epoch) {
                 Some(lease) if !lease.expired => lease.confirm(region, sent, next),
                 Some(_) => {}

@@ -37,12 +37,12 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::id::{Ballot, Epoch, ProcessId, RaftGroupId, RegionName, ResourceId};
 
 use super::message::{Answer, Reply, Request, RequestKind, Seq};
-use super::mutations::{Mutation, Mutations};
 use super::op::Binding;
 use super::region_set::RegionSet;
 use super::time::Time;
 use super::timing::Timing;
 use super::validity::ValidityPeriod;
+use crate::mutations::Mutation;
 
 use cooldown::Cooldown;
 use held_lease::HeldLease;
@@ -70,7 +70,6 @@ pub struct Holder {
     /// When something is due, and the revision for which that is true. Most calls of
     /// [`Self::handle_timeout`] have nothing to do, and there may be thousands of leases.
     due: (u64, Option<Time>),
-    mutations: Mutations,
 }
 
 /// A command to the driver.
@@ -143,7 +142,6 @@ impl Holder {
             commands: VecDeque::new(),
             revision: 1,
             due: (0, None),
-            mutations: Mutations::default(),
         }
     }
 
@@ -275,7 +273,7 @@ impl Holder {
         {
             return;
         }
-        if self.mutations.has(Mutation::CountsFromArrival) {
+        if Mutation::CountsFromArrival.is_planted() {
             sent.at = now;
         }
         // An expired lease stays expired, even if the answer that would have extended it has just
@@ -333,15 +331,6 @@ impl Holder {
         self.commands.pop_front()
     }
 
-    /// Returns a holder with these mutations, for mutation tests.
-    #[cfg(any(test, feature = "mutations"))]
-    #[doc(hidden)]
-    #[must_use]
-    pub fn with_mutations(mut self, mutations: Mutations) -> Self {
-        self.mutations = mutations;
-        self
-    }
-
     /// Forgets the regions that vote about no lease any more, and the Releases to them (L40).
     fn forget_removed(&mut self, config: &RegionSet) {
         let leases = &self.leases;
@@ -381,7 +370,7 @@ impl Holder {
             resource: resource.clone(),
             epoch,
         });
-        if self.mutations.has(Mutation::ReleasesBeforeStop) {
+        if Mutation::ReleasesBeforeStop.is_planted() {
             self.start_release(now, &resource);
         }
     }

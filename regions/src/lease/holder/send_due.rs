@@ -4,11 +4,11 @@
 use crate::id::{ConfigVersion, RegionName};
 
 use super::super::message::{Request, RequestKind, Seq};
-use super::super::mutations::Mutation;
 use super::super::op::Binding;
 use super::super::time::Time;
 use super::region_progress::SentKind;
 use super::{Holder, HolderCommand};
+use crate::mutations::Mutation;
 
 impl Holder {
     /// Sends all due requests to all regions.
@@ -110,7 +110,7 @@ impl Holder {
 
     /// Tells the configuration to a region with an older common one (L40).
     pub(super) fn send_config(&mut self, now: Time, region: &RegionName, theirs: ConfigVersion) {
-        let is_told = theirs >= ConfigVersion::FIRST && !self.mutations.has(Mutation::KeepsItsSet);
+        let is_told = theirs >= ConfigVersion::FIRST && !Mutation::KeepsItsSet.is_planted();
         let progress = self.regions.get_mut(region);
         if let Some(progress) = progress.filter(|it| is_told && it.config_at <= now) {
             progress.config_at = now.after(self.timing.retry_interval());

@@ -17,7 +17,7 @@ use crate::cluster_time::ClusterTime;
 use crate::config::StoreKind;
 use crate::config::StoreKind::{Postgres, Regions};
 use crate::hosting::{LeaseProblems, Task};
-use crate::lease::{Mutation, Mutations};
+use crate::mutations::Mutation;
 use crate::persistence::backend::ShardBackend;
 use crate::persistence::convert::record_of;
 use crate::persistence::shard_records::{ShardRecords, ShardStorage};
@@ -272,13 +272,17 @@ fn record(value: u64) -> Record {
 struct Run {
     holder: Holder,
     records: Arc<ShardRecords>,
-    faults: Mutations,
     allowed: BTreeMap<&'static str, Vec<Option<u64>>>,
 }
 
 impl Run {
     /// Imports a map, and moves to the database and back. Returns the number of steps.
-    async fn play(seed: u64, fault: Option<Fault>, faults: Mutations) -> Result<u64, String> {
+    async fn play(
+        seed: u64,
+        fault: Option<Fault>,
+        mutation: Option<Mutation>,
+    ) -> Result<u64, String> {
+        let _fault = quorate::host::plant(mutation);
         let (mut map, mut allowed) = (SavedStates::default(), BTreeMap::new());
         for key in KEYS.into_iter().chain([SLEEPER]) {
             map.set(key, record(1)).expect("there is room");
@@ -300,11 +304,10 @@ impl Run {
             passed: IMPORT_TIME,
             permits: Arc::new(Semaphore::new(2)),
         };
-        let records = Self::open(&holder, faults);
+        let records = Self::open(&holder);
         let mut run = Self {
             holder,
             records,
-            faults,
             allowed,
         };
         let result = async {
@@ -326,12 +329,12 @@ impl Run {
         result
     }
 
-    fn open(holder: &Holder, faults: Mutations) -> Arc<ShardRecords> {
+    fn open(holder: &Holder) -> Arc<ShardRecords> {
         let holder = Holder {
             rows: rows::unused(),
             ..holder.clone()
         };
-        ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder), faults)
+        ShardRecords::open(Arc::new(holder.clone()), Arc::new(holder))
     }
 
     async fn move_under_requests(&mut self, to: StoreKind) -> Result<(), String> {
@@ -339,7 +342,7 @@ impl Run {
             if !self.holder.is_lease_valid() {
                 self.records.close();
                 self.holder.epoch += 1;
-                self.records = Self::open(&self.holder, self.faults);
+                self.records = Self::open(&self.holder);
             }
             let records = Arc::clone(&self.records);
             let (progress, answer) = tokio::join!(records.move_to(to), self.request());
@@ -430,9 +433,9 @@ impl Run {
 async fn a_move_fails_no_request_and_revives_a_key_only_without_blank_records() {
     let mut revived = 0;
     for seed in 0..40 {
-        let sound = Run::play(seed, None, Mutations::default()).await;
+        let sound = Run::play(seed, None, None).await;
         assert!(sound.is_ok(), "seed {seed}: {sound:?}");
-        let faulty = Run::play(seed, None, Mutations::only(Mutation::DeletesWithoutBlank)).await;
+        let faulty = Run::play(seed, None, Some(Mutation::DeletesWithoutBlank)).await;
         revived += u32::from(faulty.is_err_and(|it| it.ends_with("is revived")));
     }
     assert!(revived > 0);
@@ -442,14 +445,14 @@ async fn a_move_fails_no_request_and_revives_a_key_only_without_blank_records() 
 async fn a_move_loses_and_revives_nothing_whichever_step_is_in_doubt_or_the_last_of_its_holder() {
     let kinds = [(false, false), (false, true), (true, false), (true, true)];
     for (seed, (has_effect, ends_lease)) in (0..).zip(kinds) {
-        let steps = Run::play(seed, None, Mutations::default()).await;
+        let steps = Run::play(seed, None, None).await;
         for step in 1..=steps.expect("no fault") {
             let fault = Fault {
                 step,
                 has_effect,
                 ends_lease,
             };
-            let result = Run::play(seed, Some(fault), Mutations::default()).await;
+            let result = Run::play(seed, Some(fault), None).await;
             assert!(result.is_ok(), "{fault:?}: {result:?}");
         }
     }

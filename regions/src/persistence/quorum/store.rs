@@ -14,7 +14,7 @@ use tokio::sync::{OnceCell, oneshot, watch};
 
 use crate::format::FormatVersion;
 use crate::id::{Epoch, RegionName, ResourceId, Scope};
-use crate::lease::{Binding, Mutations, RegionSet, Time, Timing};
+use crate::lease::{Binding, RegionSet, Time, Timing};
 use crate::os::clock::HostClock;
 use crate::persistence::{RecordStore, ShardStore};
 use crate::records::{
@@ -260,7 +260,7 @@ impl QuorumStore {
 impl RecordStore for QuorumStore {
     fn open(&self, shard: &ResourceId, epoch: Epoch) -> Arc<dyn ShardStore> {
         let (near, timing) = (self.0.own.clone(), self.0.timing);
-        let holder = ShardHolder::new(shard.clone(), epoch, near, timing, Mutations::default());
+        let holder = ShardHolder::new(shard.clone(), epoch, near, timing);
         let holder = holder.with_budget(self.0.budget.clone());
         // The regions must have the proof before one of them is down.
         self.watch_pages(shard);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use quorate::host::{RowKey, RowPage, RowRange, RowSpace, RowStore, SpaceId};
 use quorate::{SaveError, Storing};
 
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::records::{KeyRange, RecordPage, WallTime};
 
 use super::encoding::{SpaceRow, entry_key, row_key, row_record};

@@ -19,7 +19,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use crate::backoff::Backoff;
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::records::{KeyRange, WallTime};
 
 use super::encoding::{

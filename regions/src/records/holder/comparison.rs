@@ -10,7 +10,8 @@
 use std::time::Duration;
 
 use crate::id::RegionName;
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::message::{PAGE_KEYS_MAX, RecordReply, ShardOp, ShardRead, ShardSummary};
 use crate::records::record::{BUCKETS, BucketSet};
 
@@ -109,10 +110,10 @@ impl ShardHolder {
     /// Notes that a region may lack a save in these buckets. A scan goes on with the others.
     pub(super) fn note_missed_saves(&mut self, now: Time, index: usize, buckets: BucketSet) {
         let region = &mut self.regions[index];
-        if !self.mutations.has(Mutation::KeepsLaggingSources) {
+        if !Mutation::KeepsLaggingSources.is_planted() {
             region.sources = region.sources.without(buckets);
         }
-        if !self.mutations.has(Mutation::CountsLateOpens) {
+        if !Mutation::CountsLateOpens.is_planted() {
             region.candidates = region.candidates.without(buckets);
         }
         let is_useless = region.lacks_room || region.candidates.is_empty();
@@ -157,7 +158,7 @@ impl ShardHolder {
             self.shapes.add_totals(&summary.totals);
         }
         let mut has_new_source = false;
-        let copies_agree = self.mutations.has(Mutation::CopiesAgree);
+        let copies_agree = Mutation::CopiesAgree.is_planted();
         for bucket in 0..BUCKETS {
             let of = |summary: &ShardSummary| {
                 let found = summary.buckets.get(&bucket);

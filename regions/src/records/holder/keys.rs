@@ -11,7 +11,8 @@
 //! because a key that is saved without a pause would otherwise confirm nothing. A resting key
 //! is forgotten when it has no pin.
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::message::{RecordReply, ShardOp, ShardRead};
 use crate::records::record::{BucketSet, Record, Versioned, bucket_of};
 
@@ -153,8 +154,8 @@ impl ShardHolder {
         let is_source =
             |region| self.is_source(&self.rounds[&round], region, BucketSet::of_key(key));
         // A source that settles may import a record that no majority has (L39).
-        let trusts_copies = self.mutations.has(Mutation::TrustsCopies)
-            || self.mutations.has(Mutation::IgnoresGenerations);
+        let trusts_copies =
+            Mutation::TrustsCopies.is_planted() || Mutation::IgnoresGenerations.is_planted();
         let is_own = |row: &Versioned| !row.head.is_copy || trusts_copies;
         if let Some((_, row)) = rows
             .clone()
@@ -163,11 +164,11 @@ impl ShardHolder {
             return Some((row.record.clone(), true));
         }
         let rows: Vec<&Versioned> = rows.map(|(_, row)| row).collect();
-        let lacking = usize::from(self.mutations.has(Mutation::LoadsFromTooFew));
+        let lacking = usize::from(Mutation::LoadsFromTooFew.is_planted());
         if rows.len() + lacking < self.quorum() {
             return None;
         }
-        let ignores_floors = self.mutations.has(Mutation::IgnoresFloors);
+        let ignores_floors = Mutation::IgnoresFloors.is_planted();
         let label = |row: &Versioned| {
             row.head
                 .label
@@ -175,10 +176,10 @@ impl ShardHolder {
         };
         let last = rows.iter().max_by_key(|it| (label(it), !it.head.has_row))?;
         let agrees = |row: &&&Versioned| {
-            let is_copy = row.head.is_copy && !self.mutations.has(Mutation::CopiesAgree);
+            let is_copy = row.head.is_copy && !Mutation::CopiesAgree.is_planted();
             let are_empty = row.record.is_none() && last.record.is_none();
             (row.head.label == last.head.label && !is_copy)
-                || (are_empty && self.mutations.has(Mutation::TombstonesAgree))
+                || (are_empty && Mutation::TombstonesAgree.is_planted())
         };
         // A floor rises only over keys whose deletion a majority has (K11).
         let is_safe = !last.head.has_row || rows.iter().filter(agrees).count() >= self.quorum();
@@ -221,7 +222,7 @@ impl ShardHolder {
     /// Answers the saves up to this round. Loads wait for the last save, from which an actor must
     /// go on.
     fn confirm_earlier_saves(&mut self, key: &str, round: u64) {
-        let confirms_all = self.mutations.has(Mutation::ConfirmsLaterSaves);
+        let confirms_all = Mutation::ConfirmsLaterSaves.is_planted();
         let is_confirmed =
             |it: &mut Waiter| it.saved_in.is_some_and(|own| own <= round || confirms_all);
         let confirmed: Vec<_> = self
@@ -239,7 +240,7 @@ impl ShardHolder {
         if self.is_earlier_save(key, round) {
             return self.drop_earlier_saves(key, round);
         }
-        let goes_back = self.mutations.has(Mutation::ForgetsFailedSaves);
+        let goes_back = Mutation::ForgetsFailedSaves.is_planted();
         let entry = self.entry(key);
         match entry.stage {
             KeyStage::Spreading(_) => self.end_save(now, round, key),
@@ -263,7 +264,7 @@ impl ShardHolder {
 
     /// Fails the requests that have waited for a term.
     pub(super) fn expire_waiters(&mut self, now: Time) {
-        if self.mutations.has(Mutation::EndlessRounds) {
+        if Mutation::EndlessRounds.is_planted() {
             return;
         }
         self.expire_page_callers(now);
@@ -340,7 +341,7 @@ impl ShardHolder {
     fn complete_waiters(&mut self, key: &str) {
         for waiter in std::mem::take(&mut self.entry(key).waiters) {
             let outcome = if waiter.saved_in.is_none() {
-                let pins = usize::from(!self.mutations.has(Mutation::PinsNothing));
+                let pins = usize::from(!Mutation::PinsNothing.is_planted());
                 let entry = self.entry(key);
                 entry.pins += pins;
                 RecordOutcome::Loaded(entry.record.clone())

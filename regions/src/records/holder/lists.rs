@@ -1,6 +1,7 @@
 //! Lists keys and agendas. A majority answers, so a list misses no confirmed save (K13).
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::merge::{self, MergedHeads};
 use crate::records::message::{Order, RecordReply, ShardRead};
 use crate::records::record::{Agenda, WallTime};
@@ -53,7 +54,7 @@ impl ShardHolder {
                 _ => {}
             }
         }
-        let lacking = usize::from(self.mutations.has(Mutation::ListsFromTooFew));
+        let lacking = usize::from(Mutation::ListsFromTooFew.is_planted());
         let outcome = if heads.len() + lacking >= self.quorum() && !heads.is_empty() {
             let MergedHeads { rows, next } = merge::heads(Order::Keys, &heads);
             let keys = rows.into_iter().filter_map(|(key, heads)| {

@@ -21,7 +21,8 @@ mod sweeps;
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::id::{ConfigVersion, Epoch, RegionName, ResourceId};
-use crate::lease::{Binding, Mutation, Mutations, RegionSet, Time, Timing, majority};
+use crate::lease::{Binding, RegionSet, Time, Timing, majority};
+use crate::mutations::Mutation;
 
 pub use self::budget::RepairBudget;
 use self::comparison::Comparison;
@@ -62,7 +63,6 @@ pub struct ShardHolder {
     last_version: u64,
     tick_at: Option<Time>,
     commands: VecDeque<ShardCommand>,
-    mutations: Mutations,
 }
 
 /// The holder's knowledge of one region.
@@ -133,13 +133,7 @@ pub enum RecordFailure {
 
 impl ShardHolder {
     /// Creates the holder of a shard. Requests wait for [`adopt_config`](Self::adopt_config).
-    pub fn new(
-        shard: ResourceId,
-        epoch: Epoch,
-        near: RegionName,
-        timing: Timing,
-        mutations: Mutations,
-    ) -> Self {
+    pub fn new(shard: ResourceId, epoch: Epoch, near: RegionName, timing: Timing) -> Self {
         Self {
             shard,
             epoch,
@@ -158,7 +152,6 @@ impl ShardHolder {
             last_version: 0,
             tick_at: None,
             commands: VecDeque::new(),
-            mutations,
         }
     }
 
@@ -212,15 +205,14 @@ impl ShardHolder {
             region.answered = Some(known.max(*position));
             region.lacks_room = *lacks_room;
             region.is_open |= matches!(reply, RecordReply::Summary(_) | RecordReply::Done);
-            if position.generation > known.generation
-                && !self.mutations.has(Mutation::IgnoresGenerations)
+            if position.generation > known.generation && !Mutation::IgnoresGenerations.is_planted()
             {
                 // The region has recovered, so its earlier answers say nothing about it now.
                 region.sources = BucketSet::default();
                 return self.start_over(now);
             }
             let is_stale = position.generation < known.generation || Some(*position) < tag.least;
-            if is_stale && !self.mutations.has(Mutation::ReadsStaleReplicas) {
+            if is_stale && !Mutation::ReadsStaleReplicas.is_planted() {
                 answer = None;
             }
         }

@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::merge;
 use crate::records::message::{RecordOp, RecordReply, ShardRead};
 use crate::records::range::{KeyRange, PageRoom, RecordPage};
@@ -51,7 +52,7 @@ impl ShardHolder {
             last: None,
         };
         match &op {
-            _ if self.mutations.has(Mutation::ReadsPastSaves) => {}
+            _ if Mutation::ReadsPastSaves.is_planted() => {}
             RecordOp::Read(_, _, ShardRead::LoadMany(keys)) => {
                 read.buckets = BucketSet::of_keys(keys.iter());
                 let saving = |key: &String| self.saving(key).map(|it| (key.clone(), it.clone()));
@@ -92,7 +93,7 @@ impl ShardHolder {
     pub(super) fn advance_read(&mut self, number: u64, read: &PageRead) {
         let round = &self.rounds[&number];
         let is_source = |region| self.is_source(round, region, read.buckets);
-        let trusts_all = self.mutations.has(Mutation::ReadsAnyRegion);
+        let trusts_all = Mutation::ReadsAnyRegion.is_planted();
         let source = round
             .replies()
             .find(|(region, reply)| (is_source(*region) || trusts_all) && !has_copy(reply));
@@ -101,7 +102,7 @@ impl ShardHolder {
             return self.ask(number, false);
         }
         let is_everywhere = (read.saving.is_empty() && (0..self.regions.len()).all(is_source))
-            || self.mutations.has(Mutation::RangeIsEverywhere);
+            || Mutation::RangeIsEverywhere.is_planted();
         let Some((op, replies)) = self.rounds.remove(&number).map(Round::into_replies) else {
             return;
         };
@@ -110,7 +111,7 @@ impl ShardHolder {
         let outcome = match op {
             RecordOp::Read(_, _, ShardRead::LoadMany(keys)) => records_of(&keys, read, replies),
             RecordOp::Read(_, _, ShardRead::Range(range)) => {
-                let page = self.page_of(&range, read, replies);
+                let page = Self::page_of(&range, read, replies);
                 page.map(|page| {
                     RecordOutcome::Range(RecordPage {
                         is_everywhere,
@@ -125,7 +126,6 @@ impl ShardHolder {
 
     /// Joins the replies to a range. Returns `None` if one of them is of another kind.
     fn page_of(
-        &self,
         range: &KeyRange,
         read: &PageRead,
         replies: impl Iterator<Item = RecordReply>,
@@ -135,7 +135,7 @@ impl ShardHolder {
             _ => None,
         });
         let pages: Vec<_> = pages.collect::<Option<_>>()?;
-        let passes_end = self.mutations.has(Mutation::RangePassesEnd) && pages.len() > 1;
+        let passes_end = Mutation::RangePassesEnd.is_planted() && pages.len() > 1;
         let unfinished = pages.iter().filter(|it| it.has_more && !passes_end);
         let ends = unfinished.filter_map(|it| Some(&it.rows.last()?.0));
         let mut page = RecordPage {

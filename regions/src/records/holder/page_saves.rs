@@ -8,7 +8,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::message::{KeySave, RecordOp, ShardOp};
 use crate::records::record::{BucketSet, Record, bucket_of};
 
@@ -165,7 +166,7 @@ impl ShardHolder {
 
     /// Returns the record of a key if a page with the key's last save is under way.
     pub(super) fn saving_in_page(&self, key: &str) -> Option<&(u64, Option<Record>)> {
-        let is_ignored = self.mutations.has(Mutation::LoadsPastPages);
+        let is_ignored = Mutation::LoadsPastPages.is_planted();
         self.pages.latest.get(key).filter(|_| !is_ignored)
     }
 

@@ -10,7 +10,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::merge::{self, MergedHeads};
 use crate::records::message::{Order, PAGE_KEYS_MAX, RecordOp, RecordReply, ShardRead};
 use crate::records::range::PageRoom;
@@ -58,7 +59,7 @@ impl ShardHolder {
 
     /// Notes that a save has ended. A repair must not replace it by a record that was read earlier.
     pub(super) fn note_saved(&mut self, key: &str) {
-        if self.comparison.repairs.is_empty() || self.mutations.has(Mutation::RepairsSavedKeys) {
+        if self.comparison.repairs.is_empty() || Mutation::RepairsSavedKeys.is_planted() {
             return;
         }
         let (bucket, mut repairs) = (bucket_of(key), self.comparison.repairs.iter_mut());

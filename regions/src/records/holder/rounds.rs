@@ -7,7 +7,8 @@
 use std::sync::Arc;
 
 use crate::id::ConfigVersion;
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::message::{LogPosition, RecordOp, RecordReply, ShardOp, ShardRead};
 use crate::records::record::BucketSet;
 
@@ -317,7 +318,7 @@ impl ShardHolder {
     pub(super) fn is_source(&self, round: &Round, region: usize, buckets: BucketSet) -> bool {
         let was_source = buckets.without(round.sources[region]).is_empty();
         buckets.without(self.regions[region].sources).is_empty()
-            && (was_source || self.mutations.has(Mutation::TrustsLaterSources))
+            && (was_source || Mutation::TrustsLaterSources.is_planted())
     }
 
     /// Returns the lowest version that a region may still be sent.
@@ -366,7 +367,6 @@ impl ShardHolder {
             && round.replies().count() >= self.quorum()
             && (0..self.regions.len()).any(|it| !round.has_answer_of(it) && self.keeps_up(it));
         let terms = if lingers { LINGERING_TERMS } else { 1 };
-        now >= round.since.after(terms * self.timing.term)
-            && !self.mutations.has(Mutation::EndlessRounds)
+        now >= round.since.after(terms * self.timing.term) && !Mutation::EndlessRounds.is_planted()
     }
 }

@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::lease::{Mutation, Time};
+use crate::lease::Time;
+use crate::mutations::Mutation;
 use crate::records::message::{SWEPT_MAX, ShardOp};
 use crate::records::record::{BucketSet, bucket_of};
 
@@ -48,7 +49,7 @@ impl ShardHolder {
 
     /// Notes that a source may lack even the earlier records of the keys that are being saved.
     pub(super) fn hold_floors(&mut self) {
-        if !self.mutations.has(Mutation::SweepsNewSources) {
+        if !Mutation::SweepsNewSources.is_planted() {
             self.sweeps.held_until = self.last_version;
         }
     }
@@ -70,13 +71,13 @@ impl ShardHolder {
             return;
         }
         self.tick_soon(now);
-        let passes_pages = self.mutations.has(Mutation::SweepsPastPages);
+        let passes_pages = Mutation::SweepsPastPages.is_planted();
         let version = match self.pages.oldest().filter(|_| !passes_pages) {
             Some(oldest) if oldest <= self.sweeps.held_until => return,
             Some(oldest) => oldest,
             None => self.next_version(),
         };
-        if !self.mutations.has(Mutation::SweepsDuringSaves) {
+        if !Mutation::SweepsDuringSaves.is_planted() {
             for (key, _) in self.keys.iter().filter(|(_, it)| it.is_written()) {
                 wanted.remove(bucket_of(key));
             }
@@ -124,7 +125,7 @@ impl ShardHolder {
         *wanted = wanted.without(taken);
         for index in 0..self.regions.len() {
             let region = &self.regions[index];
-            let is_source = |it| region.sources.has(it) || self.mutations.has(Mutation::SweepsAll);
+            let is_source = |it| region.sources.has(it) || Mutation::SweepsAll.is_planted();
             let buckets = BucketSet::of(|it| taken.has(it) && is_source(it));
             if let Some(position) = region.answered.filter(|_| !buckets.is_empty()) {
                 let op = self.write_op(ShardOp::Sweep {

@@ -15,7 +15,7 @@ use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::format::{self, FormatVersion};
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::os::disk::{CheckedDatabase, sync_dir};
 
 use super::super::formats::Formats;

@@ -10,7 +10,7 @@ use openraft::async_runtime::WatchReceiver as _;
 use quorate::host::{CheckedFile, spawn_disk_work};
 use tokio::time::sleep;
 
-use crate::lease::Mutation;
+use crate::mutations::Mutation;
 use crate::os::disk::drop_cached;
 
 use super::super::disk::{FILE, RECORDS_FILE, Writer, delete_set_aside, has_set_aside};

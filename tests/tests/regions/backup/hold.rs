@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use quorate::host::EntryFault;
+use quorate::host::ActorMutation;
 use quorate::testing::Simulation;
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use tests::simulate;
 use tokio::time::sleep;
 
@@ -194,7 +194,7 @@ macro_rules! finds {
         #[ignore = "slow: .ci/run scenarios"]
         fn $name() {
             let failure = Simulation::new().replays(0).find_failure(async || {
-                $fault.plant();
+                let _fault = quorate::host::plant(Some($fault));
                 $scenario.await;
             });
             let failure = failure.expect("the fault is found");
@@ -207,15 +207,15 @@ finds! {
     finds_a_restore_that_holds_nothing_back:
         Mutation::HoldsNothing, interrupted_restore(0), "a held actor has changed";
     finds_a_send_under_the_hold:
-        EntryFault::SendsUnderHold, interrupted_restore(1), "a held actor has sent";
+        ActorMutation::SendsUnderHold, interrupted_restore(1), "a held actor has sent";
     finds_a_delivery_under_the_hold:
-        EntryFault::AcceptsUnderHold, interrupted_restore(1), "a held actor has changed";
+        ActorMutation::AcceptsUnderHold, interrupted_restore(1), "a held actor has changed";
     finds_a_reminder_under_the_hold:
-        EntryFault::RemindsUnderHold, interrupted_restore(1), "a held actor has changed";
+        ActorMutation::RemindsUnderHold, interrupted_restore(1), "a held actor has changed";
     finds_a_hold_that_is_not_saved:
         Mutation::SavesNoHold, interrupted_restore(1), "a held actor has changed";
     finds_an_attempt_from_before_the_hold:
-        EntryFault::TakesAttemptsFromBeforeHold, attempt_from_before_the_restore(), "undone message";
+        ActorMutation::TakesAttemptsFromBeforeHold, attempt_from_before_the_restore(), "undone message";
     finds_a_write_without_the_hold:
         Mutation::RestoresWithoutHold, abandoned_restore(), "an abandoned restore has written";
     finds_a_cut_under_the_hold:

@@ -5,8 +5,9 @@ use quorate_regions::controller::completed_removal;
 use quorate_regions::formation::{ChangeObstacle, ChangeStep, RegionChange};
 use quorate_regions::id::{ProcessId, ResourceId, SingletonScope};
 use quorate_regions::lease::{
-    ChangeOp, ChangeReply, ChangeRequest, ConfigBallot, Mutation, Outcome, Reply, RequestKind,
+    ChangeOp, ChangeReply, ChangeRequest, ConfigBallot, Outcome, Reply, RequestKind,
 };
+use quorate_regions::mutations::Mutation;
 
 use super::change_stage::{
     A, ALL, B, C, D, E, Stage, StageProcess, add, group, name, remove, till,

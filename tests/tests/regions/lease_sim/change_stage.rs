@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::controller::{ControllerCommand, RegionSettling};
 use quorate_regions::formation::{ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports};
 use quorate_regions::id::{
@@ -10,9 +11,9 @@ use quorate_regions::id::{
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand,
     ChangeDecision, ChangeOp, ChangeReply, ChangeRequest, Decision, Drift, Holder, HolderCommand,
-    Mutation, Mutations, Op, OpKind, Outcome, RegionSet, Reply, Request, RequestKind, SaveLabel,
-    Seq, State, Time,
+    Op, OpKind, Outcome, RegionSet, Reply, Request, RequestKind, SaveLabel, Seq, State, Time,
 };
+use quorate_regions::mutations::Mutation;
 
 use super::controller::{leader_of, settle};
 use super::scenario::{TERM, TIMING, active, global};
@@ -29,7 +30,7 @@ pub(crate) struct Stage {
     pub(crate) first: RegionSet,
     pub(crate) regions: Vec<(Acceptor, ApplyTimes, RegionSettling)>,
     pub(crate) operator: RegionChange,
-    mutations: Mutations,
+    _fault: PlantedFault,
     log: u64,
 }
 
@@ -73,7 +74,7 @@ fn index_of(region: &RegionName) -> usize {
 impl Stage {
     /// Returns five regions that have formed, of which these are a cluster.
     pub(crate) fn new(cluster: &[usize], mutation: Option<Mutation>) -> Self {
-        let mutations = mutation.map(Mutations::only).unwrap_or_default();
+        let fault = plant(mutation);
         let drift = Drift::from_ppm(0).unwrap();
         let groups = cluster.iter().map(|at| (name(*at), group(*at))).collect();
         let first = RegionSet::common(ConfigVersion::FIRST, groups, drift, TERM);
@@ -83,15 +84,14 @@ impl Stage {
             } else {
                 formed(*at, drift)
             };
-            let acceptor = acceptor.with_mutations(mutations);
             (acceptor, ApplyTimes::default(), RegionSettling::default())
         });
         Self {
             now: Time(1_000_000_000),
             regions: regions.collect(),
             first,
-            operator: RegionChange::new(ProcessId(9)).with_mutations(mutations),
-            mutations,
+            operator: RegionChange::new(ProcessId(9)),
+            _fault: fault,
             log: 1,
         }
     }
@@ -228,7 +228,7 @@ impl Stage {
     pub(crate) fn process(&self, id: u128, reaches: &[usize]) -> StageProcess {
         let holder = Holder::new(ProcessId(id), TIMING, self.set_of(reaches[0]), self.now);
         StageProcess {
-            holder: holder.with_mutations(self.mutations),
+            holder,
             reaches: reaches.to_vec(),
         }
     }

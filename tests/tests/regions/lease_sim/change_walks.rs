@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 
 use super::check::Violation;
 use super::seeds;

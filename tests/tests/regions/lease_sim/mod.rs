@@ -30,7 +30,7 @@ use std::time::Duration;
 
 use check::Violation;
 use quorate_regions::id::SingletonScope;
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use world::{Plan, World};
 
 const SEEDS: u64 = 500;

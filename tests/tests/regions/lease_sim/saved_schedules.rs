@@ -5,14 +5,15 @@
 
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::id::{
     Ballot, ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName,
     StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Binding, Drift, GrantTerms, Mutation, Mutations, Op, OpKind, Outcome, RegionSet,
-    SaveLabel, State,
+    Acceptor, Binding, Drift, GrantTerms, Op, OpKind, Outcome, RegionSet, SaveLabel, State,
 };
+use quorate_regions::mutations::Mutation;
 
 const TERM: Duration = Duration::from_secs(4);
 /// The regions.
@@ -35,6 +36,7 @@ struct Regions {
     all: Vec<Acceptor>,
     resource: ResourceId,
     index: u64,
+    _fault: PlantedFault,
 }
 
 impl Regions {
@@ -43,7 +45,7 @@ impl Regions {
     }
 
     fn with(count: usize, mutation: Option<Mutation>) -> Self {
-        let mutations = mutation.map(Mutations::only).unwrap_or_default();
+        let fault = plant(mutation);
         let name = |at| RegionName::new(&format!("region-{at}")).unwrap();
         let group = |at| RaftGroupId(at as u128);
         let config = RegionSet {
@@ -73,7 +75,7 @@ impl Regions {
                 process: ProcessId(0),
                 kind,
             });
-            let mut acceptor = Acceptor::default().with_mutations(mutations);
+            let mut acceptor = Acceptor::default();
             acceptor.apply(1, &ops);
             acceptor
         };
@@ -81,6 +83,7 @@ impl Regions {
             all: (0..count).map(region).collect(),
             resource: ResourceId::global(ResourceName::new("billing").unwrap()),
             index: 1,
+            _fault: fault,
         }
     }
 

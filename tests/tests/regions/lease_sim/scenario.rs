@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::controller::{ControllerCommand, RecoveryAnswer, RegionRecovery};
 use quorate_regions::id::{
     ConfigVersion, ProcessId, RaftGroupId, RegionName, ResourceId, ResourceName, StartId,
@@ -11,9 +12,10 @@ use quorate_regions::id::{
 };
 use quorate_regions::lease::{
     Acceptor, Answer, ApplyTimes, AttemptResult, Binding, Candidate, CandidateCommand, Decision,
-    Drift, Holder, HolderCommand, Mutation, Mutations, Op, OpKind, Outcome, RegionSet, Reply,
-    Request, RequestKind, Seq, Time, Timing, WonAttempt,
+    Drift, Holder, HolderCommand, Op, OpKind, Outcome, RegionSet, Reply, Request, RequestKind, Seq,
+    Time, Timing, WonAttempt,
 };
+use quorate_regions::mutations::Mutation;
 
 use super::controller::{leader_of, recover};
 
@@ -38,7 +40,7 @@ pub(crate) struct Scenario {
     pub(crate) now: Time,
     pub(crate) config: RegionSet,
     regions: Vec<(RegionName, Acceptor, ApplyTimes)>,
-    mutations: Mutations,
+    _fault: PlantedFault,
 }
 
 /// A process with its links to the three regions.
@@ -61,7 +63,7 @@ pub(crate) struct ScriptedProcess {
 
 impl Scenario {
     pub(crate) fn new(mutation: Option<Mutation>) -> Self {
-        let mutations = mutation.map(Mutations::only).unwrap_or_default();
+        let fault = plant(mutation);
         let drift = Drift::from_ppm(0).unwrap();
         let names = ["a", "b", "c"].map(|name| RegionName::new(name).unwrap());
         let groups = names
@@ -77,21 +79,19 @@ impl Scenario {
         };
         let mut regions = Vec::new();
         for (name, group) in &config.regions {
-            let acceptor =
-                active(&config, name, StoreGeneration(group.0)).with_mutations(mutations);
+            let acceptor = active(&config, name, StoreGeneration(group.0));
             regions.push((name.clone(), acceptor, ApplyTimes::default()));
         }
         Self {
             now: Time(1_000_000_000),
             config,
             regions,
-            mutations,
+            _fault: fault,
         }
     }
 
     pub(crate) fn process(&self, process: u128, links: [Link; 3]) -> ScriptedProcess {
-        let holder = Holder::new(ProcessId(process), TIMING, self.config.clone(), self.now)
-            .with_mutations(self.mutations);
+        let holder = Holder::new(ProcessId(process), TIMING, self.config.clone(), self.now);
         let (held_back, events, sent) = (Vec::new(), Vec::new(), Vec::new());
         ScriptedProcess {
             holder,
@@ -167,7 +167,7 @@ impl Scenario {
             config: own,
             generation: StoreGeneration(4),
         };
-        let new = Acceptor::default().with_mutations(self.mutations);
+        let new = Acceptor::default();
         self.config = self.config.replacing(&name, group);
         self.regions.push((name, new, ApplyTimes::default()));
         self.apply_in(group, 3, form);

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use quorate_regions::id::{Epoch, RegionName, ResourceId};
 use quorate_regions::lease::{
-    AttemptResult, Candidate, CandidateCommand, Decision, Mutation, Request, RequestKind,
+    AttemptResult, Candidate, CandidateCommand, Decision, Request, RequestKind,
 };
+use quorate_regions::mutations::Mutation;
 
 use super::scenario::{Link, Scenario, ScriptedProcess, TIMING, global};
 

@@ -2,7 +2,7 @@
 
 use quorate_regions::controller::RegionSettling;
 use quorate_regions::id::{RaftGroupId, RegionName};
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::records::{ImportAnswer, ImportRequest};
 
 use super::super::lease_sim::dice::Dice;
@@ -21,7 +21,7 @@ impl World {
         self.config = self
             .config
             .replacing(&name, RaftGroupId(1_000 + at as u128));
-        let new = Region::entering(&name, &self.config, self.mutations);
+        let new = Region::entering(&name, &self.config);
         self.regions.push(new);
         self.activate_all();
     }

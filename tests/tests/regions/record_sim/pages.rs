@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::records::{PAGE_KEYS_MAX, ShardOp};
 
 use super::schedules::{A, ALL, B, C, K, op, play};

@@ -10,7 +10,7 @@ use quorate_regions::controller::{
     ControllerCommand, RecoveryAnswer, RegionRecovery, RegionSettling,
 };
 use quorate_regions::id::{Ballot, ProcessId, RaftGroupId, RegionName, StartId, StoreGeneration};
-use quorate_regions::lease::{Acceptor, Binding, ChangeOp, Mutations, Op, OpKind, RegionSet, Time};
+use quorate_regions::lease::{Acceptor, Binding, ChangeOp, Op, OpKind, RegionSet, Time};
 use quorate_regions::records::{
     ImportAnswer, ImportRequest, ImportTag, MemoryTable, OpAnswer, RecordAnswer, RecordRegion,
     RecordReply, RecordRequest,
@@ -57,14 +57,8 @@ pub(super) struct Region {
 
 impl Region {
     /// Forms the group that `config` lists. Unless it is the first one, it begins to recover.
-    pub(super) fn new(
-        now: Time,
-        name: &RegionName,
-        config: &RegionSet,
-        is_first: bool,
-        mutations: Mutations,
-    ) -> Self {
-        let mut region = Self::formed(name, config, mutations);
+    pub(super) fn new(now: Time, name: &RegionName, config: &RegionSet, is_first: bool) -> Self {
+        let mut region = Self::formed(name, config);
         (region.is_lost, region.recovery_began) = (!is_first, now);
         if is_first {
             region.apply(OpKind::AcceptConfig(config.clone()));
@@ -75,19 +69,19 @@ impl Region {
     }
 
     /// Forms the group that `config` adds, and lets it enter.
-    pub(super) fn entering(name: &RegionName, config: &RegionSet, mutations: Mutations) -> Self {
-        let mut region = Self::formed(name, config, mutations);
+    pub(super) fn entering(name: &RegionName, config: &RegionSet) -> Self {
+        let mut region = Self::formed(name, config);
         region.apply_change(&ChangeOp::Enter(config.clone()));
         region
     }
 
-    fn formed(name: &RegionName, config: &RegionSet, mutations: Mutations) -> Self {
+    fn formed(name: &RegionName, config: &RegionSet) -> Self {
         let group = config.regions[name];
         let mut region = Self {
             name: name.clone(),
             group,
             leader: Replica {
-                acceptor: Acceptor::default().with_mutations(mutations),
+                acceptor: Acceptor::default(),
                 ..Replica::default()
             },
             empty: Replica::default(),

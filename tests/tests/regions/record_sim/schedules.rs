@@ -4,7 +4,7 @@
 //! stands in `regions/src/persistence/migration/tests.rs`. `K` is the key, and 10 its first state.
 //! The states 11 and 20 both come of 10, but not of each other.
 
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::records::{RecordOp, RecordRequest, ShardOp};
 
 use super::world::{TERM, TICK, World, neighbour};

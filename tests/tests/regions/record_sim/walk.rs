@@ -2,7 +2,8 @@
 
 use std::ops::Range;
 
-use quorate_regions::lease::{Mutation, majority};
+use quorate_regions::lease::majority;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::records::{ImportAnswer, ImportRequest, ImportTag, RecordAnswer};
 
 use super::region::Replica;

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::id::{
     ConfigVersion, Epoch, RaftGroupId, RegionName, ResourceId, ResourceName,
 };
-use quorate_regions::lease::{
-    Drift, Mutation, Mutations, Refusal, RegionSet, Time, Timing, majority,
-};
+use quorate_regions::lease::{Drift, Refusal, RegionSet, Time, Timing, majority};
+use quorate_regions::mutations::Mutation;
 use quorate_regions::records::{
     Agenda, ImportAnswer, ImportRequest, ListedKey, OpTag, RecordAnswer, RecordFailure, RecordOp,
     RecordOutcome, RecordPage, RecordReply, RecordRequest, RecordTicket, ShardCommand, ShardHolder,
@@ -47,7 +47,7 @@ pub(super) struct World {
     last_number: u64,
     pub(super) successes: usize,
     pub(super) violation: Option<String>,
-    pub(super) mutations: Mutations,
+    _fault: PlantedFault,
 }
 
 /// An operation of a holder on its way to a region.
@@ -73,7 +73,7 @@ pub(super) enum Call {
 
 impl World {
     pub(super) fn new(regions: usize, mutation: Option<Mutation>) -> Self {
-        let mutations = mutation.map(Mutations::only).unwrap_or_default();
+        let fault = plant(mutation);
         let name = |it: &&str| RegionName::new(it).expect("a name");
         let names: Vec<_> = ["a", "b", "c", "d", "e"][..regions]
             .iter()
@@ -81,7 +81,7 @@ impl World {
             .collect();
         let groups = names.iter().cloned().zip((1..).map(RaftGroupId)).collect();
         let config = RegionSet::common(ConfigVersion::FIRST, groups, Drift::DEFAULT, TERM);
-        let region = |name| Region::new(Time(0), name, &config, true, mutations);
+        let region = |name| Region::new(Time(0), name, &config, true);
         Self {
             now: Time(0),
             regions: names.iter().map(region).collect(),
@@ -97,7 +97,7 @@ impl World {
             last_number: 100,
             successes: 0,
             violation: None,
-            mutations,
+            _fault: fault,
         }
     }
 
@@ -105,7 +105,7 @@ impl World {
     pub(super) fn take_over(&mut self, near: usize) -> usize {
         let (number, near) = (self.holders.len(), self.regions[near].name.clone());
         let epoch = Epoch(number as u64 + 1);
-        let mut holder = ShardHolder::new(shard(), epoch, near, Timing::DEFAULT, self.mutations);
+        let mut holder = ShardHolder::new(shard(), epoch, near, Timing::DEFAULT);
         holder.adopt_config(self.now, &self.config);
         self.holders.push(holder);
         self.actors.clear();
@@ -226,7 +226,7 @@ impl World {
     pub(super) fn replace(&mut self, region: usize) {
         let (name, group) = (self.regions[region].name.clone(), self.next_number());
         self.config = self.config.replacing(&name, RaftGroupId(group.into()));
-        let new = Region::new(self.now, &name, &self.config, false, self.mutations);
+        let new = Region::new(self.now, &name, &self.config, false);
         let old = std::mem::replace(&mut self.regions[region], new);
         self.retired.push(old);
         let quorum = majority(self.regions.len());

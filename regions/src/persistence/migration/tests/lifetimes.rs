@@ -22,7 +22,7 @@ pub(super) fn take_over(
     let epoch = holder.world.lock().epoch + 1;
     holder.world.lock().epoch = epoch;
     holder.epoch = epoch;
-    let records = Run::open(&holder, Mutations::default());
+    let records = Run::open(&holder);
     (holder, records)
 }
 

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::HandOffTarget;
 use quorate_regions::config::{HostPort, Overrun};
 use quorate_regions::id::{Epoch, ProcessId, ResourceId};
-use quorate_regions::lease::{Mutation, Mutations, Time};
+use quorate_regions::lease::Time;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::singleton::{
     LeaseEvent, ManagerCommand, NodeFacts, Shapes, SingletonFacts, SingletonManager,
 };
@@ -45,7 +47,7 @@ pub(super) struct Cluster {
     pub(super) regions: Scenario,
     /// All processes that ever ran.
     pub(super) processes: Vec<Process>,
-    mutation: Option<Mutation>,
+    _fault: PlantedFault,
     pub(super) dice: Dice,
     pub(super) has_faults: bool,
     /// The region that is cut off.
@@ -116,7 +118,7 @@ impl Cluster {
         let mut cluster = Self {
             regions: Scenario::new(None),
             processes: Vec::new(),
-            mutation,
+            _fault: plant(mutation),
             dice: Dice::new(seed),
             has_faults,
             cut: None,
@@ -164,8 +166,7 @@ impl Cluster {
             singletons: RESOURCES.iter().map(|it| (it.clone(), facts(it))).collect(),
             regions,
         };
-        let mut manager = SingletonManager::new(now, own, set.clone(), self.dice.any());
-        manager.set_mutations(self.mutation.map(Mutations::only).unwrap_or_default());
+        let manager = SingletonManager::new(now, own, set.clone(), self.dice.any());
         self.processes.push(Process {
             node,
             shapes,

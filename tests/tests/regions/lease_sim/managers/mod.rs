@@ -15,7 +15,7 @@ mod network;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use quorate_regions::lease::Mutation;
+use quorate_regions::mutations::Mutation;
 use quorate_regions::singleton::LeaseEvent;
 
 use cluster::{Cluster, billing, shard};

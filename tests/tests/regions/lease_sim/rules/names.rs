@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use quorate_regions::id::{RegionName, ResourceId, ResourceName, SingletonScope};
 use quorate_regions::lease::{
-    Acceptor, Answer, AttemptResult, Binding, Candidate, CandidateCommand, Mutation, NameScope, Op,
-    OpKind, Outcome, Refusal, Reply, RequestKind,
+    Acceptor, Answer, AttemptResult, Binding, Candidate, CandidateCommand, NameScope, Op, OpKind,
+    Outcome, Refusal, Reply, RequestKind,
 };
+use quorate_regions::mutations::Mutation;
 
 use super::super::scenario::{Link, Scenario, ScriptedProcess, TIMING, global};
 

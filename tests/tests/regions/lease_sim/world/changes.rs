@@ -9,9 +9,7 @@ use quorate_regions::formation::{
     ChangeSend, ChangeStep, RegionChange, RegionGoal, RegionReports, newest,
 };
 use quorate_regions::id::{ConfigVersion, ProcessId, RaftGroupId, RegionName};
-use quorate_regions::lease::{
-    CopyCursor, CopyPage, Decision, Mutations, PageCopy, RegionSet, Request, Seq,
-};
+use quorate_regions::lease::{CopyCursor, CopyPage, Decision, PageCopy, RegionSet, Request, Seq};
 
 use super::super::region::{REPLICAS, Replica};
 use super::{Event, MS, Step, World, form};
@@ -62,7 +60,6 @@ impl World {
         };
         for operator in 0..OPERATORS {
             let proposer = RegionChange::new(ProcessId(operator as u128));
-            let proposer = proposer.with_mutations(self.mutations());
             self.changes.operators.push((proposer, None));
             self.change_after(2_500, ChangeEvent::Operate(operator));
         }
@@ -129,10 +126,6 @@ impl World {
             self.config = set.clone();
         }
         Ok(())
-    }
-
-    fn mutations(&self) -> Mutations {
-        self.plan.mutation.map(Mutations::only).unwrap_or_default()
     }
 
     fn run_region(&mut self, region: usize) {
@@ -220,12 +213,9 @@ impl World {
         };
         let mut names = (0..).map(|at| RegionName::new(&format!("region-{at}")).unwrap());
         let name = names.find(is_free).unwrap();
-        let (group, mutations) = (
-            RaftGroupId(200 + self.regions.len() as u128),
-            self.mutations(),
-        );
+        let group = RaftGroupId(200 + self.regions.len() as u128);
         let bounds = (self.config.drift, None);
-        let new = form(&mut self.dice, mutations, &name, group, bounds);
+        let new = form(&mut self.dice, &name, group, bounds);
         self.regions.push(new);
         self.run_region(self.regions.len() - 1);
         name

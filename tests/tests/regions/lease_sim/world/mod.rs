@@ -20,14 +20,15 @@ pub(crate) use changes::ChangePlan;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use quorate::host::{PlantedFault, plant};
 use quorate_regions::controller::{RegionRecovery, RegionSettling};
 use quorate_regions::id::{
     ConfigVersion, Epoch, NodeName, ProcessId, RaftGroupId, RegionName, ResourceId, StoreGeneration,
 };
 use quorate_regions::lease::{
-    Acceptor, Answer, ApplyTimes, Binding, Drift, Mutation, Mutations, Op, OpKind, RegionSet,
-    Request, Time, Timing,
+    Acceptor, Answer, ApplyTimes, Binding, Drift, Op, OpKind, RegionSet, Request, Time, Timing,
 };
+use quorate_regions::mutations::Mutation;
 
 use self::changes::{ChangeEvent, Changes};
 use super::check::{Checker, Violation};
@@ -170,6 +171,7 @@ pub(crate) struct World {
     /// Whether an instance has begun, or got more time, since I1 was checked last.
     has_longer_instance: bool,
     pub(crate) checker: Checker,
+    _fault: PlantedFault,
 }
 
 type Step = Result<(), Violation>;
@@ -186,10 +188,10 @@ impl World {
         let groups = groups.map(|(at, name)| (name, group(at))).collect();
         let config = RegionSet::common(ConfigVersion::FIRST, groups, drift, TERM);
 
-        let mutations = plan.mutation.map(Mutations::only).unwrap_or_default();
+        let fault = plant(plan.mutation);
         let regions = names.iter().enumerate().map(|(at, name)| {
             let accepted = Some(&config);
-            form(&mut dice, mutations, name, group(at), (drift, accepted))
+            form(&mut dice, name, group(at), (drift, accepted))
         });
         let regions = regions.collect();
         let nodes = (0..plan.nodes).map(|at| Node {
@@ -219,6 +221,7 @@ impl World {
             processes: 0,
             checker: Checker::default(),
             plan,
+            _fault: fault,
         };
         for region in 0..world.plan.regions {
             let at = world.dice.within(0, 2_000) * MS;
@@ -364,7 +367,6 @@ impl World {
 /// one.
 fn form(
     dice: &mut Dice,
-    mutations: Mutations,
     name: &RegionName,
     group: RaftGroupId,
     (drift, accepted): (Drift, Option<&RegionSet>),
@@ -386,7 +388,7 @@ fn form(
         kind,
     };
     let ops: Vec<_> = [form].into_iter().chain(accept).map(op).collect();
-    let mut truth = Acceptor::default().with_mutations(mutations);
+    let mut truth = Acceptor::default();
     truth.apply(1, &ops);
     let replicas = (0..REPLICAS).map(|at| Replica {
         clock: clock(dice),

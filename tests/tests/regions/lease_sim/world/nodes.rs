@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_regions::id::{Epoch, ProcessId, RegionName, ResourceId, ResourceName};
 use quorate_regions::lease::{
-    Answer, AttemptResult, Candidate, CandidateCommand, Holder, HolderCommand, Mutations, RegionSet,
+    Answer, AttemptResult, Candidate, CandidateCommand, Holder, HolderCommand, RegionSet,
 };
 use quorate_regions::placement::{EligibleNode, rank_delay};
 
@@ -29,8 +29,7 @@ impl World {
         } else {
             self.config.clone()
         };
-        let mutations = self.plan.mutation.map(Mutations::only).unwrap_or_default();
-        let holder = Holder::new(process, TIMING, config, now).with_mutations(mutations);
+        let holder = Holder::new(process, TIMING, config, now);
         let (candidates, actors) = (BTreeMap::new(), BTreeMap::new());
         let running = Process {
             id: process,

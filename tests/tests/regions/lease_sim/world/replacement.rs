@@ -2,9 +2,7 @@
 
 use quorate_regions::controller::{ControllerCommand, RecoveryAnswer};
 use quorate_regions::id::{ProcessId, RaftGroupId, RegionName};
-use quorate_regions::lease::{
-    ApplyTimes, Decision, Mutations, Op, OpKind, Reply, Request, Time, majority,
-};
+use quorate_regions::lease::{ApplyTimes, Decision, Op, OpKind, Reply, Request, Time, majority};
 
 use super::super::check::Violation;
 use super::super::controller::{leader_of, recover};
@@ -21,9 +19,8 @@ impl World {
             return;
         };
         let (name, group) = (self.regions[lost].name.clone(), RaftGroupId(900));
-        let mutations = self.plan.mutation.map(Mutations::only).unwrap_or_default();
         let bounds = (self.config.drift, None);
-        let new = form(&mut self.dice, mutations, &name, group, bounds);
+        let new = form(&mut self.dice, &name, group, bounds);
         self.regions.push(new);
         self.config = self.config.replacing(&name, group);
         for region in (0..self.plan.regions).filter(|region| *region != lost) {

@@ -1,10 +1,10 @@
-//! Deliberate faults, by which the simulations show that they check each rule of entries.
+//! The [deliberate faults](crate::runtime::planted) of this crate.
 
 /// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md` or `backup.md`,
 /// or one of `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[cfg_attr(not(feature = "test-util"), allow(unreachable_pub))]
-pub enum EntryFault {
+#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
+pub enum ActorMutation {
     /// A record also has the changes of later saves (T1).
     WritesLaterChanges,
     /// Changes are filed before their record is firm (T2).
@@ -57,25 +57,8 @@ pub enum EntryFault {
     TakesAttemptsFromBeforeHold,
 }
 
-#[cfg(feature = "test-util")]
-static PLANTED: std::sync::OnceLock<EntryFault> = std::sync::OnceLock::new();
-
-#[cfg(feature = "test-util")]
-impl EntryFault {
-    /// Gives this fault to all actors of this process.
-    pub fn plant(self) {
-        assert_eq!(PLANTED.set(self), Ok(()), "a process has one fault");
-    }
-
+impl ActorMutation {
     pub(crate) fn is_planted(self) -> bool {
-        PLANTED.get() == Some(&self)
-    }
-}
-
-#[cfg(not(feature = "test-util"))]
-impl EntryFault {
-    #[allow(clippy::unused_self)]
-    pub(crate) fn is_planted(self) -> bool {
-        false
+        crate::runtime::planted::is_planted(&self)
     }
 }

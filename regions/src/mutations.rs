@@ -1,14 +1,10 @@
-//! Deliberate faults for mutation tests. They show that the simulation detects a broken rule.
+//! The deliberate faults of this crate, by which the simulations show that they check each rule.
 //!
-//! A release build has none. Without the feature `mutations`, [`Mutations`] is empty and its checks
-//! are the constant `false`.
+//! A test plants one through `quorate::host`. A build without the feature `mutations` has none.
 
 /// A deliberate fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(
-    not(any(test, feature = "mutations")),
-    allow(dead_code, unreachable_pub)
-)]
+#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum Mutation {
     /// The holder counts validity from the arrival of an answer, not from the sending of its
     /// request (breaks L11).
@@ -227,50 +223,8 @@ pub enum Mutation {
     CutsHeldParts,
 }
 
-#[cfg(any(test, feature = "mutations"))]
-static PLANTED: std::sync::OnceLock<Mutation> = std::sync::OnceLock::new();
-
 impl Mutation {
-    /// Gives this fault to all code of this process, for a simulation of whole nodes.
-    #[cfg(any(test, feature = "mutations"))]
-    pub fn plant(self) {
-        assert_eq!(PLANTED.set(self), Ok(()), "a process has one fault");
-    }
-
-    /// Returns whether the whole process has this fault. Drivers ask this.
     pub(crate) fn is_planted(self) -> bool {
-        Mutations::default().has(self)
-    }
-}
-
-/// The faults of one state machine: none, or one.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-#[cfg_attr(not(any(test, feature = "mutations")), allow(unreachable_pub))]
-pub struct Mutations {
-    #[cfg(any(test, feature = "mutations"))]
-    mutation: Option<Mutation>,
-}
-
-impl Mutations {
-    /// Returns a set with only this fault.
-    #[cfg(any(test, feature = "mutations"))]
-    pub const fn only(mutation: Mutation) -> Self {
-        Self {
-            mutation: Some(mutation),
-        }
-    }
-
-    #[cfg(any(test, feature = "mutations"))]
-    pub(crate) fn has(self, mutation: Mutation) -> bool {
-        self.mutation == Some(mutation) || PLANTED.get() == Some(&mutation)
-    }
-
-    #[cfg(not(any(test, feature = "mutations")))]
-    #[allow(
-        clippy::unused_self,
-        reason = "the same question as in a build with faults"
-    )]
-    pub(crate) const fn has(self, _: Mutation) -> bool {
-        false
+        quorate::host::is_planted(&self)
     }
 }
