@@ -4,8 +4,8 @@
 //! When the mailbox is full, a task of its own waits for room. So a `Down` is never lost, and never
 //! delays the supervisor of the ended actor. A monitor ends with the incarnation of either side.
 //!
-//! A monitor also fires when its actor is made anew after a failed save. The incarnation goes on
-//! then, but it has forgotten its subscribers as in a restart.
+//! A monitor also fires when its actor is reinitialised after a failed save. The incarnation goes
+//! on then, but it has forgotten its subscribers as in a restart.
 
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -51,7 +51,7 @@ pub struct Down {
 /// A callback that gets the exit reason of a monitored incarnation, once.
 pub(crate) struct Watcher {
     id: MonitorId,
-    /// Whether the callback stays when the actor is made anew.
+    /// Whether the callback stays when the actor is reinitialised.
     awaits_end: bool,
     /// The [number](Header::number) of the actor that gets the `Down`, if another node sends it.
     pub(crate) recipient: Option<u64>,
@@ -110,7 +110,7 @@ impl Header {
         }
     }
 
-    /// Fires the monitors of an actor that is made anew. Its links stay.
+    /// Fires the monitors of an actor that is reinitialised. Its links stay.
     pub(crate) fn tell_of_lost_state(&self) {
         let Some(rare) = self.rare.get() else {
             return;

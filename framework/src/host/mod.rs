@@ -20,8 +20,8 @@
 //!
 //! - A lease ends before the next holder of its name can begin, and its epoch is higher than all
 //!   earlier ones.
-//! - Its stores keep the rules of [`StateStore`](crate::StateStore) and [`RowStore`], and refuse the
-//!   writes of an older epoch.
+//! - Its stores keep the rules of [`StateStore`](crate::StateStore) and [`RowStore`], and refuse
+//!   the writes of an older epoch.
 //! - It changes a record without its actor only while no incarnation and no courier uses the store.
 //!   It does so through the functions here, and never reads the packed bytes itself.
 //! - It deletes the rows of a space only when the saved record cannot name that space any more.

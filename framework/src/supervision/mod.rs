@@ -76,11 +76,11 @@
 //!
 //! # Operating a supervisor
 //!
-//! - [`ActorRef::start_child`](crate::actor::refs::actor_ref::ActorRef::start_child),
-//!   [`terminate_child`](crate::actor::refs::actor_ref::ActorRef::terminate_child),
-//!   [`restart_child`](crate::actor::refs::actor_ref::ActorRef::restart_child) and
-//!   [`delete_child`](crate::actor::refs::actor_ref::ActorRef::delete_child) change the children at run time.
-//! - [`ActorRef::which_children`](crate::actor::refs::actor_ref::ActorRef::which_children) lists them, and
+//! - [`ActorRef::start_child`](crate::ActorRef::start_child),
+//!   [`terminate_child`](crate::ActorRef::terminate_child),
+//!   [`restart_child`](crate::ActorRef::restart_child) and
+//!   [`delete_child`](crate::ActorRef::delete_child) change the children at run time.
+//! - [`ActorRef::which_children`](crate::ActorRef::which_children) lists them, and
 //!   [`System::tree`](crate::System::tree) shows the whole tree.
 //! - Restarts and kills are log events of the target `quorate::supervision`, and unexpected exits
 //!   of `quorate::exit`. Expected exits are not logged. In a crash loop, each kind of line about

@@ -125,7 +125,7 @@ impl<A: Actor> ActorCell<A> {
         }
         let start = self.handover.take_start();
         if let Some(saved @ StartFn::Saved(..)) = &start {
-            // The incarnation may have to make the actor anew.
+            // The incarnation may have to reinitialise the actor.
             self.handover.return_start(saved.clone());
         }
         start

@@ -73,19 +73,20 @@ impl<A: Actor> Context<A> {
     ///
     /// A singleton of `quorate-regions` saves in a majority of the regions, within a lease term.
     ///
-    /// A saved [ref](crate::actor::refs::actor_ref::ActorRef) to a singleton, a keyed actor or a child of a cluster
-    /// supervisor works again in later instances. A ref to any other actor is `Gone` there.
+    /// A saved [ref](crate::actor::refs::actor_ref::ActorRef) to a singleton, a keyed actor or a
+    /// child of a cluster supervisor works again in later instances. A ref to any other actor is
+    /// `Gone` there.
     ///
     /// # Errors
     /// The state may be saved or not. Return the error to the caller. Before its next message, the
-    /// actor is made anew by its `#[init]`, from the last saved state. This is no restart for its
-    /// supervisor: the messages in its mailbox, its links and its delayed casts stay. Its tasks,
-    /// monitors and registrations end. Those who [monitor](Self::monitor) it get a `Down`.
+    /// actor is reinitialised by its `#[init]`, from the last saved state. This is no restart for
+    /// its supervisor: the messages in its mailbox, its links and its delayed casts stay. Its
+    /// tasks, monitors and registrations end. Those who [monitor](Self::monitor) it get a `Down`.
     ///
     /// # Cancel safety
     /// A save that is dropped before its first poll, as by a `?` in an argument, writes nothing,
     /// and the changes in memory are discarded after the method. Do not drop it later than that. An
-    /// actor with a lease loses it then, so that it cannot answer; any other is made anew.
+    /// actor with a lease loses it then, so that it cannot answer; any other is reinitialised.
     pub fn save<S: Storable>(&mut self, state: &S) -> Saving<'_, A>
     where
         A: Stateful<S>,

@@ -178,7 +178,7 @@ impl Write {
 
     /// Drops the unwritten saves of this method, and has the actor reinitialised.
     fn discard(&self, cx: &mut AnyContext<'_>, error: SaveError) {
-        cx.start_anew();
+        cx.reinitialise();
         if let Some(durable) = cx.durable() {
             durable.note_failed_save(self.entry_bytes.is_some());
         }
@@ -192,7 +192,7 @@ impl Write {
         cx: &mut AnyContext<'_>,
         task: &mut task::Context<'_>,
     ) -> Poll<Result<(), SaveError>> {
-        let is_in_doubt = cx.starts_anew();
+        let is_in_doubt = cx.must_reinitialise();
         let durable = cx.durable().ok_or_else(no_store)?;
         // A pipelined method may flush, which must cover this save.
         let save = if current::is_pipelined() {
@@ -263,7 +263,7 @@ impl Write {
     /// Has the actor reinitialised, unless the end of its turn resets a `#[saved]` field instead.
     fn drop_unpolled(&self, cx: &mut AnyContext<'_>) {
         let had_entries = self.entry_bytes.is_some();
-        cx.start_anew();
+        cx.reinitialise();
         if cx
             .turn()
             .is_some_and(|it| it.note_dropped_save(had_entries))

@@ -22,7 +22,7 @@ impl AnyContext<'_> {
     /// Gives the courier of an actor that has stopped itself a moment, if it is behind (D5). An
     /// actor that stops after each of many calls would otherwise never deliver anything.
     pub(crate) async fn catch_up_sends(&mut self) {
-        let is_sound = !self.starts_anew();
+        let is_sound = !self.must_reinitialise();
         if let Some(durable) = self.durable().filter(|_| is_sound)
             && !durable.receipts().is_open()
             && let Some(entries) = durable.record().sending().cloned()

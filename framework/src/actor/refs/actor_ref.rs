@@ -179,7 +179,7 @@ impl<A: Actor> ActorRef<A> {
 
     /// Waits until the present incarnation ends, and returns the reason. Returns
     /// [`ExitReason::Gone`] at once when there is none. Like a monitor, this also returns when the
-    /// actor is made anew after a failed [save](Context::save).
+    /// actor is reinitialised after a failed [save](Context::save).
     ///
     /// # Cancel safety
     /// May be dropped at any time.

@@ -1,4 +1,5 @@
-//! The address inside an [`ActorRef`](super::actor_ref::ActorRef), and the way of a cast to its actor.
+//! The address inside an [`ActorRef`](super::actor_ref::ActorRef), and the way of a cast to its
+//! actor.
 //!
 //! A ref is local, remote, or redirected: the address of a singleton, whose target changes. The way
 //! of a call is in [`request`](crate::actor::request).

@@ -387,8 +387,8 @@ impl<A: Actor> Redirector<A> {
         self.end_calls(reason, false);
     }
 
-    /// As [`fail`](Self::fail), because there is no such actor. A subscription then ends, whereas it
-    /// waits for an actor that cannot start.
+    /// As [`fail`](Self::fail), because there is no such actor. A subscription then ends, whereas
+    /// it waits for an actor that cannot start.
     #[doc(hidden)]
     pub fn fail_as_absent(&self, reason: ExitReason) {
         self.end_calls(reason, true);

@@ -171,7 +171,7 @@ impl AnyContext<'_> {
         let (facts, verdict) = (turn.facts, turn.decide(end));
         if facts.fault.is_some() && verdict.next == Continuation::NextMessage {
             // The reset discards the changes of the save that was dropped.
-            self.cancel_start_anew();
+            self.cancel_reinitialisation();
         }
         // Any other delivery has a driver, which ends the turn after its last write.
         if matches!(facts.delivery, DeliveryKind::Call | DeliveryKind::Cast) {

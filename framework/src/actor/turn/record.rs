@@ -132,7 +132,7 @@ impl AnyContext<'_> {
         match facts.fault {
             Some(SaveFault::Dropped) if facts.form == FieldForm::Saved => {
                 facts.fault = None;
-                self.cancel_start_anew();
+                self.cancel_reinitialisation();
             }
             Some(fault) if save == LastSave::Confirmed => {
                 facts.fault = (fault != SaveFault::Dropped).then_some(SaveFault::Overcome);
@@ -161,7 +161,7 @@ impl AnyContext<'_> {
             self.warn(warning);
         }
         if verdict.next == Continuation::Reinitialise {
-            self.start_anew();
+            self.reinitialise();
         }
         let Some(durable) = self.durable().filter(|it| !it.turn().facts.is_spoilt()) else {
             return;

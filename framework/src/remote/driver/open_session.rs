@@ -188,7 +188,8 @@ impl OpenSession {
         (self.ended.borrow().as_ref()).is_some_and(CloseReason::is_orderly)
     }
 
-    /// Waits until the session has room for a cast: see [`Peer::ready`](crate::remote::Peer::ready).
+    /// Waits until the session has room for a cast: see
+    /// [`Peer::ready`](crate::remote::Peer::ready).
     pub(crate) async fn ready(&self) {
         let mut waiting_bytes_max = OUTGOING_BYTES_MAX - 1;
         loop {

@@ -7,8 +7,8 @@
 //!                                                                           `-> Leftovers
 //! ```
 //!
-//! The rules that both ends keep are W15 to W38 of the [wire format](crate::remote::wire_format). This
-//! module applies them: it numbers requests, matches answers with their callers, and ends the
+//! The rules that both ends keep are W15 to W38 of the [wire format](crate::remote::wire_format).
+//! This module applies them: it numbers requests, matches answers with their callers, and ends the
 //! session after a violation. Each table has a bound with a name.
 //!
 //! The caller keeps the deadline of its call and then says [`Session::forget`]. The session keeps

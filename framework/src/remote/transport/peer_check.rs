@@ -20,8 +20,8 @@ type Check = dyn Fn(&PeerInfo) -> Result<(), String> + Send + Sync;
 /// Decides whether another node may open a session. By default all nodes may.
 ///
 /// An error is the reason of the refusal, which both ends log. After the check, the name of the
-/// node is what [`Peer::node`](crate::remote::Peer::node) and [`ReplyPort::peer`](crate::ReplyPort::peer)
-/// return.
+/// node is what [`Peer::node`](crate::remote::Peer::node) and
+/// [`ReplyPort::peer`](crate::ReplyPort::peer) return.
 #[derive(Clone, Default)]
 pub struct PeerCheck(Option<Arc<Check>>);
 

@@ -2,7 +2,8 @@
 //!
 //! Each end shows a certificate, and accepts those that one of its authorities has signed. This
 //! module checks signatures and dates. Who may do what follows from the names in the certificate:
-//! the [`PeerCheck`](crate::remote::PeerCheck) of the listener and that of the connecting end decide that.
+//! the [`PeerCheck`](crate::remote::PeerCheck) of the listener and that of the connecting end
+//! decide that.
 //!
 //! - TLS 1.3 only, by rustls with ring. The key exchange is X25519 or P-256.
 //! - No session tickets and no early data: each connection is checked anew, and none can be

@@ -1,6 +1,7 @@
 //! The header of a frame: its kinds, the bounds of their bodies, and the errors of a stream.
 //!
-//! The layout is in [`wire_format`](crate::remote::wire_format). Pure: reads no socket and keeps no state.
+//! The layout is in [`wire_format`](crate::remote::wire_format). Pure: reads no socket and keeps no
+//! state.
 
 /// Bytes of a frame's header.
 pub const HEADER_BYTES: usize = 16;

@@ -17,8 +17,9 @@ const BYTES: u8 = 0x01;
 const STRING: u8 = 0x02;
 const ZERO: u8 = 0x20;
 
-/// A type that can be the key of a [`Table`](crate::actor::durable::Table): an integer, a `String`, a `Vec<u8>`, a
-/// `[u8; N]`, or a tuple of two to four keys. With the feature `uuid`, also a `Uuid`.
+/// A type that can be the key of a [`Table`](crate::actor::durable::Table): an integer, a `String`,
+/// a `Vec<u8>`, a `[u8; N]`, or a tuple of two to four keys. With the feature `uuid`, also a
+/// `Uuid`.
 ///
 /// An integer is stored by its value, so a key may change to a wider integer type later.
 #[diagnostic::on_unimplemented(

@@ -209,7 +209,7 @@ fn a_failed_save_fires_the_monitors_of_its_actor_and_ends_no_incarnation() {
 }
 
 #[tokio::test]
-async fn a_save_that_is_dropped_before_its_end_makes_the_actor_anew() {
+async fn a_save_that_is_dropped_before_its_end_reinitialises_the_actor() {
     let system = System::new("test");
     let store = Unreliable::default();
     let invoices = system.spawn(invoices().store(store.clone())).await;

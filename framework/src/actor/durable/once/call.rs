@@ -47,9 +47,10 @@ impl<'a, M: Method> Request<'a, M> {
     ///   `Err` counts too.
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
-    /// - An actor keeps a key for 24 h, or as [its spec](crate::actor::start::spec::ChildSpec::keep_idempotency_keys)
-    ///   says. A key has at most 256 bytes, and a reply of more than 256 KiB is not kept. With a
-    ///   store of your own, an actor keeps at most 1,000 keys, and 256 KiB of replies together.
+    /// - An actor keeps a key for 24 h, or as [its
+    ///   spec](crate::actor::start::spec::ChildSpec::keep_idempotency_keys) says. A key has at most
+    ///   256 bytes, and a reply of more than 256 KiB is not kept. With a store of your own, an
+    ///   actor keeps at most 1,000 keys, and 256 KiB of replies together.
     /// - The same key needs the same method, and arguments with the same archive. Two equal
     ///   `HashMap`s may have different ones. Another version of the program may repeat the call, if
     ///   it leaves the fields empty that the first attempt did not have.

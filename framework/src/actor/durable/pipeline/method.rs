@@ -114,7 +114,7 @@ pub(crate) async fn run(pipeline: Arc<Pipeline>, mut method: PooledFuture<'_, ()
 }
 
 /// Makes the future of a hook that no message starts. It begins when the gate is empty (G1), and
-/// not at all if the actor is made anew instead.
+/// not at all if the actor is reinitialised instead.
 #[inline]
 pub(crate) fn hook<'a, A: Actor>(
     cx: &'a mut Context<A>,

@@ -84,7 +84,7 @@ pub(crate) async fn count_and_start<A: Actor>(
         let mut starting = pin!(async { start(cx).await });
         poll_fn(|task| panics::poll_caught(starting.as_mut(), task)).await
     };
-    let has_started = matches!(started, Ok(Ok(Start::Ready(_)))) && !cx.starts_anew();
+    let has_started = matches!(started, Ok(Ok(Start::Ready(_)))) && !cx.must_reinitialise();
     // A start that has merely failed must not count as a death. It may have left a save in doubt.
     if !has_started
         && let Some(durable) = cx.durable()

@@ -50,19 +50,20 @@ impl<A: Actor> Context<A> {
     ///   [`Saving::done`]. If the handler panics, returns `Err`, or calls [`fail`](Self::fail)
     ///   without a save, the reminder comes again: after 2 s, then twice as late each time, at most
     ///   an hour apart, with jitter. A handler that takes its process down also comes later.
-    /// - **Never early**, by the [clock of the store](crate::storage::StateStore::clock). The reminders of
-    ///   one actor come in the order of their times.
+    /// - **Never early**, by the [clock of the store](crate::storage::StateStore::clock). The
+    ///   reminders of one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or cannot read its arguments, the
     ///   reminder counts as failed. `#[reminded(from = OldArguments)]` reads older arguments.
     ///
     /// An actor of `quorate-regions` has a store. Any other needs
-    /// [`store`](crate::actor::start::spec::ChildSpec::store) or [`reminder_store`](crate::actor::start::spec::ChildSpec::reminder_store).
-    /// The messages of an `#[actor(local)]` cannot be saved, and the build fails.
+    /// [`store`](crate::actor::start::spec::ChildSpec::store) or
+    /// [`reminder_store`](crate::actor::start::spec::ChildSpec::reminder_store). The messages of an
+    /// `#[actor(local)]` cannot be saved, and the build fails.
     ///
     /// # Errors
     /// As for [`save`](Self::save). Nothing is written if an argument has an [`ActorRef`], or
-    /// beyond the bounds: [`REMINDERS_MAX`](crate::storage::REMINDERS_MAX), 256 bytes of a name, 64 KiB of
-    /// arguments.
+    /// beyond the bounds: [`REMINDERS_MAX`](crate::storage::REMINDERS_MAX), 256 bytes of a name, 64
+    /// KiB of arguments.
     ///
     /// # Cancel safety
     /// As for [`save`](Self::save).
@@ -148,9 +149,9 @@ impl<A: Actor> Context<A> {
     /// Returns the time by which this actor's reminders are due. Use it to compute a time for
     /// [`remind_at`](Self::remind_at).
     ///
-    /// This is the [clock of the store](crate::storage::StateStore::clock), or that of this machine for an
-    /// actor without a store. In the handler of a reminder it is never before the reminder's time,
-    /// which [`SystemTime::now`] may be. It also follows the time that a test lets pass.
+    /// This is the [clock of the store](crate::storage::StateStore::clock), or that of this machine
+    /// for an actor without a store. In the handler of a reminder it is never before the reminder's
+    /// time, which [`SystemTime::now`] may be. It also follows the time that a test lets pass.
     pub fn now(&self) -> SystemTime {
         let durable = self.durable_ref();
         durable.map_or_else(SystemTime::now, |it| {
@@ -223,7 +224,7 @@ async fn serve(actor: &mut dyn AnyActor) {
         return;
     };
     if attempts::count(cx, &reminder).await.is_err() {
-        return cx.start_anew();
+        return cx.reinitialise();
     }
     let Some(durable) = cx.durable() else { return };
     let earlier = durable.reminders().begin(&reminder);
@@ -296,7 +297,7 @@ async fn finish(
 
 /// Changes the reminder with this number, unless its handler has removed or replaced it.
 async fn save_outcome(cx: &mut AnyContext<'_>, number: u64, outcome: Change) -> Option<()> {
-    let is_in_doubt = cx.starts_anew();
+    let is_in_doubt = cx.must_reinitialise();
     let durable = cx.durable()?;
     if is_in_doubt {
         durable.load().await.ok()?;
