@@ -7,11 +7,11 @@
 pub enum ActorMutation {
     /// A record also has the changes of later saves (T1).
     WritesLaterChanges,
-    /// Changes are filed before their record is firm (T2).
-    FilesEarly,
+    /// Changes are written back before their record is confirmed (T2).
+    WritesBackEarly,
     /// A change leaves the tail although its row has failed (T3).
     LeavesUnconfirmed,
-    /// A later change of an entry leaves the tail with the filed one (T3).
+    /// A later change of an entry leaves the tail with the one that was written back (T3).
     LeavesWithLaterChanges,
     /// A range takes the tail after the rows have arrived (T4).
     ReadsTailLate,
@@ -23,7 +23,7 @@ pub enum ActorMutation {
     ExpiresByLatestTime,
     /// Two messages of one millisecond get the same number (D1).
     RepeatsNumbers,
-    /// A message is sent before its record is firm (D2).
+    /// A message is sent before its record is confirmed (D2).
     SendsEarly,
     /// A record with an outbox is not listed as due (D2).
     WakesNoSender,
@@ -33,7 +33,7 @@ pub enum ActorMutation {
     IgnoresOrder,
     /// A message whose attempt has failed counts as delivered (D5).
     DropsFailed,
-    /// A release is sent before the removal of its messages is firm (D6).
+    /// A release is sent before the removal of its messages is confirmed (D6).
     ReleasesEarly,
     /// A receiver runs an attempt of any age (D7).
     TakesLateAttempts,

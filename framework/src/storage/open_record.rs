@@ -239,9 +239,12 @@ impl OpenRecord {
         let task = ScopedTask::spawn(async move {
             let clock = store.clock();
             if let Some(courier) = courier {
-                tokio::join!(shared.file(&*clock), courier.run(&shared.outbox, &*store));
+                tokio::join!(
+                    shared.write_back(&*clock),
+                    courier.run(&shared.outbox, &*store)
+                );
             } else if !is_shared {
-                shared.file(&*clock).await;
+                shared.write_back(&*clock).await;
             }
         });
         self.entries = Some((entries, task));

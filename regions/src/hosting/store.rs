@@ -32,7 +32,7 @@ pub(crate) enum StoreRequest {
     StartsFail,
 }
 
-/// The rows beside the state of a singleton. Their cleaner must know each firm state (T8).
+/// The rows beside the state of a singleton. Their cleaner must know each confirmed state (T8).
 pub(crate) trait StateRows: BackupSource {
     /// Returns whether the state is known, which backups need.
     fn is_loaded(&self) -> bool;

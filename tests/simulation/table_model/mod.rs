@@ -252,7 +252,7 @@ fn is_found(fault: ActorMutation) {
 
 finds! {
     t1_a_record_with_later_changes_is_found: WritesLaterChanges,
-    t2_early_filing_is_found: FilesEarly,
+    t2_an_early_write_back_is_found: WritesBackEarly,
     t3_an_unconfirmed_row_is_found: LeavesUnconfirmed,
     t3_a_lost_later_change_is_found: LeavesWithLaterChanges,
     t4_a_late_look_at_the_tail_is_found: ReadsTailLate,

@@ -1,20 +1,20 @@
 //! The entries of an actor: its tables, its idempotency keys, its outbox and its marks.
 //!
 //! ```text
-//! spaces    the spaces that a record names                                     (pure)
-//! tail      the changes that are not filed yet                                 (pure)
-//! draft     turns the changes of one save into entries
-//! filer     saves firm changes as rows, and lets a save wait for room
-//! reads     lays the tail over the rows
-//! task      runs the filer and the courier for exactly one incarnation
-//! record    the entries of a stored record, as its store must know them
+//! spaces      the spaces that a record names                                        (pure)
+//! tail        the changes that are not written back yet                             (pure)
+//! draft       turns the changes of one save into entries
+//! row_writer  saves confirmed changes as rows, and lets a save wait for room
+//! reads       lays the tail over the rows
+//! task        runs the row writer and the courier for exactly one incarnation
+//! record      the entries of a stored record, as its store must know them
 //! ```
 //! The rules T1 to T10 are in `docs/internals/tables.md`.
 
 mod draft;
-mod filer;
 mod reads;
 mod record;
+mod row_writer;
 mod spaces;
 mod tail;
 mod task;
@@ -42,10 +42,10 @@ use crate::runtime::lock::Mutex;
 pub(crate) struct ActorEntries {
     rows: Option<Arc<dyn RowStore>>,
     known: Mutex<KnownEntries>,
-    /// Wakes the filer.
+    /// Wakes the row writer.
     confirmed: Notify,
     /// Wakes a save that waits for room.
-    filed: Notify,
+    written_back: Notify,
     pub(crate) outbox: SharedOutbox,
 }
 
@@ -78,7 +78,7 @@ impl ActorEntries {
                 ..KnownEntries::default()
             }),
             confirmed: Notify::new(),
-            filed: Notify::new(),
+            written_back: Notify::new(),
             outbox: SharedOutbox::default(),
         }
     }
@@ -128,7 +128,7 @@ impl UnwrittenRecord {
 }
 
 impl UnconfirmedSave {
-    /// Lets the entries of this save be filed, and its messages be sent.
+    /// Lets the entries of this save be written back, and its messages be sent.
     pub(crate) fn confirm(self) {
         if let Some((entries, number, spaces)) = self.0 {
             entries.known.lock().tail.confirm(number, &spaces);

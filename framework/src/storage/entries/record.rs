@@ -13,7 +13,7 @@ impl StoredState {
             .is_some_and(|(_, extras)| extras.starts_with(&[VERSION_WITH_SPACES]))
     }
 
-    /// Returns the size of the record once its tail is filed.
+    /// Returns the size of the record once its tail is written back.
     pub fn size_without_tail(&self) -> usize {
         let extras = self.has_entries().then(|| self.extras()).flatten();
         self.bytes.len() - extras.map_or(0, |it| it.tail.len())

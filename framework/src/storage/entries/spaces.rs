@@ -21,7 +21,7 @@ pub(crate) struct Spaces(pub(crate) Vec<Space>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Space {
     pub(crate) id: SpaceId,
-    /// Whether entries may be filed. Until then, the tail has all of them (T7).
+    /// Whether entries may be written back. Until then, the tail has all of them (T7).
     pub(crate) has_rows: bool,
     pub(crate) kind: SpaceKind,
 }

@@ -1,7 +1,7 @@
-//! [`Tail`]: the changes of entries that are not filed yet (T1 to T3). Pure code.
+//! [`Tail`]: the changes of entries that are not written back yet (T1 to T3). Pure code.
 //!
 //! ```text
-//!   a change:  set ---- its save is confirmed ----> firm ---- its row is confirmed ----> gone
+//!   a change:  set ---- its save succeeds ----> confirmed ---- its row is written ----> gone
 //!
 //! tail      (space:u128 is_created:u8 changes:bytes)*
 //! changes   (key:bytes 0 | key:bytes 1 value:bytes)*
@@ -27,7 +27,7 @@ const CHANGE_BYTES: usize = 9;
 pub(crate) struct Tail {
     spaces: BTreeMap<SpaceId, SpaceTail>,
     /// The number of the last confirmed save. The loaded record has 0.
-    firm: u64,
+    confirmed: u64,
     /// The size of the versions that later ones have replaced.
     replaced_bytes: usize,
 }
@@ -40,7 +40,7 @@ struct SpaceTail {
     bytes: usize,
     /// Whether the store has created the space. No change leaves the tail before.
     is_created: bool,
-    /// Set while changes may be filed.
+    /// Set while changes may be written back.
     in_store: Option<RowSpace>,
     /// The number of the first save that does not name the space.
     dropped_by: Option<u64>,
@@ -110,7 +110,7 @@ impl Tail {
             .sum()
     }
 
-    /// Ends the filing for the spaces that the save with this number does not name (T2).
+    /// Ends the write-back for the spaces that the save with this number does not name (T2).
     pub(super) fn drop_others(&mut self, number: u64, named: &Spaces) {
         for (id, space) in &mut self.spaces {
             if space.dropped_by.is_none() && !named.0.iter().any(|it| it.id == *id) {
@@ -119,20 +119,20 @@ impl Tail {
         }
     }
 
-    /// Notes that the record of a save is firm.
+    /// Notes that the record of a save is confirmed.
     pub(crate) fn confirm(&mut self, number: u64, named: &Spaces) {
-        self.firm = number;
+        self.confirmed = number;
         self.spaces
             .retain(|_, it| it.dropped_by.is_none_or(|by| by > number));
-        for firm in &named.0 {
-            let space = self.spaces.entry(firm.id).or_default();
-            space.in_store = firm.in_store().filter(|_| space.dropped_by.is_none());
+        for confirmed in &named.0 {
+            let space = self.spaces.entry(confirmed.id).or_default();
+            space.in_store = confirmed.in_store().filter(|_| space.dropped_by.is_none());
             for versions in space.changes.values_mut() {
                 let count = versions.partition_point(|it| it.number <= number);
                 // A space without rows has nothing that a removal must hide.
                 let keeps_last = versions[..count]
                     .last()
-                    .is_some_and(|it| firm.has_rows || it.value.is_some());
+                    .is_some_and(|it| confirmed.has_rows || it.value.is_some());
                 versions.drain(..count - usize::from(keeps_last));
             }
         }
@@ -150,19 +150,21 @@ impl Tail {
         self.count_again();
     }
 
-    /// Returns the changes that may be filed (T2).
-    pub(super) fn unfiled(&self) -> impl Iterator<Item = (RowSpace, &Bytes, &EntryVersion)> {
-        let firm = if ActorMutation::FilesEarly.is_planted() {
+    /// Returns the changes that may be written back (T2).
+    pub(super) fn unwritten(&self) -> impl Iterator<Item = (RowSpace, &Bytes, &EntryVersion)> {
+        let confirmed = if ActorMutation::WritesBackEarly.is_planted() {
             u64::MAX
         } else {
-            self.firm
+            self.confirmed
         };
         let spaces = self
             .spaces
             .values()
             .filter_map(|it| Some((it.in_store?, it)));
         spaces.flat_map(move |(in_store, space)| {
-            space.as_of(firm).map(move |(key, it)| (in_store, key, it))
+            space
+                .as_of(confirmed)
+                .map(move |(key, it)| (in_store, key, it))
         })
     }
 
@@ -173,8 +175,8 @@ impl Tail {
     }
 
     /// Lets changes leave whose rows are confirmed (T3).
-    pub(super) fn note_filed(&mut self, filed: &[(RowKey, EntryVersion)]) {
-        for ((space, key), version) in filed {
+    pub(super) fn note_written_back(&mut self, written_back: &[(RowKey, EntryVersion)]) {
+        for ((space, key), version) in written_back {
             if let Some(versions) = self
                 .spaces
                 .get_mut(space)
@@ -219,7 +221,7 @@ impl Tail {
         out
     }
 
-    /// Reads the tail of a firm record.
+    /// Reads the tail of a confirmed record.
     pub(crate) fn decode(bytes: &[u8], named: &Spaces) -> Option<Self> {
         let (mut input, mut tail) = (PackedInput(bytes), Self::default());
         while !input.0.is_empty() {

@@ -1,7 +1,7 @@
 //! [`ScopedTask`]: a task whose future is gone when its owner is.
 //!
-//! An aborted task of tokio may still be in its last poll on another thread. A filer could then
-//! begin a write after the next incarnation has filed a later value (T2).
+//! An aborted task of tokio may still be in its last poll on another thread. A row writer could
+//! then begin a write after the next incarnation has written back a later value (T2).
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -2,7 +2,7 @@
 //! Pure code.
 //!
 //! ```text
-//!  added -- firm --> waiting -- confirmed --> last of its lane -- its flag is firm --> releasable
+//!  added -- saved --> waiting -- confirmed --> last of its lane -- flag is saved --> releasable
 //!                                                  |  a later one is confirmed           |
 //!                                                  +-------------> removed <-- released -+
 //! ```
@@ -187,7 +187,8 @@ impl Outbox {
         }
     }
 
-    /// Notes that the save with this number is firm. Returns whether it had a message or a flag.
+    /// Notes that the save with this number is confirmed. Returns whether it had a message or a
+    /// flag.
     pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
         let before = self.unconfirmed.len();
         while let Some((_, entry)) = self.unconfirmed.pop_front_if(|(number, _)| *number <= save) {
@@ -377,7 +378,7 @@ impl Outbox {
     }
 
     /// Returns the changes for the save with this number. They go in the order of their keys, so a
-    /// flag is never firm before the removals of the messages before it.
+    /// flag is never saved before the removals of the messages before it.
     pub(crate) fn take_unsaved(&mut self, save: u64) -> Vec<(Bytes, Option<Bytes>)> {
         if self.is_empty() {
             // The save drops the whole space.

@@ -39,8 +39,8 @@ struct StateFile {
     path: PathBuf,
     /// The number of the last load or save that began. Locked while the file is used.
     last: Mutex<u64>,
-    /// The [number](save_number) of the last firm state. It guards no other memory.
-    firm: AtomicU64,
+    /// The [number](save_number) of the last confirmed state. It guards no other memory.
+    confirmed: AtomicU64,
     /// The spaces that have a file, or are about to get one.
     spaces: Mutex<BTreeSet<SpaceId>>,
     /// Set at the first use of rows.
@@ -57,7 +57,7 @@ impl FileStore {
         Self(Arc::new(StateFile {
             path: path.into(),
             last: Mutex::new(0),
-            firm: AtomicU64::new(0),
+            confirmed: AtomicU64::new(0),
             spaces: Mutex::default(),
             folder: OnceLock::new(),
         }))
@@ -78,7 +78,7 @@ impl StateStore for FileStore {
                 .unwrap_or_default();
             if !found.is_empty() || !named.is_empty() {
                 // The last save may have ended before its sync. A loss of power must not bring an
-                // earlier state back after rows were filed or deleted for this one (T2).
+                // earlier state back after rows were written back or deleted for this one (T2).
                 sync_directory_of(&file.path)?;
                 // The files may have been restored together with the state.
                 file.folder()?.close();
@@ -97,16 +97,17 @@ impl StateStore for FileStore {
         self.0.run(move |file, number| {
             let mut last = file.last.lock();
             if *last == 0 {
-                let filed = save_number::filed(&file.rows_path(), file.find_spaces().into_iter());
-                file.firm.store(filed, Ordering::Relaxed);
+                let written_back =
+                    save_number::written_back(&file.rows_path(), file.find_spaces().into_iter());
+                file.confirmed.store(written_back, Ordering::Relaxed);
             }
             begin(&mut last, number)?;
-            let next = file.firm.load(Ordering::Relaxed).saturating_add(1);
+            let next = file.confirmed.load(Ordering::Relaxed).saturating_add(1);
             if let Some(state) = &mut state {
                 save_number::add(state, next);
             }
             write_file(&file.path, state.as_ref())?;
-            file.firm.store(next, Ordering::Relaxed);
+            file.confirmed.store(next, Ordering::Relaxed);
             file.clean(state.as_ref(), number);
             Ok(())
         })
@@ -137,10 +138,10 @@ impl RowStore for FileRows {
             begin(&mut folder.last, number)?;
             spaces.iter().try_for_each(|(space, rows)| {
                 folder.with_file(*space, |it| {
-                    save_number::note_filed(
+                    save_number::note_written_back(
                         &file.rows_path(),
                         *space,
-                        file.firm.load(Ordering::Relaxed),
+                        file.confirmed.load(Ordering::Relaxed),
                     );
                     it.write(rows)
                 })
@@ -195,15 +196,17 @@ impl StateFile {
 
     /// Refuses a state whose spaces have rows of later saves. Earlier releases wrote no number.
     fn check_age(&self, number: Option<u64>, named: &[RowSpace]) -> io::Result<()> {
-        let filed = save_number::filed(&self.rows_path(), named.iter().map(|it| it.id));
-        if number.is_some_and(|it| it < filed) {
+        let written_back =
+            save_number::written_back(&self.rows_path(), named.iter().map(|it| it.id));
+        if number.is_some_and(|it| it < written_back) {
             return Err(io::Error::other(format!(
                 "the state file is older than the entries in {}; restore both from the same copy, \
                  or delete the `.save` files in that folder to use them as they are",
                 self.rows_path().display()
             )));
         }
-        self.firm.store(number.unwrap_or(filed), Ordering::Relaxed);
+        self.confirmed
+            .store(number.unwrap_or(written_back), Ordering::Relaxed);
         Ok(())
     }
 
@@ -214,8 +217,8 @@ impl StateFile {
         found
     }
 
-    /// Deletes the spaces that a firm state does not name (T8). The next save repeats a deletion
-    /// that fails.
+    /// Deletes the spaces that a confirmed state does not name (T8). The next save repeats a
+    /// deletion that fails.
     fn clean(&self, state: Option<&StoredState>, number: u64) {
         let spaces = self.spaces.lock().clone();
         for space in spaces {

@@ -1,8 +1,8 @@
 //! Tells a state file from one that is older than the rows beside it. All calls block.
 //!
 //! A state with rows has the number of its save. Before rows are written, the file `SPACE.save`
-//! gets the number of the last firm state. That file is not synced: a number that is lost or torn
-//! only weakens the check. An earlier release keeps both as they are.
+//! gets the number of the last confirmed state. That file is not synced: a number that is lost or
+//! torn only weakens the check. An earlier release keeps both as they are.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -43,7 +43,7 @@ fn decode(bytes: &[u8]) -> Option<u64> {
 }
 
 /// Notes that a space gets rows of the saves up to this one.
-pub(super) fn note_filed(folder: &Path, space: SpaceId, number: u64) {
+pub(super) fn note_written_back(folder: &Path, space: SpaceId, number: u64) {
     let mut file = fs::OpenOptions::new();
     let file = file
         .write(true)
@@ -56,7 +56,7 @@ pub(super) fn note_filed(folder: &Path, space: SpaceId, number: u64) {
 }
 
 /// Returns the highest number that is noted for these spaces, or 0.
-pub(super) fn filed(folder: &Path, spaces: impl Iterator<Item = SpaceId>) -> u64 {
+pub(super) fn written_back(folder: &Path, spaces: impl Iterator<Item = SpaceId>) -> u64 {
     let read = |space| decode(&fs::read(path_of(folder, space)).ok()?);
     spaces.filter_map(read).max().unwrap_or(0)
 }

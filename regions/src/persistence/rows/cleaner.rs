@@ -141,7 +141,7 @@ impl RowCleaner {
         // A restore may have begun during the list, and may end while the state is read.
         written.extend(rows.written_spaces(owner));
         // The state is read after the list. An earlier state might not name a new space yet.
-        let mut state = self.host.firm_state(owner).await?;
+        let mut state = self.host.confirmed_state(owner).await?;
         // A restore fills its spaces first, so a record that is in doubt may name them (B7).
         let is_doubtful = |id: SpaceId| {
             is_restored(id)

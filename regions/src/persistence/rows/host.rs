@@ -22,18 +22,20 @@ pub(in crate::persistence) trait RowHost: Send + Sync + 'static {
     /// Returns the stores, which are opened on first use.
     fn enter_rows(&self) -> BoxFuture<'_, Result<EnteredRows<'_>, SaveError>>;
 
-    /// Returns a firm state of an owner that is no older than any which its actor knows to be firm.
-    fn firm_state<'a>(
+    /// Returns a confirmed state of an owner that is no older than any which its actor knows to be
+    /// confirmed.
+    fn confirmed_state<'a>(
         &'a self,
         owner: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>>;
 
-    /// As [`firm_state`](Self::firm_state), and no save that is in doubt can appear afterwards.
+    /// As [`confirmed_state`](Self::confirmed_state), and no save that is in doubt can appear
+    /// afterwards.
     fn final_state<'a>(
         &'a self,
         owner: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
-        self.firm_state(owner)
+        self.confirmed_state(owner)
     }
 
     fn is_lease_valid(&self) -> bool;

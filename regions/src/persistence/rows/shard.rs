@@ -46,7 +46,7 @@ impl RowHost for ShardRecords {
         })
     }
 
-    fn firm_state<'a>(
+    fn confirmed_state<'a>(
         &'a self,
         owner: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {

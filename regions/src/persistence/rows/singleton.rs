@@ -45,7 +45,7 @@ pub(crate) struct SingletonRows {
     /// Numbers the loads and saves. It publishes no other memory.
     requests: AtomicU64,
     /// The cleaner cannot load the state, because a load ends the saves of the running actor.
-    firm: watch::Sender<Option<FirmState>>,
+    confirmed: watch::Sender<Option<FirmState>>,
 }
 
 /// The result of the latest load or save that is confirmed.
@@ -72,13 +72,13 @@ impl SingletonRows {
             is_stateful,
             layout: OnceLock::new(),
             requests: AtomicU64::new(0),
-            firm: watch::Sender::default(),
+            confirmed: watch::Sender::default(),
         }
     }
 
     async fn clean(self: Arc<Self>, replica: OwnReplica) {
         let _close = CloseRows(&self);
-        drop(self.firm.subscribe().wait_for(Option::is_some).await);
+        drop(self.confirmed.subscribe().wait_for(Option::is_some).await);
         tokio::select! {
             biased;
             () = self.rows.wanted() => {}
@@ -120,8 +120,8 @@ impl SingletonRows {
         if !next.spaces.is_empty() {
             self.rows.want();
         }
-        self.firm.send_if_modified(|firm| {
-            if let Some(last) = firm {
+        self.confirmed.send_if_modified(|confirmed| {
+            if let Some(last) = confirmed {
                 if last.number > next.number {
                     return false;
                 }
@@ -129,7 +129,7 @@ impl SingletonRows {
                     self.rows.review("");
                 }
             }
-            firm.replace(next).is_none()
+            confirmed.replace(next).is_none()
         });
     }
 
@@ -150,7 +150,7 @@ impl SingletonRows {
 
 impl StateRows for SingletonRows {
     fn is_loaded(&self) -> bool {
-        self.firm.borrow().is_some()
+        self.confirmed.borrow().is_some()
     }
 
     fn of_actor(self: Arc<Self>) -> Arc<dyn RowStore> {
@@ -190,11 +190,11 @@ impl RowHost for SingletonRows {
         Box::pin(ready(entered.ok_or(SaveError::InDoubt)))
     }
 
-    fn firm_state<'a>(
+    fn confirmed_state<'a>(
         &'a self,
         _: &'a str,
     ) -> BoxFuture<'a, Result<Option<StoredState>, SaveError>> {
-        let state = self.firm.borrow().as_ref().map(|it| it.state.clone());
+        let state = self.confirmed.borrow().as_ref().map(|it| it.state.clone());
         Box::pin(ready(
             state
                 .filter(|_| self.cell.is_valid())
@@ -210,9 +210,9 @@ impl RowHost for SingletonRows {
 impl BackupSource for SingletonRows {
     fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
         // No save is confirmed while the state is borrowed, so the rows of the cut fit that state.
-        let firm = self.firm.borrow();
+        let confirmed = self.confirmed.borrow();
         let cut = self.rows.mark_cut(room);
-        cut.keep_record("", &firm_record(firm.as_ref()));
+        cut.keep_record("", &confirmed_record(confirmed.as_ref()));
         cut
     }
 
@@ -222,7 +222,9 @@ impl BackupSource for SingletonRows {
     }
 
     fn record_of_key(self: Arc<Self>, _: String) -> Storing<Record> {
-        Box::pin(ready(Ok(firm_record(self.firm.borrow().as_ref()))))
+        Box::pin(ready(Ok(confirmed_record(
+            self.confirmed.borrow().as_ref(),
+        ))))
     }
 
     fn rows_of_key(self: Arc<Self>, _: &str) -> Arc<dyn RowStore> {
@@ -239,8 +241,8 @@ impl BackupSource for SingletonRows {
     }
 }
 
-fn firm_record(firm: Option<&FirmState>) -> Record {
-    record_of(firm.and_then(|it| it.state.clone()), None)
+fn confirmed_record(confirmed: Option<&FirmState>) -> Record {
+    record_of(confirmed.and_then(|it| it.state.clone()), None)
 }
 
 impl Drop for CloseRows<'_> {

@@ -75,7 +75,7 @@ async fn t10_a_store_without_rows_becomes_full_and_can_be_emptied() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn t10_a_save_waits_for_filing_for_ten_seconds() {
+async fn t10_a_save_waits_for_the_write_back_for_ten_seconds() {
     let (store, without_space) = (MemoryStore::default(), MemoryStore::default());
     fill(&store).await;
     without_space

@@ -1,4 +1,4 @@
-//! Saves the firm changes of the tail as rows (T2, T3), and lets a save wait for that (T10).
+//! Saves the confirmed changes of the tail as rows (T2, T3), and lets a save wait for that (T10).
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -26,23 +26,23 @@ const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The work of one request to the store.
-enum Filing {
+enum WriteBack {
     Space(SpaceId),
     Rows(Vec<(RowKey, EntryVersion)>),
 }
 
 impl ActorEntries {
-    /// Files changes until the future is dropped. One write is under way at a time.
-    pub(crate) async fn file(&self, clock: &dyn WallClock) {
+    /// Writes changes back until the future is dropped. One write is under way at a time.
+    pub(crate) async fn write_back(&self, clock: &dyn WallClock) {
         let Some(rows) = self.rows.as_deref() else {
             return;
         };
         let (mut pause, mut is_full) = (PAUSE_MIN, false);
         loop {
             let passed = clock.passed(clock.now_at_once());
-            let begin = |only_removals| self.begin_filing(rows, passed, only_removals);
+            let begin = |only_removals| self.begin_write_back(rows, passed, only_removals);
             // A full store still takes removals, which make room.
-            let Some((filing, request)) = is_full
+            let Some((work, request)) = is_full
                 .then(|| begin(true))
                 .flatten()
                 .or_else(|| begin(false))
@@ -52,34 +52,36 @@ impl ActorEntries {
             };
             let result = request.await;
             is_full = result == Err(SaveError::Full);
-            match (result, filing) {
+            match (result, work) {
                 (Err(error), _) if !ActorMutation::LeavesUnconfirmed.is_planted() => {
                     if pause == PAUSE_MAX {
-                        log_not_filed(&error);
+                        log_not_written_back(&error);
                     }
                     sleep(with_jitter(pause, pause / 2)).await;
                     pause = PAUSE_MAX.min(2 * pause);
                     continue;
                 }
-                (_, Filing::Space(space)) => self.known.lock().tail.note_created(space),
-                (_, Filing::Rows(filed)) => self.known.lock().tail.note_filed(&filed),
+                (_, WriteBack::Space(space)) => self.known.lock().tail.note_created(space),
+                (_, WriteBack::Rows(written_back)) => {
+                    self.known.lock().tail.note_written_back(&written_back);
+                }
             }
             pause = PAUSE_MIN;
-            self.filed.notify_waiters();
+            self.written_back.notify_waiters();
             tokio::task::coop::consume_budget().await;
         }
     }
 
     /// Calls the store under the lock, so that the call comes before any save that drops its space.
-    fn begin_filing(
+    fn begin_write_back(
         &self,
         rows: &dyn RowStore,
         passed: SystemTime,
         only_removals: bool,
-    ) -> Option<(Filing, Storing<()>)> {
+    ) -> Option<(WriteBack, Storing<()>)> {
         let known = self.known.lock();
         let (mut batch, mut bytes) = (Vec::new(), 0);
-        for (space, key, version) in known.tail.unfiled() {
+        for (space, key, version) in known.tail.unwritten() {
             let is_created = known.tail.is_created(space.id);
             let has_ended = space.end.is_some_and(|end| end <= passed);
             if has_ended || (only_removals && (version.value.is_some() || !is_created)) {
@@ -91,7 +93,7 @@ impl ActorEntries {
                 } else {
                     rows.create(space)
                 };
-                return Some((Filing::Space(space.id), request));
+                return Some((WriteBack::Space(space.id), request));
             }
             batch.push(((space.id, key.clone()), version.clone()));
             bytes += version.size(key);
@@ -103,10 +105,11 @@ impl ActorEntries {
             .iter()
             .map(|(key, it)| (key.clone(), it.value.clone()));
         let request = (!batch.is_empty()).then(|| rows.write(values.collect()))?;
-        Some((Filing::Rows(batch), request))
+        Some((WriteBack::Rows(batch), request))
     }
 
-    /// Waits until the record of the last save is small enough, or filing cannot shrink it further.
+    /// Waits until the record of the last save is small enough, or writing back cannot shrink it
+    /// further.
     pub(crate) async fn wait_for_room(
         &self,
         record: &UnwrittenRecord,
@@ -125,11 +128,11 @@ impl ActorEntries {
         }
         let waiting = async {
             loop {
-                let filed = self.filed.notified();
-                if !lacks_room() || self.known.lock().tail.unfiled().next().is_none() {
+                let written_back = self.written_back.notified();
+                if !lacks_room() || self.known.lock().tail.unwritten().next().is_none() {
                     return;
                 }
-                filed.await;
+                written_back.await;
             }
         };
         let is_late = timeout(ROOM_TIMEOUT, waiting).await.is_err();
@@ -140,7 +143,7 @@ impl ActorEntries {
     }
 }
 
-fn log_not_filed(error: &SaveError) {
+fn log_not_written_back(error: &SaveError) {
     static LIMITER: LogLimiter = LogLimiter::new();
     if let Some(last_10s) = LIMITER.count() {
         tracing::warn!(target: "quorate::exit", last_10s, %error, "the store does not take the entries of an actor; they stay in its record, and its \
