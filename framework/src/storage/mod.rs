@@ -57,7 +57,7 @@ pub use self::pauses::pause_after_death;
 pub(crate) use self::receipts::{AttemptAnswer, Receipts, ReceivedAttempt};
 pub use self::record::ReminderFacts;
 pub(crate) use self::record::{
-    Change, Contents, DueTime, REQUEST_KEY_BYTES_MAX, ReceivedRequest, Reminder, Risk,
+    Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall, Reminder, Risk,
     SavedMessage, digest,
 };
 pub use self::restore_hold::RestoreHold;

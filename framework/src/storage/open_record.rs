@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
-use super::record::{SavedRequest, risk};
+use super::record::{KeyReceipt, risk};
 use super::{
     Change, Contents, Courier, Reminder, RestoreHold, SaveError, SpaceId, StateStore, StoredState,
     Storing,
@@ -149,14 +149,14 @@ impl OpenRecord {
             extras: self.saved.extras.clone(),
             number: self.saved.number + 1,
         };
-        let moves_requests = self.moves_requests(&changes);
+        let moves_receipts = self.moves_receipts(&changes);
         if self.entries.is_none()
-            && (moves_requests || changes.iter().any(|it| matches!(it, Change::Entry(_))))
+            && (moves_receipts || changes.iter().any(|it| matches!(it, Change::Entry(_))))
         {
             self.start(ActorEntries::new(self.store.rows(), Tail::default()));
         }
         let needs_time = self.entries.is_some()
-            || !next.extras.requests.is_empty()
+            || !next.extras.receipts.is_empty()
             || changes.iter().any(|it| it.needs_time(&next));
         let clock = needs_time.then(|| self.store.clock());
         let (entries, needs_load) = (self.entries().cloned(), self.needs_load);
@@ -167,13 +167,13 @@ impl OpenRecord {
             let (mut now, mut adds_value) = (ClockReading::default(), false);
             if let Some(clock) = clock {
                 now = ClockReading::of(&*clock).await;
-                next.extras.requests.drop_expired(now.passed);
+                next.extras.receipts.drop_expired(now.passed);
             }
             if let Some(entries) = entries {
                 adds_value = Draft::new(&entries, &mut next, now).apply_all(
                     changes,
                     serving,
-                    moves_requests,
+                    moves_receipts,
                 )?;
             } else {
                 for change in changes {
@@ -191,18 +191,18 @@ impl OpenRecord {
     }
 
     /// Returns whether the idempotency keys are entries after these changes (T9).
-    fn moves_requests(&self, changes: &[Change]) -> bool {
+    fn moves_receipts(&self, changes: &[Change]) -> bool {
         let new = changes.iter().filter_map(|change| match change {
-            Change::Request(request, _) => Some(request),
+            Change::Receipt(receipt, _) => Some(receipt),
             _ => None,
         });
         let extras = &self.saved.extras;
         let bytes: usize = extras
-            .requests
+            .receipts
             .handled
             .iter()
             .chain(new)
-            .map(SavedRequest::size)
+            .map(KeyReceipt::size)
             .sum();
         extras.spaces.expiring(0).any(|it| it.has_rows)
             || (bytes > SMALL_BYTES_MAX && self.may_get_rows())

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 
 use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
-use super::record::{PackedInput, REQUEST_LIFETIME, REQUESTS_MAX, SavedRequest};
+use super::record::{KeyReceipt, PackedInput, RECEIPT_LIFETIME, RECEIPTS_MAX};
 use super::{
-    Change, DurableAttempt, Mark, OpenRecord, ReceivedRequest, RowKey, SaveError, StoredState,
+    Change, DurableAttempt, Mark, OpenRecord, ReceivedCall, RowKey, SaveError, StoredState,
 };
 use crate::header::Header;
 use crate::message::Body;
@@ -25,7 +25,7 @@ const KEY_LIFETIME_MIN: Duration = Duration::from_mins(1);
 /// An attempt at its actor.
 pub(crate) enum ReceivedAttempt {
     /// A call with an idempotency key, with its age at the instant of its arrival.
-    Call(ReceivedRequest, Duration, Instant),
+    Call(ReceivedCall, Duration, Instant),
     Durable(DurableAttempt),
 }
 
@@ -56,7 +56,7 @@ pub(crate) struct Receipts {
 }
 
 enum Receipt {
-    Key(SavedRequest, OwnMethod),
+    Key(KeyReceipt, OwnMethod),
     Mark { mark: Mark, is_first: bool },
     Release(Mark),
 }
@@ -66,9 +66,9 @@ impl ReceivedAttempt {
     pub(crate) fn id(&self, actor: &Header) -> u64 {
         let hasher = BuildHasherDefault::<DefaultHasher>::new();
         match self {
-            Self::Call(request, ..) => {
+            Self::Call(call, ..) => {
                 let name = actor.named().map(|it| it.name.parts()).ok_or(actor.id);
-                hasher.hash_one((name, &request.key))
+                hasher.hash_one((name, &call.key))
             }
             Self::Durable(attempt) => hasher.hash_one((attempt.life, attempt.number)),
         }
@@ -81,7 +81,7 @@ impl Default for Receipts {
             open: None,
             saves_reply: false,
             expected: BTreeSet::new(),
-            key_lifetime: REQUEST_LIFETIME,
+            key_lifetime: RECEIPT_LIFETIME,
         }
     }
 }
@@ -123,10 +123,10 @@ impl Receipts {
             .await
             .map_err(AttemptAnswer::NotSaved)?;
         let receipt = match attempt {
-            ReceivedAttempt::Call(request, age, at) => self.admit_call(
+            ReceivedAttempt::Call(call, age, at) => self.admit_call(
                 record,
                 now,
-                request,
+                call,
                 age.saturating_add(at.elapsed()),
                 &receipts,
             )?,
@@ -158,7 +158,7 @@ impl Receipts {
     /// Returns the receipt for a write of the method.
     pub(crate) fn receipt(&mut self) -> Option<Change> {
         Some(match self.open.as_mut()? {
-            Receipt::Key(saved, method) => Change::Request(saved.clone(), *method),
+            Receipt::Key(saved, method) => Change::Receipt(saved.clone(), *method),
             Receipt::Mark { mark, is_first } => Change::Entry(EntryChange::Mark {
                 mark: *mark,
                 is_first: std::mem::take(is_first),
@@ -210,31 +210,31 @@ impl Receipts {
         &self,
         record: &OpenRecord,
         now: ClockReading,
-        request: &ReceivedRequest,
+        call: &ReceivedCall,
         age: Duration,
         receipts: &[Option<Bytes>],
     ) -> Result<Receipt, AttemptAnswer> {
-        let (requests, entries) = (
-            &record.contents().extras.requests,
-            decode(receipts, SavedRequest::decode)?,
+        let (saved, entries) = (
+            &record.contents().extras.receipts,
+            decode(receipts, KeyReceipt::decode)?,
         );
-        let in_record = || requests.handled.iter().filter(|it| it.expires > now.passed);
-        let first = in_record().find(|it| it.key == request.key);
+        let in_record = || saved.handled.iter().filter(|it| it.expires > now.passed);
+        let first = in_record().find(|it| it.key == call.key);
         match first.or_else(|| entries.iter().find(|it| it.expires > now.passed)) {
-            Some(first) => Err(request.answer(first, &requests.signatures)),
+            Some(first) => Err(call.answer(first, &saved.signatures)),
             // The rest of the lifetime is for the errors of clocks.
             None if age >= self.key_lifetime / 24 * 23 => Err(AttemptAnswer::TooOld),
-            None if in_record().count() >= REQUESTS_MAX && !record.may_get_rows() => {
+            None if in_record().count() >= RECEIPTS_MAX && !record.may_get_rows() => {
                 Err(AttemptAnswer::TooManyKeys)
             }
             None => {
-                let saved = SavedRequest {
-                    key: request.key.clone(),
-                    digest: request.own_digest(),
+                let saved = KeyReceipt {
+                    key: call.key.clone(),
+                    digest: call.own_digest(),
                     expires: now.latest.saturating_add(millis(self.key_lifetime)),
                     reply: None,
                 };
-                Ok(Receipt::Key(saved, request.method))
+                Ok(Receipt::Key(saved, call.method))
             }
         }
     }
@@ -244,7 +244,7 @@ impl Receipts {
 fn receipt_keys(record: &OpenRecord, attempt: &ReceivedAttempt, passed: u64) -> Vec<RowKey> {
     let spaces = &record.contents().extras.spaces;
     let (marks, key) = match attempt {
-        ReceivedAttempt::Call(request, ..) => (None, SavedRequest::entry_key(&request.key)),
+        ReceivedAttempt::Call(call, ..) => (None, KeyReceipt::entry_key(&call.key)),
         ReceivedAttempt::Durable(attempt) => (spaces.marks(), attempt.mark().key()),
     };
     let spaces = marks

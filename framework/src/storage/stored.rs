@@ -102,7 +102,7 @@ impl StoredState {
         Some(end.next_multiple_of(16))
     }
 
-    /// Returns the actor's own state. `None` if there are only reminders and requests.
+    /// Returns the actor's own state. `None` if there are only reminders and receipts.
     pub(crate) fn data(&self) -> Option<StoredData<'_>> {
         let (shape, bytes) = self
             .split()

@@ -79,12 +79,12 @@ impl<'a> Draft<'a> {
         mut self,
         changes: Vec<Change>,
         serving: Option<u64>,
-        moves_requests: bool,
+        moves_receipts: bool,
     ) -> Result<bool, SaveError> {
         self.drains = matches!(changes[..], [.., Change::Entry(EntryChange::Mark { .. })]);
         // The old keys leave first, so that their replies do not crowd out the new one.
-        if moves_requests {
-            self.move_requests();
+        if moves_receipts {
+            self.move_receipts();
         }
         for change in changes {
             match change {
@@ -92,8 +92,8 @@ impl<'a> Draft<'a> {
                 change => change.apply(self.next, self.now, serving),
             }
         }
-        if moves_requests {
-            self.move_requests();
+        if moves_receipts {
+            self.move_receipts();
         }
         self.take_deliveries();
         self.settle_spaces();
@@ -128,13 +128,13 @@ impl<'a> Draft<'a> {
     }
 
     /// Makes entries of the idempotency keys that the record has in their old form (T9).
-    fn move_requests(&mut self) {
+    fn move_receipts(&mut self) {
         // The space of the newest key takes all older ones.
-        while let Some(request) = self.next.extras.requests.handled.pop() {
-            let space = self.expiring_space(request.expires);
+        while let Some(receipt) = self.next.extras.receipts.handled.pop() {
+            let space = self.expiring_space(receipt.expires);
             space.has_rows = true;
             let space = space.id;
-            self.add(space, request.into_entry());
+            self.add(space, receipt.into_entry());
         }
     }
 

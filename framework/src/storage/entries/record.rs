@@ -64,7 +64,7 @@ impl StoredState {
             SpaceKind::Tables | SpaceKind::Outbox { .. } => None,
         });
         extras
-            .requests
+            .receipts
             .handled
             .iter()
             .map(|it| it.expires)

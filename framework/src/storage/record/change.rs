@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use super::key_receipts::KeyReceipt;
 use super::packed::{Contents, Reminder, SavedMessage, Unfinished};
 use super::period::Period;
-use super::requests::SavedRequest;
 use super::risk::Risk;
 use crate::message::schema::OwnMethod;
 use crate::storage::clock::ClockReading;
@@ -32,7 +32,7 @@ pub(crate) enum Change {
     },
     /// Notes that the process has outlived the counted attempt of the reminder with this number.
     Survived(u64),
-    Request(SavedRequest, OwnMethod),
+    Receipt(KeyReceipt, OwnMethod),
     Entry(EntryChange),
 }
 
@@ -83,7 +83,7 @@ impl Change {
             Self::State(state) => to.state = Some(state),
             Self::Forget => to.forget(),
             Self::Entry(_) => unreachable!("a write with entries has a draft"),
-            Self::Request(request, method) => to.extras.requests.insert(request, &method),
+            Self::Receipt(receipt, method) => to.extras.receipts.insert(receipt, &method),
             Self::Remind(name, message, DueTime::At(due)) => {
                 set(reminders, serving, Reminder::new(name, message, due, None));
             }

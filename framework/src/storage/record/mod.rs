@@ -8,7 +8,7 @@
 //! risk         whether the attempt of a reminder may take its process down
 //! facts        the reminders of a record, for operators
 //! saved_trace  the trace of a reminder or a durable message
-//! requests     the idempotency keys and replies of calls that may be repeated
+//! key_receipts the idempotency keys and replies of calls that may be repeated
 //! repetition   tells a repeated call from another one, also across versions of a program
 //! state_end    the end of a state that its receipts outlive
 //! ```
@@ -16,10 +16,10 @@
 mod change;
 mod encoding;
 mod facts;
+mod key_receipts;
 mod packed;
 mod period;
 mod repetition;
-mod requests;
 pub(crate) mod risk;
 mod saved_trace;
 mod state_end;
@@ -27,11 +27,11 @@ mod state_end;
 pub(crate) use self::change::{Change, DueTime};
 pub(crate) use self::encoding::{PackedInput, owned, put_bytes, put_state};
 pub use self::facts::ReminderFacts;
+pub(crate) use self::key_receipts::{
+    IDEMPOTENCY_KEY_BYTES_MAX, KeyReceipt, RECEIPT_LIFETIME, RECEIPTS_MAX,
+};
 pub(crate) use self::packed::{
     Contents, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,
 };
-pub(crate) use self::repetition::{ReceivedRequest, digest};
-pub(crate) use self::requests::{
-    REQUEST_KEY_BYTES_MAX, REQUEST_LIFETIME, REQUESTS_MAX, SavedRequest,
-};
+pub(crate) use self::repetition::{ReceivedCall, digest};
 pub(crate) use self::risk::Risk;

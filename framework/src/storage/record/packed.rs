@@ -1,4 +1,4 @@
-//! The packed form: a state, its reminders and its requests as one [`StoredState`], for one write.
+//! The packed form: a state, its reminders and its receipts as one [`StoredState`], for one write.
 //!
 //! A state without the others is not packed. These bytes are stored for ever; never change them.
 //!
@@ -7,9 +7,9 @@
 //! extras     version:u8 (tag:u8 content:bytes)*
 //! tag 1      number:u64 due:u64 failures:u32 stuck:u8 name:bytes
 //!            method:bytes shape:u64 arguments:bytes                     one reminder
-//! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one request
+//! tag 2      expires:u64 digest:u64 key:bytes [shape:u64 reply:bytes]    one receipt
 //! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
-//! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of requests
+//! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of receipts
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
 //! tag 6      see `entries/tail.rs`                                       the unwritten entries
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
@@ -29,9 +29,9 @@
 use std::time::SystemTime;
 
 use super::encoding::{BorrowedState, PackedInput, owned, put_bytes, put_state};
+use super::key_receipts::{KeyReceipt, KeyReceipts};
 use super::period::Period;
 use super::repetition::SavedSignature;
-use super::requests::{SavedRequest, SavedRequests};
 use super::risk::Risk;
 use crate::message::shape;
 use crate::storage::entries::Spaces;
@@ -40,7 +40,7 @@ use crate::storage::{StoredState, time_of};
 const VERSION: u8 = 1;
 pub(crate) const VERSION_WITH_SPACES: u8 = 2;
 const REMINDER_TAG: u8 = 1;
-const REQUEST_TAG: u8 = 2;
+const RECEIPT_TAG: u8 = 2;
 const UNFINISHED_TAG: u8 = 3;
 const SIGNATURE_TAG: u8 = 4;
 const SPACES_TAG: u8 = 5;
@@ -62,7 +62,7 @@ pub(crate) struct Contents {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Extras {
     pub(crate) reminders: Vec<Reminder>,
-    pub(crate) requests: SavedRequests,
+    pub(crate) receipts: KeyReceipts,
     pub(crate) spaces: Spaces,
     /// The encoded tail. An incarnation takes it out, and adds the present one to each write.
     pub(crate) tail: Vec<u8>,
@@ -123,12 +123,12 @@ impl Contents {
     /// Deletes all but the outbox, and the keys and marks, without which late attempts would run.
     pub(crate) fn forget(&mut self) {
         let Extras {
-            requests,
+            receipts,
             mut spaces,
             ..
         } = std::mem::take(&mut self.extras);
         spaces.forget();
-        (self.state, self.extras.requests, self.extras.spaces) = (None, requests, spaces);
+        (self.state, self.extras.receipts, self.extras.spaces) = (None, receipts, spaces);
     }
 
     pub(crate) fn pack(&self) -> Option<StoredState> {
@@ -147,11 +147,11 @@ impl Extras {
 
     fn encode(&self) -> Vec<u8> {
         let reminders = self.reminders.iter().map(|it| (REMINDER_TAG, it.encode()));
-        let requests = self
-            .requests
+        let receipts = self
+            .receipts
             .handled
             .iter()
-            .map(|it| (REQUEST_TAG, it.encode()));
+            .map(|it| (RECEIPT_TAG, it.encode()));
         let unfinished = self.reminders.iter();
         let unfinished =
             unfinished.filter_map(|it| Some((UNFINISHED_TAG, it.encode_unfinished()?)));
@@ -163,9 +163,9 @@ impl Extras {
         }];
         for (tag, content) in reminders
             .chain(unfinished)
-            .chain(requests)
+            .chain(receipts)
             .chain(
-                self.requests
+                self.receipts
                     .signatures
                     .iter()
                     .map(|it| (SIGNATURE_TAG, it.encode())),
@@ -188,11 +188,11 @@ impl Extras {
         while let Some([tag]) = input.array() {
             match (tag, input.bytes()?) {
                 (REMINDER_TAG, content) => extras.reminders.push(Reminder::decode(content)?),
-                (REQUEST_TAG, content) => {
-                    extras.requests.handled.push(SavedRequest::decode(content)?);
+                (RECEIPT_TAG, content) => {
+                    extras.receipts.handled.push(KeyReceipt::decode(content)?);
                 }
                 (SIGNATURE_TAG, content) => extras
-                    .requests
+                    .receipts
                     .signatures
                     .push(SavedSignature::decode(content)?),
                 (SPACES_TAG, content) => extras.spaces = Spaces::decode(content)?,
@@ -284,7 +284,7 @@ impl Reminder {
     }
 }
 
-impl SavedRequest {
+impl KeyReceipt {
     pub(super) fn encode(&self) -> Vec<u8> {
         let mut out = [self.expires, self.digest].map(u64::to_le_bytes).concat();
         put_bytes(&mut out, self.key.as_bytes());
@@ -296,16 +296,16 @@ impl SavedRequest {
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut input = PackedInput(bytes);
-        let mut request = Self {
+        let mut receipt = Self {
             expires: u64::from_le_bytes(input.array()?),
             digest: u64::from_le_bytes(input.array()?),
             key: input.text()?,
             reply: None,
         };
         if !input.0.is_empty() {
-            request.reply = Some(owned(input.state()?));
+            receipt.reply = Some(owned(input.state()?));
         }
-        input.0.is_empty().then_some(request)
+        input.0.is_empty().then_some(receipt)
     }
 }
 

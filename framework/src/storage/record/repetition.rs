@@ -1,12 +1,12 @@
 //! Tells the repetition of a call from another call with the same idempotency key (rule E8).
 //!
-//! A request is saved in the types of the program that has handled it. Its repetition may come from
-//! another version, and reach a third one. So a record keeps the signatures of its requests, once
+//! A receipt is saved in the types of the program that has handled it. Its repetition may come from
+//! another version, and reach a third one. So a record keeps the signatures of its receipts, once
 //! each. The repeated arguments are converted to the saved signature, and the saved reply back.
 
 use std::sync::Arc;
 
-use super::requests::SavedRequest;
+use super::key_receipts::KeyReceipt;
 use crate::message::form::Form;
 use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
 use crate::message::{Body, shape};
@@ -14,7 +14,7 @@ use crate::storage::stored::{StoredData, prefixed};
 use crate::storage::{AttemptAnswer, StoredState};
 
 /// A call with an idempotency key, as its caller has sent it.
-pub(crate) struct ReceivedRequest {
+pub(crate) struct ReceivedCall {
     pub(crate) key: String,
     pub(crate) digest: u64,
     pub(crate) arguments: Body,
@@ -23,10 +23,10 @@ pub(crate) struct ReceivedRequest {
     pub(crate) conversion: Option<Arc<CallConversion>>,
 }
 
-/// The signature of all saved requests of one method and one stored shape.
+/// The signature of all receipts of one method and one stored shape.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SavedSignature {
-    /// The end of the last of these requests.
+    /// The end of the last of these receipts.
     pub(super) expires: u64,
     pub(super) shape: u64,
     pub(super) method: String,
@@ -39,7 +39,7 @@ pub(crate) fn digest(method: &str, arguments: &[u8]) -> u64 {
     arguments.iter().fold(shape::start(method), add)
 }
 
-impl ReceivedRequest {
+impl ReceivedCall {
     /// Returns the digest that a caller with this program would have sent.
     pub(crate) fn own_digest(&self) -> u64 {
         let converted = self
@@ -49,8 +49,8 @@ impl ReceivedRequest {
         converted.unwrap_or(self.digest)
     }
 
-    /// Returns the answer to this request, whose key is that of `first`.
-    pub(crate) fn answer(&self, first: &SavedRequest, saved: &[SavedSignature]) -> AttemptAnswer {
+    /// Returns the answer to this call, whose key is that of `first`.
+    pub(crate) fn answer(&self, first: &KeyReceipt, saved: &[SavedSignature]) -> AttemptAnswer {
         let own = self.method.signature();
         let caller = self.conversion.as_ref().map_or(&own, |it| &it.caller);
         let reply = first.reply.as_ref().and_then(StoredState::data);
@@ -104,15 +104,15 @@ impl ReceivedRequest {
     }
 }
 
-/// Saves the signature of a new request. If its shape already stands for other archives, as after a
+/// Saves the signature of a new receipt. If its shape already stands for other archives, as after a
 /// change of the numbers of variants, the reply gets the signature as a prefix.
 pub(super) fn save_signature(
     saved: &mut Vec<SavedSignature>,
-    request: &mut SavedRequest,
+    receipt: &mut KeyReceipt,
     own: &OwnMethod,
 ) {
-    let (shape, expires) = (StoredState::shape_for(own.shape), request.expires);
-    let looks_prefixed = request
+    let (shape, expires) = (StoredState::shape_for(own.shape), receipt.expires);
+    let looks_prefixed = receipt
         .reply
         .as_ref()
         .and_then(|it| it.data()?.schema())
@@ -134,7 +134,7 @@ pub(super) fn save_signature(
             text: own.text(),
         }),
     }
-    if let Some(reply) = request
+    if let Some(reply) = receipt
         .reply
         .as_mut()
         .filter(|_| looks_prefixed || !is_listed)

@@ -1,4 +1,4 @@
-//! The end of a state's lifetime, for a record that must stay longer for the keys of its requests.
+//! The end of a state's lifetime, for a record that must stay longer for its receipts.
 //!
 //! The store writes this entry of the packed form. An earlier release keeps the entry without
 //! renewing it, so the entry names its save, and counts for no other.

@@ -17,7 +17,7 @@ use crate::header::ref_name::RefName;
 use crate::message::form::Form;
 use crate::metrics;
 use crate::runtime::log_limiter::LogLimiter;
-use crate::storage::{REQUEST_KEY_BYTES_MAX, digest};
+use crate::storage::{IDEMPOTENCY_KEY_BYTES_MAX, digest};
 
 /// The timeout of a call with a [key](Request::once) that sets none. It outlasts a fail-over.
 pub const DEFAULT_ONCE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -140,7 +140,7 @@ impl<M: Method> OnceCall<'_, M> {
         let wire = const {
             M::WIRE.expect("`once` saves the reply: remove `local` from `#[actor(local)]`")
         };
-        if self.key.len() > REQUEST_KEY_BYTES_MAX {
+        if self.key.len() > IDEMPOTENCY_KEY_BYTES_MAX {
             return Err(CallError::KeyTooLong);
         }
         let (to, method, timeout) = self.request.into_parts();

@@ -22,7 +22,7 @@ use crate::message::{Body, Message, decode_reply, encode};
 use crate::runtime::lock::Mutex;
 use crate::runtime::memory::pooled_future::PooledFuture;
 use crate::storage::{
-    AttemptAnswer, DurableAttempt, REQUEST_KEY_BYTES_MAX, ReceivedAttempt, ReceivedRequest,
+    AttemptAnswer, DurableAttempt, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedAttempt, ReceivedCall,
     SaveError,
 };
 
@@ -57,7 +57,7 @@ impl Attempt {
         caller: &RemotePort,
     ) -> Result<(Self, Body), Refusal> {
         let attempt = decode_reply::<Self>(body).ok();
-        let is_valid = |it: &Self| it.key.len() <= REQUEST_KEY_BYTES_MAX && caller.is_call();
+        let is_valid = |it: &Self| it.key.len() <= IDEMPOTENCY_KEY_BYTES_MAX && caller.is_call();
         let attempt = attempt.filter(|it| head.shape == Self::SHAPE && is_valid(it));
         let mut attempt = attempt.ok_or(Refusal::Malformed)?;
         let arguments = Body::new(std::mem::take(&mut attempt.arguments).into());
@@ -74,7 +74,7 @@ impl OnceDelivery {
         converter: Option<Converter>,
         caller: RemotePort,
     ) -> Arc<Self> {
-        let request = ReceivedRequest {
+        let request = ReceivedCall {
             key: attempt.key,
             digest: attempt.digest,
             arguments,

@@ -1,4 +1,4 @@
-//! The keys of [`once`](crate::Request::once) calls that an actor has handled, with their replies.
+//! The receipts of [`once`](crate::Request::once) calls: their keys and replies.
 //! Pure code; times are milliseconds by the clock of the store.
 
 use std::time::Duration;
@@ -9,35 +9,35 @@ use super::repetition::{SavedSignature, save_signature};
 use crate::message::schema::OwnMethod;
 use crate::storage::StoredState;
 
-/// The longest key of a request.
-pub(crate) const REQUEST_KEY_BYTES_MAX: usize = 256;
+/// The longest idempotency key.
+pub(crate) const IDEMPOTENCY_KEY_BYTES_MAX: usize = 256;
 /// The time for which a key is kept, unless the spec sets another.
-pub(crate) const REQUEST_LIFETIME: Duration = Duration::from_hours(24);
-/// The packed bytes of a request with a reply, without its key and that reply.
-const REQUEST_BYTES: usize = 37;
+pub(crate) const RECEIPT_LIFETIME: Duration = Duration::from_hours(24);
+/// The packed bytes of a receipt with a reply, without its key and that reply.
+const RECEIPT_BYTES: usize = 37;
 /// The most keys in a store without rows. Each save writes all of them.
-pub(crate) const REQUESTS_MAX: usize = 1_000;
+pub(crate) const RECEIPTS_MAX: usize = 1_000;
 /// The most bytes of the replies in a record. More would take the room of its state for a day.
 const REPLIES_BYTES_MAX: usize = 256 << 10;
 
-/// A request that was handled.
+/// The receipt of a call with an idempotency key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SavedRequest {
+pub(crate) struct KeyReceipt {
     pub(crate) key: String,
     pub(crate) digest: u64,
     pub(crate) expires: u64,
     pub(crate) reply: Option<StoredState>,
 }
 
-/// The requests that lie in the record itself, and the signatures of all requests.
+/// The receipts that lie in the record itself, and the signatures of all receipts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct SavedRequests {
+pub(crate) struct KeyReceipts {
     /// Oldest first.
-    pub(crate) handled: Vec<SavedRequest>,
+    pub(crate) handled: Vec<KeyReceipt>,
     pub(crate) signatures: Vec<SavedSignature>,
 }
 
-impl SavedRequests {
+impl KeyReceipts {
     pub(crate) fn is_empty(&self) -> bool {
         self.handled.is_empty() && self.signatures.is_empty()
     }
@@ -47,24 +47,24 @@ impl SavedRequests {
         self.handled.retain(|it| it.expires > passed);
     }
 
-    pub(super) fn insert(&mut self, mut request: SavedRequest, method: &OwnMethod) {
-        save_signature(&mut self.signatures, &mut request, method);
-        self.handled.retain(|it| it.key != request.key);
+    pub(super) fn insert(&mut self, mut receipt: KeyReceipt, method: &OwnMethod) {
+        save_signature(&mut self.signatures, &mut receipt, method);
+        self.handled.retain(|it| it.key != receipt.key);
         let replies = self.handled.iter().flat_map(|it| &it.reply);
         let bytes: usize = replies.map(|it| it.bytes.len()).sum();
         let is_too_large = |it: &mut StoredState| bytes + it.bytes.len() > REPLIES_BYTES_MAX;
-        request.reply.take_if(is_too_large);
-        self.handled.push(request);
+        receipt.reply.take_if(is_too_large);
+        self.handled.push(receipt);
     }
 }
 
-impl SavedRequest {
+impl KeyReceipt {
     /// Returns the key of the entry for an idempotency key.
     pub(crate) fn entry_key(key: &str) -> Bytes {
         [&[1], key.as_bytes()].concat().into()
     }
 
-    /// Returns the entry, whose value is the packed request without its key.
+    /// Returns the entry, whose value is the packed receipt without its key.
     pub(crate) fn into_entry(mut self) -> (Bytes, Bytes) {
         (
             Self::entry_key(&std::mem::take(&mut self.key)),
@@ -73,6 +73,6 @@ impl SavedRequest {
     }
 
     pub(crate) fn size(&self) -> usize {
-        REQUEST_BYTES + self.key.len() + self.reply.as_ref().map_or(0, |it| it.bytes.len())
+        RECEIPT_BYTES + self.key.len() + self.reply.as_ref().map_or(0, |it| it.bytes.len())
     }
 }
