@@ -205,14 +205,14 @@ pub enum Mutation {
     RepairsSavedKeys,
     /// Any region that settles takes the row of one region for proven (breaks K4).
     TrustsOneRegion,
-    /// A cut keeps no old records (breaks B2).
-    CutLosesRecords,
-    /// A cut keeps no old rows (breaks B2).
-    CutLosesRows,
-    /// The cleaner deletes rows while a cut is open (breaks B2).
-    CleansUnderCut,
-    /// A cut of one moment is marked while handlers run (breaks B4).
-    CutsBusyActors,
+    /// A backup snapshot keeps no old records (breaks B2).
+    SnapshotLosesRecords,
+    /// A backup snapshot keeps no old rows (breaks B2).
+    SnapshotLosesRows,
+    /// The cleaner deletes rows while a backup snapshot is open (breaks B2).
+    CleansUnderSnapshot,
+    /// A backup snapshot of one moment is marked while handlers run (breaks B4).
+    MarksBusyActors,
     /// Durable messages and reminders go on during a restore (breaks B13).
     HoldsNothing,
     /// The hold of a restore is only in the memory of its holder (breaks B14).
@@ -220,7 +220,7 @@ pub enum Mutation {
     /// A holder takes the writes of a restore whose hold has ended (breaks B16).
     RestoresWithoutHold,
     /// An exact backup takes a part that is half restored (breaks B4).
-    CutsHeldParts,
+    MarksHeldParts,
 }
 
 impl Mutation {

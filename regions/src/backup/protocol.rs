@@ -36,7 +36,7 @@ pub(crate) enum BackupRequest {
     Step(u64, PauseStep),
     /// [`ItemPage`].
     Read(Part, PageRequest),
-    /// `()`. Drops the cut of a part.
+    /// `()`. Drops the snapshot of a part.
     Close(Part),
     /// `bool`: whether the holder's program reads the types of this actor.
     Reads(Part, SavedActor),
@@ -85,7 +85,7 @@ pub(crate) enum TypeReport {
 pub(crate) enum BackupError {
     /// The node does not hold the lease.
     NotHeld,
-    /// The cut or the half-written actor is gone. The command may begin that actor again.
+    /// The snapshot or the half-written actor is gone. The command may begin that actor again.
     Lost(String),
     /// The same request may succeed later.
     Transient(String),
@@ -133,9 +133,9 @@ pub(crate) enum PauseStep {
     Drain,
     /// Holds all work back, and waits for the running handlers.
     Hold,
-    /// Marks each cut when its actors are at rest.
+    /// Marks each snapshot when its actors are at rest.
     Mark,
-    /// Ends the pause. Fails unless each cut was marked, and its lease is still valid.
+    /// Ends the pause. Fails unless each snapshot was marked, and its lease is still valid.
     Resume,
 }
 
@@ -169,8 +169,8 @@ pub(crate) struct SavedEntry {
 /// The start of a page.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct PageRequest {
-    /// The number of the cut. Without one, the page gets a new cut.
-    pub(crate) cut: Option<u64>,
+    /// The number of the snapshot. Without one, the page gets a new snapshot.
+    pub(crate) snapshot: Option<u64>,
     pub(crate) is_exact: bool,
     pub(crate) key: String,
     pub(crate) is_one_key: bool,

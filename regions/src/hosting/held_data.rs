@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 
 use crate::records::{Record, RecordPage, WallTime};
 
-use super::cut::Cut;
+use super::backup_snapshot::BackupSnapshot;
 use super::shapes::RecordTypes;
 use super::store::{LeaseStore, Task, stored};
 
@@ -27,8 +27,8 @@ pub(crate) struct HeldData {
 
 /// The records and rows of one lease. A blank record stands for none.
 pub(crate) trait BackupSource: Send + Sync {
-    /// Marks a cut that takes its memory from `room`.
-    fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut>;
+    /// Marks a snapshot that takes its memory from `room`.
+    fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot>;
 
     /// Returns the present records from a key on, without the states that have ended by `passed`.
     fn records_from(self: Arc<Self>, from: String, passed: WallTime) -> Storing<RecordPage>;

@@ -6,14 +6,15 @@
 //! - `problems`: the actors that hang or fail, for the status.
 //! - `shown_entries`: the tables and the unsent messages of an actor, for an operator.
 //! - `unsent`: an operator's requests about many such messages.
-//! - `held_data`: the saved data for backups and restores; `cut` keeps it as it was at one moment.
+//! - `held_data`: the saved data for backups and restores; `backup_snapshot` keeps it as it was at
+//!   one moment.
 //! - `hold`: saves that a restore holds messages and reminders back.
 //! - `shapes`: tells which nodes can read the saved data of an actor.
 
 mod any_actor_ref;
 mod any_singleton;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
-mod cut;
+mod backup_snapshot;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
 mod held_data;
 #[cfg_attr(not(feature = "admin"), allow(dead_code))]
@@ -30,8 +31,8 @@ pub(crate) use self::shapes::RecordTypes;
 pub(crate) use any_actor_ref::AnyActorRef;
 pub(crate) use any_singleton::SingletonRedirector;
 #[cfg(feature = "admin")]
-pub(crate) use cut::KEPT_BYTES_MAX;
-pub(crate) use cut::{Cut, Cuts};
+pub(crate) use backup_snapshot::KEPT_BYTES_MAX;
+pub(crate) use backup_snapshot::{BackupSnapshot, BackupSnapshots};
 pub(crate) use held_data::{BackupSource, HeldData, KeyResult, RestoreTarget, is_vacant_for};
 #[cfg(feature = "admin")]
 pub(crate) use hold::SavedHold;

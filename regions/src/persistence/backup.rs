@@ -1,4 +1,5 @@
-//! Reads and writes the records of a shard by pages, and keeps their old values for cuts (B2).
+//! Reads and writes the records of a shard by pages, and keeps their old values for backup
+//! snapshots (B2).
 
 use std::time::Duration;
 
@@ -65,8 +66,8 @@ impl ShardRecords {
             .store
             .load_many(records.iter().map(|it| it.0.to_owned()).collect())
             .await?;
-        let (now, cuts) = (self.backend.now().await, &self.backend.rows().cuts);
-        if !cuts.open().is_empty() {
+        let (now, snapshots) = (self.backend.now().await, &self.backend.rows().snapshots);
+        if !snapshots.open().is_empty() {
             return Ok(Vec::new());
         }
         let (mut saves, mut ends) = (Vec::new(), Vec::new());
@@ -103,12 +104,13 @@ impl ShardRecords {
         self.if_valid(loaded.record)
     }
 
-    /// Gives the open cuts a record that is about to change. The caller has the key's lock.
+    /// Gives the open backup snapshots a record that is about to change. The caller has the key's
+    /// lock.
     pub(super) async fn keep_old_record(&self, layout: &StoreLayout, key: &str) {
-        let cuts = &self.backend.rows().cuts;
+        let snapshots = &self.backend.rows().snapshots;
         loop {
-            cuts.saves_allowed().await;
-            if !cuts.lack(key, None) || Mutation::CutLosesRecords.is_planted() {
+            snapshots.saves_allowed().await;
+            if !snapshots.lack(key, None) || Mutation::SnapshotLosesRecords.is_planted() {
                 return;
             }
             let old = match layout.store.unconfirmed(key) {
@@ -117,10 +119,10 @@ impl ShardRecords {
                     .await
                     .map(Option::unwrap_or_default),
             };
-            for cut in cuts.open() {
+            for snapshot in snapshots.open() {
                 match &old {
-                    Ok(record) => cut.keep_record(key, record),
-                    Err(error) => cut.give_up(format!(
+                    Ok(record) => snapshot.keep_record(key, record),
+                    Err(error) => snapshot.give_up(format!(
                         "a record has changed that could not be read first: {error}"
                     )),
                 }

@@ -6,7 +6,7 @@
 //! - `quorum`: records in a majority of the regions. `postgres`: records in a database of the user.
 //! - `migration`: takes the records of a shard from one store to another.
 //! - `rows`: the entries of actors that lie outside of their records.
-//! - `backup`: reads and writes many records, and keeps old ones for cuts.
+//! - `backup`: reads and writes many records, and keeps old ones for backup snapshots.
 //! - `convert`: the forms of a saved state.
 
 mod backend;

@@ -72,9 +72,9 @@ fn a_backup_reads_from_holders_whose_region_has_no_majority() {
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_a_cut_without_old_records() {
+fn finds_a_snapshot_without_old_records() {
     is_found(
-        Mutation::CutLosesRecords,
+        Mutation::SnapshotLosesRecords,
         faultless,
         "differ from its state",
     );
@@ -82,19 +82,27 @@ fn finds_a_cut_without_old_records() {
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_a_cut_without_old_rows() {
-    is_found(Mutation::CutLosesRows, faultless, "differ from its state");
+fn finds_a_snapshot_without_old_rows() {
+    is_found(
+        Mutation::SnapshotLosesRows,
+        faultless,
+        "differ from its state",
+    );
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_a_cleaning_under_a_cut() {
-    is_found(Mutation::CleansUnderCut, faultless, "differ from its state");
+fn finds_a_cleaning_under_a_snapshot() {
+    is_found(
+        Mutation::CleansUnderSnapshot,
+        faultless,
+        "differ from its state",
+    );
 }
 
 #[test]
 #[ignore = "slow: .ci/run planted"]
-fn finds_a_cut_of_busy_actors() {
+fn finds_a_snapshot_of_busy_actors() {
     // Few handlers outlast the round trips before the mark, which are shortest from the east.
     let scenario = async || {
         let bank = open(&[1, 1, 1]).await?;
@@ -107,7 +115,7 @@ fn finds_a_cut_of_busy_actors() {
         };
         bank.during(backups).await
     };
-    is_found(Mutation::CutsBusyActors, scenario, "a wrong sum");
+    is_found(Mutation::MarksBusyActors, scenario, "a wrong sum");
 }
 
 /// The customers go on for a while after an exact backup, which is then restored without them.

@@ -205,8 +205,8 @@ impl Holders {
             .await;
     }
 
-    /// Drops the cut of a part that has been read. After a failure, it ends with the command.
-    pub(super) async fn close_cut(&self, part: &Part) {
+    /// Drops the snapshot of a part that has been read. After a failure, it ends with the command.
+    pub(super) async fn close_snapshot(&self, part: &Part) {
         let request = &BackupRequest::Close(part.clone());
         let holder = self.known.lock().survey.holder(part).cloned();
         if let Some(holder) = holder {

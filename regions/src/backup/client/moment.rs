@@ -1,4 +1,4 @@
-//! Pauses the cluster until all holders have marked their cuts at one moment (B4).
+//! Pauses the cluster until all holders have marked their snapshots at one moment (B4).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -31,7 +31,7 @@ pub(super) struct PausePlan {
     pub(super) limit: Duration,
 }
 
-/// Returns the number of the cuts, and the time for which calls have waited at most.
+/// Returns the number of the snapshots, and the time for which calls have waited at most.
 pub(super) async fn mark(
     holders: &Holders,
     plan: &PausePlan,
@@ -75,7 +75,8 @@ pub(super) async fn mark(
 }
 
 impl Attempt {
-    /// Returns when all nodes have marked their cuts in the same step. Their limit ends the loop.
+    /// Returns when all nodes have marked their snapshots in the same step. Their limit ends the
+    /// loop.
     async fn mark(&self, busy: &mut BusyActor) -> Result<(), BackupError> {
         *busy = self
             .ask_all(|parts| BackupRequest::Pause(self.number, parts.to_vec(), self.limit))

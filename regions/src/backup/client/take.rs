@@ -51,7 +51,7 @@ struct PartReader {
     holders: Arc<Holders>,
     part: Part,
     kind: NameKind,
-    /// The number of the cuts of an exact backup.
+    /// The number of the snapshots of an exact backup.
     moment: Option<u64>,
     segments: mpsc::Sender<Segment>,
 }
@@ -154,7 +154,7 @@ pub(super) async fn take(
         for (part, _) in &jobs {
             pause.parts.remove(part);
         }
-        join_all(pause.parts.iter().map(|it| holders.close_cut(it))).await;
+        join_all(pause.parts.iter().map(|it| holders.close_snapshot(it))).await;
         writer.printer.progress(format_args!(
             "the moment is marked; calls were held for at most {} ms",
             time.as_millis()
@@ -236,7 +236,7 @@ impl PartReader {
     /// Reads these keys, or all keys if there are none.
     async fn run(self, keys: Vec<String>) -> Result<(), String> {
         let first = PageRequest {
-            cut: self.moment,
+            snapshot: self.moment,
             is_exact: self.moment.is_some(),
             is_one_key: !keys.is_empty(),
             ..PageRequest::default()
@@ -254,7 +254,7 @@ impl PartReader {
             }
         }
         if first.is_exact {
-            self.holders.close_cut(&self.part).await;
+            self.holders.close_snapshot(&self.part).await;
         }
         Ok(())
     }

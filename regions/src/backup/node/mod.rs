@@ -1,8 +1,8 @@
 //! The part of a node in backups and restores. The command asks each holder directly, so data
 //! passes through no third node.
 //!
-//! - `runs`: the cuts and the half-written actors of each command, until it ends or is silent.
-//! - `reading`: makes pages of a cut; `pause` marks the cuts of one moment.
+//! - `runs`: the snapshots and the half-written actors of each command, until it ends or is silent.
+//! - `reading`: makes pages of a snapshot; `pause` marks the snapshots of one moment.
 //! - `writing`: fills new spaces, and then saves their records.
 //! - `holding`: keeps durable messages and reminders back meanwhile.
 
@@ -40,7 +40,7 @@ const LAST_BACKUP: &str = "quorate_backup_timestamp_seconds";
 pub(crate) struct NodeBackups {
     names: BTreeMap<String, HostedParts>,
     allows_restore: bool,
-    /// The bytes that cuts may still keep.
+    /// The bytes that snapshots may still keep.
     room: Arc<Semaphore>,
     runs: CommandRuns,
     pause: Mutex<Option<OpenPause>>,
@@ -200,7 +200,7 @@ impl NodeBackups {
             BackupRequest::Step(number, step) => encoded(&self.step(number, step).await),
             BackupRequest::Read(part, page) => encoded(&self.read(run, part, page).await),
             BackupRequest::Close(part) => {
-                encoded(&self.runs.with(run, |it| drop(it.cuts.remove(&part))))
+                encoded(&self.runs.with(run, |it| drop(it.snapshots.remove(&part))))
             }
             BackupRequest::Reads(part, actor) => {
                 let record = record_of(actor.state.map(stored), actor.arguments);

@@ -1,7 +1,7 @@
-//! Brings the actors of this node to rest, and marks the cuts of one moment (B4).
+//! Brings the actors of this node to rest, and marks the snapshots of one moment (B4).
 //!
 //! ```text
-//! Drain <--> Hold --> Mark --> Resume          the limit ends each of them, and drops the cuts
+//! Drain <--> Hold --> Mark --> Resume          the limit ends each of them, and drops the snapshots
 //! ```
 
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::NodeBackups;
-use super::runs::{CommandRuns, MarkedCut};
+use super::runs::{CommandRuns, MarkedSnapshot};
 use crate::backup::protocol::{BackupError, BusyActor, PAUSE_MAX, Part, PauseStep};
-use crate::hosting::{Cut, HeldData};
+use crate::hosting::{BackupSnapshot, HeldData};
 use crate::mutations::Mutation;
 
 /// The time between two looks at the actors.
@@ -38,7 +38,7 @@ struct Pause {
 struct PausedPart {
     part: Part,
     data: HeldData,
-    cut: Option<Arc<Cut>>,
+    snapshot: Option<Arc<BackupSnapshot>>,
 }
 
 impl NodeBackups {
@@ -53,7 +53,7 @@ impl NodeBackups {
             Ok(PausedPart {
                 data: self.held(&part)?,
                 part,
-                cut: None,
+                snapshot: None,
             })
         });
         let parts = parts.collect::<Result<_, BackupError>>()?;
@@ -118,17 +118,17 @@ impl Pause {
                 }
                 PauseStep::Hold => self.rest(Hold::AllWork, self.limit / 6, false).await,
                 PauseStep::Mark => self.rest(Hold::AllWork, self.limit / 6, true).await,
-                PauseStep::Resume => return drop(done.send(self.keep_cuts().map(|()| None))),
+                PauseStep::Resume => return drop(done.send(self.keep_snapshots().map(|()| None))),
             };
             drop(done.send(Ok(busy)));
         }
     }
 
-    /// Waits until each part has been at rest once, and perhaps marks its cut then.
+    /// Waits until each part has been at rest once, and perhaps marks its snapshot then.
     async fn rest(&mut self, hold: Hold, patience: Duration, marks: bool) -> BusyActor {
         let (deadline, mut busy) = (Instant::now() + patience, Vec::from_iter(&mut self.parts));
         for it in &mut busy {
-            it.cut = None;
+            it.snapshot = None;
             it.data.lease.set_hold(Some(hold));
         }
         loop {
@@ -141,31 +141,37 @@ impl Pause {
         }
     }
 
-    fn keep_cuts(&mut self) -> Result<(), BackupError> {
-        let mut cuts = Vec::new();
-        for PausedPart { part, data, cut } in &mut self.parts {
-            if data.state.hold.actors.is_held() && !Mutation::CutsHeldParts.is_planted() {
+    fn keep_snapshots(&mut self) -> Result<(), BackupError> {
+        let mut snapshots = Vec::new();
+        for PausedPart {
+            part,
+            data,
+            snapshot,
+        } in &mut self.parts
+        {
+            if data.state.hold.actors.is_held() && !Mutation::MarksHeldParts.is_planted() {
                 return Err(BackupError::Refused(format!(
                     "an unfinished restore holds {}, so its actors may be of two moments; finish that restore, or use `quorate restore --abandon`",
                     part.name
                 )));
             }
-            let cut = cut
+            let snapshot = snapshot
                 .take()
                 .filter(|_| data.state.cell.is_valid())
                 .ok_or(BackupError::NotHeld)?;
-            cut.hold_saves(false);
-            cuts.push((
+            snapshot.hold_saves(false);
+            snapshots.push((
                 part.clone(),
-                MarkedCut {
+                MarkedSnapshot {
                     number: self.number,
                     epoch: data.lease.epoch(),
-                    cut,
+                    snapshot,
                 },
             ));
         }
-        self.runs
-            .with(self.run, |it| it.cuts = cuts.into_iter().collect())
+        self.runs.with(self.run, |it| {
+            it.snapshots = snapshots.into_iter().collect();
+        })
     }
 }
 
@@ -181,15 +187,15 @@ impl Part {
 
 impl PausedPart {
     fn is_at_rest(&self) -> bool {
-        self.data.lease.is_at_rest() || Mutation::CutsBusyActors.is_planted()
+        self.data.lease.is_at_rest() || Mutation::MarksBusyActors.is_planted()
     }
 
-    /// Marks the cut. Returns false if a `#[stopped]` hook may have begun just before.
+    /// Marks the snapshot. Returns false if a `#[stopped]` hook may have begun just before.
     fn mark(&mut self, room: &Arc<Semaphore>) -> bool {
-        let cut = self.data.store.mark_cut(Arc::clone(room));
-        cut.hold_saves(true);
-        self.cut = self.is_at_rest().then_some(cut);
-        self.cut.is_some()
+        let snapshot = self.data.store.mark_snapshot(Arc::clone(room));
+        snapshot.hold_saves(true);
+        self.snapshot = self.is_at_rest().then_some(snapshot);
+        self.snapshot.is_some()
     }
 }
 

@@ -1,7 +1,7 @@
-//! Makes the pages of a backup from a cut (B1, B2).
+//! Makes the pages of a backup from a snapshot (B1, B2).
 //!
-//! Without `--exact`, each page has a cut of its own. That cut outlives the page only for an actor
-//! whose entries go on, and then covers that actor alone.
+//! Without `--exact`, each page has a snapshot of its own. That snapshot outlives the page only for
+//! an actor whose entries go on, and then covers that actor alone.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,11 +12,11 @@ use quorate::{SaveError, StoredState, Storing};
 use tokio::time::Instant;
 
 use super::NodeBackups;
-use super::runs::MarkedCut;
+use super::runs::MarkedSnapshot;
 use crate::backup::protocol::{
     BackupError, BackupItem, ItemPage, PageRequest, Part, SavedActor, SavedEntry,
 };
-use crate::hosting::{Cut, HeldData};
+use crate::hosting::{BackupSnapshot, HeldData};
 use crate::os::random;
 use crate::persistence::{is_blank, record_of, stored};
 use crate::records::{Record, RecordPage};
@@ -28,7 +28,7 @@ const PAGE_TIME: Duration = Duration::from_secs(2);
 /// One page while it is filled.
 struct PageBuilder {
     data: HeldData,
-    cut: Arc<Cut>,
+    snapshot: Arc<BackupSnapshot>,
     items: Vec<BackupItem>,
     bytes: usize,
     deadline: Instant,
@@ -37,9 +37,9 @@ struct PageBuilder {
 /// The key and the entry with which the next page begins.
 type NextItem = (String, Option<(usize, Bytes)>);
 
-/// The rows of one actor as a cut has them.
+/// The rows of one actor as a snapshot has them.
 #[derive(Clone)]
-struct CutRows(Arc<dyn RowStore>, Arc<Cut>, String);
+struct SnapshotRows(Arc<dyn RowStore>, Arc<BackupSnapshot>, String);
 
 impl NodeBackups {
     pub(super) async fn read(
@@ -50,14 +50,14 @@ impl NodeBackups {
     ) -> Result<ItemPage, BackupError> {
         let data = self.held(&part)?;
         let epoch = data.lease.epoch();
-        let marked = match request.cut {
-            None => MarkedCut {
+        let marked = match request.snapshot {
+            None => MarkedSnapshot {
                 number: random::u64(),
                 epoch,
-                cut: data.store.mark_cut(Arc::clone(&self.room)),
+                snapshot: data.store.mark_snapshot(Arc::clone(&self.room)),
             },
             Some(number) => {
-                let found = self.runs.with(run, |it| it.cuts.get(&part).cloned())?;
+                let found = self.runs.with(run, |it| it.snapshots.get(&part).cloned())?;
                 let why = "its holder has changed, or has not heard from the command for too long";
                 found
                     .filter(|it| it.number == number)
@@ -69,11 +69,11 @@ impl NodeBackups {
         }
         let is_one_key = request.is_one_key || request.entry.is_some();
         marked
-            .cut
+            .snapshot
             .narrow(&request.key, is_one_key && !request.is_exact);
         let mut page = PageBuilder {
             data,
-            cut: Arc::clone(&marked.cut),
+            snapshot: Arc::clone(&marked.snapshot),
             items: Vec::new(),
             bytes: 0,
             deadline: Instant::now() + PAGE_TIME,
@@ -82,16 +82,16 @@ impl NodeBackups {
         let next = next
             .filter(|(_, entry)| entry.is_some() || !request.is_one_key)
             .map(|(key, entry)| PageRequest {
-                cut: (request.is_exact || entry.is_some()).then_some(marked.number),
+                snapshot: (request.is_exact || entry.is_some()).then_some(marked.number),
                 key,
                 entry,
                 ..request
             });
         if !request.is_exact {
             self.runs
-                .with(run, |run| match next.as_ref().and_then(|it| it.cut) {
-                    Some(_) => run.cuts.insert(part, marked),
-                    None => run.cuts.remove(&part),
+                .with(run, |run| match next.as_ref().and_then(|it| it.snapshot) {
+                    Some(_) => run.snapshots.insert(part, marked),
+                    None => run.snapshots.remove(&part),
                 })?;
         }
         Ok(ItemPage {
@@ -110,7 +110,7 @@ impl PageBuilder {
             }
             if let Some(entry) = self.add(&key, &record, request.entry.clone()).await? {
                 if request.entry.is_none() {
-                    self.cut.pin_record(&key, record);
+                    self.snapshot.pin_record(&key, record);
                 }
                 return Ok(Some((key, Some(entry))));
             }
@@ -125,16 +125,16 @@ impl PageBuilder {
             ..RecordPage::default()
         };
         match request {
-            // The cut has that record.
+            // The snapshot has that record.
             PageRequest { entry: Some(_), .. } => {}
             PageRequest {
                 is_one_key: true, ..
             } => page
                 .records
                 .push((key.clone(), store.record_of_key(key).await?)),
-            _ => page = store.records_from(key, self.cut.passed).await?,
+            _ => page = store.records_from(key, self.snapshot.passed).await?,
         }
-        self.cut
+        self.snapshot
             .correct_records(&request.key, &mut page)
             .map_err(BackupError::Lost)?;
         Ok(page)
@@ -153,9 +153,9 @@ impl PageBuilder {
             .filter(|it| it.shape == StoredState::PACKED_SHAPE)
             .map(stored);
         if let Some(packed) = packed.filter(StoredState::has_entries) {
-            let rows = CutRows(
+            let rows = SnapshotRows(
                 Arc::clone(&self.data.store).rows_of_key(key),
-                Arc::clone(&self.cut),
+                Arc::clone(&self.snapshot),
                 key.to_owned(),
             );
             let damaged = || {
@@ -200,7 +200,7 @@ impl PageBuilder {
     }
 }
 
-impl RowStore for CutRows {
+impl RowStore for SnapshotRows {
     fn create(&self, _: RowSpace) -> Storing<()> {
         only_ranges()
     }
@@ -214,10 +214,11 @@ impl RowStore for CutRows {
     }
 
     fn range(&self, space: SpaceId, range: RowRange) -> Storing<RowPage> {
-        let Self(rows, cut, owner) = self.clone();
+        let Self(rows, snapshot, owner) = self.clone();
         Box::pin(async move {
             let mut page = rows.range(space, range.clone()).await?;
-            cut.correct_rows(&owner, space, range, &mut page)
+            snapshot
+                .correct_rows(&owner, space, range, &mut page)
                 .map_err(SaveError::Failed)?;
             Ok(page)
         })
@@ -225,5 +226,9 @@ impl RowStore for CutRows {
 }
 
 fn only_ranges<T>() -> Storing<T> {
-    Box::pin(async { Err(SaveError::Failed("a cut is only read by ranges".to_owned())) })
+    Box::pin(async {
+        Err(SaveError::Failed(
+            "a snapshot is only read by ranges".to_owned(),
+        ))
+    })
 }

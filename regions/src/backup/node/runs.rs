@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::writing::IncomingActor;
 use crate::backup::protocol::{BackupError, Part, SILENCE_MAX};
-use crate::hosting::Cut;
+use crate::hosting::BackupSnapshot;
 
 /// The most commands at once.
 const RUNS_MAX: usize = 16;
@@ -21,19 +21,19 @@ pub(super) struct CommandRuns(Arc<Runs>);
 
 pub(super) struct CommandRun {
     deadline: Instant,
-    pub(super) cuts: BTreeMap<Part, MarkedCut>,
+    pub(super) snapshots: BTreeMap<Part, MarkedSnapshot>,
     /// For each job of a restore, its last step and the actor whose entries go on.
     pub(super) incoming: BTreeMap<usize, (u64, IncomingActor)>,
     /// The names whose restore the log has.
     pub(super) logged: BTreeSet<String>,
 }
 
-/// A cut, which counts only under the lease that has marked it.
+/// A snapshot, which counts only under the lease that has marked it.
 #[derive(Clone)]
-pub(super) struct MarkedCut {
+pub(super) struct MarkedSnapshot {
     pub(super) number: u64,
     pub(super) epoch: u64,
-    pub(super) cut: Arc<Cut>,
+    pub(super) snapshot: Arc<BackupSnapshot>,
 }
 
 impl CommandRuns {
@@ -53,7 +53,7 @@ impl CommandRuns {
             tokio::spawn(erased(end_when_silent(Arc::downgrade(&self.0), number)));
             CommandRun {
                 deadline: Instant::now() + SILENCE_MAX,
-                cuts: BTreeMap::new(),
+                snapshots: BTreeMap::new(),
                 incoming: BTreeMap::new(),
                 logged: BTreeSet::new(),
             }

@@ -43,26 +43,26 @@ impl ActorRows {
         WriteGuard { host, number }
     }
 
-    /// Gives the open cuts the present values of rows that are about to change (B2).
+    /// Gives the open backup snapshots the present values of rows that are about to change (B2).
     async fn keep_old_rows(&self, rows: &[(RowKey, Option<Bytes>)]) {
-        let cuts = &self.host.rows().cuts;
+        let snapshots = &self.host.rows().snapshots;
         let keys = rows.iter().map(|(key, _)| key);
         let keys: Vec<_> = keys
-            .filter(|it| cuts.lack(&self.owner, Some(it)))
+            .filter(|it| snapshots.lack(&self.owner, Some(it)))
             .cloned()
             .collect();
-        if keys.is_empty() || Mutation::CutLosesRows.is_planted() {
+        if keys.is_empty() || Mutation::SnapshotLosesRows.is_planted() {
             return;
         }
         let values = self.get(keys.clone()).await;
-        for cut in cuts.open() {
+        for snapshot in snapshots.open() {
             match &values {
                 Ok(values) => {
                     for (key, value) in keys.iter().zip(values) {
-                        cut.keep_row(&self.owner, key, value.as_ref());
+                        snapshot.keep_row(&self.owner, key, value.as_ref());
                     }
                 }
-                Err(error) => cut.give_up(format!(
+                Err(error) => snapshot.give_up(format!(
                     "an entry has changed that could not be read first: {error}"
                 )),
             }

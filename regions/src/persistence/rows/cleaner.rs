@@ -250,9 +250,9 @@ impl RowCleaner {
 
     /// Deletes the entries of a space. Returns true if no copy of the store had any.
     async fn delete_entries(&self, space: SpaceId) -> Result<bool, SaveError> {
-        if !Mutation::CleansUnderCut.is_planted() {
-            // The old record in a cut may name this space.
-            self.host.rows().cuts.ended().await;
+        if !Mutation::CleansUnderSnapshot.is_planted() {
+            // The old record in a backup snapshot may name this space.
+            self.host.rows().snapshots.ended().await;
         }
         let was_empty = &AtomicBool::new(true);
         let read = |rest: Option<KeyRange>| async move {

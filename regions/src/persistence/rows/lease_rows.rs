@@ -10,7 +10,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::Instant;
 
 use crate::cluster_time::ClusterTime;
-use crate::hosting::{Cut, Cuts, LeaseProblems};
+use crate::hosting::{BackupSnapshot, BackupSnapshots, LeaseProblems};
 use crate::id::ResourceId;
 use crate::persistence::Stores;
 use crate::records::WallTime;
@@ -27,7 +27,7 @@ pub(crate) struct LeaseRows {
     pub(super) stores: Weak<Stores>,
     pub(super) resource: ResourceId,
     pub(super) clock: ClusterTime,
-    pub(in crate::persistence) cuts: Cuts,
+    pub(in crate::persistence) snapshots: BackupSnapshots,
     problems: Arc<LeaseProblems>,
     is_wanted: watch::Sender<bool>,
     work: Mutex<RowWork>,
@@ -67,7 +67,7 @@ impl LeaseRows {
             resource,
             clock,
             problems,
-            cuts: Cuts::default(),
+            snapshots: BackupSnapshots::default(),
             is_wanted: watch::Sender::default(),
             work: Mutex::default(),
             changed: Notify::new(),
@@ -80,8 +80,8 @@ impl LeaseRows {
         stores.is_some_and(|it| it.regions.has_pages(&self.resource))
     }
 
-    pub(super) fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
-        self.cuts.mark(self.clock.passed(), room)
+    pub(super) fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
+        self.snapshots.mark(self.clock.passed(), room)
     }
 
     /// See [`Stores::await_format`].

@@ -9,7 +9,7 @@ use quorate::host::{RowStore, SpaceId};
 use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::Semaphore;
 
-use crate::hosting::{BackupSource, Cut};
+use crate::hosting::{BackupSnapshot, BackupSource};
 use crate::persistence::{ShardRecords, stored};
 use crate::records::{Record, RecordPage, WallTime};
 
@@ -75,8 +75,8 @@ impl RowHost for ShardRecords {
 }
 
 impl BackupSource for ShardRecords {
-    fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
-        self.rows().mark_cut(room)
+    fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
+        self.rows().mark_snapshot(room)
     }
 
     fn records_from(self: Arc<Self>, from: String, passed: WallTime) -> Storing<RecordPage> {

@@ -16,7 +16,7 @@ use quorate::{SaveError, StoredState, Storing};
 use tokio::sync::{Semaphore, watch};
 
 use crate::config::StoreKind;
-use crate::hosting::{BackupSource, Cut, StateRows, Task};
+use crate::hosting::{BackupSnapshot, BackupSource, StateRows, Task};
 use crate::id::Epoch;
 use crate::os::clock::ValidityCell;
 use crate::persistence::{StoreIdentity, record_of};
@@ -208,15 +208,16 @@ impl RowHost for SingletonRows {
 }
 
 impl BackupSource for SingletonRows {
-    fn mark_cut(&self, room: Arc<Semaphore>) -> Arc<Cut> {
-        // No save is confirmed while the state is borrowed, so the rows of the cut fit that state.
+    fn mark_snapshot(&self, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
+        // No save is confirmed while the state is borrowed, so the rows of the backup snapshot fit
+        // that state.
         let confirmed = self.confirmed.borrow();
-        let cut = self.rows.mark_cut(room);
-        cut.keep_record("", &confirmed_record(confirmed.as_ref()));
-        cut
+        let snapshot = self.rows.mark_snapshot(room);
+        snapshot.keep_record("", &confirmed_record(confirmed.as_ref()));
+        snapshot
     }
 
-    /// Returns nothing, because each cut keeps the state.
+    /// Returns nothing, because each backup snapshot keeps the state.
     fn records_from(self: Arc<Self>, _: String, _: WallTime) -> Storing<RecordPage> {
         Box::pin(ready(Ok(RecordPage::default())))
     }

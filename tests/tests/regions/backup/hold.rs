@@ -218,6 +218,6 @@ finds! {
         ActorMutation::TakesAttemptsFromBeforeHold, attempt_from_before_the_restore(), "undone message";
     finds_a_write_without_the_hold:
         Mutation::RestoresWithoutHold, abandoned_restore(), "an abandoned restore has written";
-    finds_a_cut_under_the_hold:
-        Mutation::CutsHeldParts, exact_backup_during_a_restore(), "has passed for one moment";
+    finds_a_snapshot_under_the_hold:
+        Mutation::MarksHeldParts, exact_backup_during_a_restore(), "has passed for one moment";
 }

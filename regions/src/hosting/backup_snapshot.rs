@@ -1,7 +1,8 @@
-//! [`Cut`]: the old values of all that a lease has changed since one moment (B2).
+//! [`BackupSnapshot`]: the old values of all that a lease has changed since one moment (B2).
 //!
 //! A writer puts the old value here before its first write. A reader asks the store, and then lays
-//! the old values over the answer. A cut that cannot keep a value breaks, and the write goes on.
+//! the old values over the answer. A snapshot that cannot keep a value breaks, and the write goes
+//! on.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, Weak};
@@ -12,17 +13,17 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use crate::records::{PageRoom, Record, RecordPage, WallTime};
 
-/// The most bytes that all cuts of a node keep.
+/// The most bytes that all snapshots of a node keep.
 pub(crate) const KEPT_BYTES_MAX: usize = 256 << 20;
 
 /// The memory of a kept value beside its key and its bytes, roughly.
 const VALUE_BYTES: usize = 128;
 
-/// The data of one lease as it was at one moment. Dropping the cut ends its cost.
-pub(crate) struct Cut {
+/// The data of one lease as it was at one moment. Dropping the snapshot ends its cost.
+pub(crate) struct BackupSnapshot {
     /// The time that had passed at that moment.
     pub(crate) passed: WallTime,
-    /// The bytes that the cuts of the node may still keep.
+    /// The bytes that the snapshots of the node may still keep.
     room: Arc<Semaphore>,
     kept: Mutex<Result<KeptValues, String>>,
     /// Whether saves of records wait (B4).
@@ -45,11 +46,11 @@ struct KeptActor {
     room: Option<OwnedSemaphorePermit>,
 }
 
-/// The open cuts of one lease.
+/// The open snapshots of one lease.
 #[derive(Default)]
-pub(crate) struct Cuts(Mutex<Vec<Weak<Cut>>>);
+pub(crate) struct BackupSnapshots(Mutex<Vec<Weak<BackupSnapshot>>>);
 
-impl Cut {
+impl BackupSnapshot {
     pub(crate) fn hold_saves(&self, holds: bool) {
         self.holds_saves.send_replace(holds);
     }
@@ -67,7 +68,7 @@ impl Cut {
         }
     }
 
-    /// Turns a page that was just read from this key on into one of the cut.
+    /// Turns a page that was just read from this key on into one of the snapshot.
     pub(crate) fn correct_records(&self, from: &str, page: &mut RecordPage) -> Result<(), String> {
         self.read(from, |kept| {
             let old = kept
@@ -78,7 +79,7 @@ impl Cut {
         })
     }
 
-    /// Turns a page of an ascending range that was just read into one of the cut.
+    /// Turns a page of an ascending range that was just read into one of the snapshot.
     pub(crate) fn correct_rows(
         &self,
         owner: &str,
@@ -168,39 +169,39 @@ impl KeptValues {
     }
 }
 
-impl Cuts {
-    /// Marks a cut at this moment.
-    pub(crate) fn mark(&self, passed: WallTime, room: Arc<Semaphore>) -> Arc<Cut> {
-        let cut = Arc::new(Cut {
+impl BackupSnapshots {
+    /// Marks a snapshot at this moment.
+    pub(crate) fn mark(&self, passed: WallTime, room: Arc<Semaphore>) -> Arc<BackupSnapshot> {
+        let snapshot = Arc::new(BackupSnapshot {
             passed,
             room,
             kept: Mutex::new(Ok(KeptValues::default())),
             holds_saves: watch::Sender::default(),
         });
-        self.list().push(Arc::downgrade(&cut));
-        cut
+        self.list().push(Arc::downgrade(&snapshot));
+        snapshot
     }
 
-    pub(crate) fn open(&self) -> Vec<Arc<Cut>> {
+    pub(crate) fn open(&self) -> Vec<Arc<BackupSnapshot>> {
         self.list().iter().filter_map(Weak::upgrade).collect()
     }
 
-    /// Returns whether a cut needs the old value of a record, or of one of its rows.
+    /// Returns whether a snapshot needs the old value of a record, or of one of its rows.
     pub(crate) fn lack(&self, key: &str, row: Option<&RowKey>) -> bool {
         self.open().iter().any(|it| it.lacks(key, row))
     }
 
-    /// Waits until no cut holds the saves of records back.
+    /// Waits until no snapshot holds the saves of records back.
     pub(crate) async fn saves_allowed(&self) {
         while let Some(mut holds) = self.watches().into_iter().find(|it| *it.borrow()) {
             let _ = holds.wait_for(|it| !it).await;
         }
     }
 
-    /// Waits for the end of the cuts that are open now.
+    /// Waits for the end of the snapshots that are open now.
     pub(crate) async fn ended(&self) {
-        for mut cut in self.watches() {
-            while cut.changed().await.is_ok() {}
+        for mut snapshot in self.watches() {
+            while snapshot.changed().await.is_ok() {}
         }
     }
 
@@ -211,7 +212,7 @@ impl Cuts {
             .collect()
     }
 
-    fn list(&self) -> MutexGuard<'_, Vec<Weak<Cut>>> {
+    fn list(&self) -> MutexGuard<'_, Vec<Weak<BackupSnapshot>>> {
         let mut list = self.0.lock();
         list.retain(|it| it.strong_count() > 0);
         list
