@@ -21,7 +21,7 @@ use tokio::sync::{Notify, watch};
 
 use self::stopping::StopState;
 pub(super) use self::stopping::interrupted;
-use super::gate::{Caller, Phase, Started};
+use super::admission::{Caller, Phase, Started};
 use super::key_spec::KeySpec;
 use super::key_store::{DueTimes, KeyStore};
 use super::lease::ShardLease;
@@ -179,8 +179,8 @@ impl ShardActors {
     ///
     /// # Errors
     ///
-    /// [`StartError::LeaseExpired`] when the shard is closed, or its gate is. Other errors come
-    /// from the system.
+    /// [`StartError::LeaseExpired`] when the shard is closed, or its admission is. Other errors
+    /// come from the system.
     pub(super) fn start(
         self: &Arc<Self>,
         key: &str,
@@ -198,7 +198,7 @@ impl ShardActors {
             is_keyed,
         ));
         let mut known = self.known.lock();
-        if known.is_closed || !self.gate().is_open_for(Caller::Stopping) {
+        if known.is_closed || !self.admission().is_open_for(Caller::Stopping) {
             return Err(StartError::LeaseExpired);
         }
         let entry = match known.actors.entry(key.to_owned()) {
@@ -293,7 +293,7 @@ impl ShardActors {
     fn close(&self) -> Vec<Arc<dyn AnyActorRef>> {
         let mut known = self.known.lock();
         known.is_closed = true;
-        self.gate().enter(Phase::Closed);
+        self.admission().enter(Phase::Closed);
         let actors = known.actors.values();
         actors.map(|running| running.actor.clone()).collect()
     }

@@ -158,7 +158,7 @@ impl SingletonHost for HostedShard {
                 let (name, shard, keys) = (
                     self.name.name,
                     self.number,
-                    held.data().gate.blocking_keys(),
+                    held.data().admission.blocking_keys(),
                 );
                 tracing::debug!(name, shard, ?keys, "actors keep their shard from moving");
             }

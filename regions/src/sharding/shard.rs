@@ -26,8 +26,8 @@ use crate::persistence::{ShapedBytes, ShardRecords, stored};
 use crate::records::Record;
 
 pub(crate) use self::answers::{KeyAddress, Opened, Refused};
+use super::admission::Caller;
 use super::children::ChildEntry;
-use super::gate::Caller;
 use super::key_action::KeyAction;
 use super::lease::ShardLease;
 use super::name::HostedName;
@@ -215,7 +215,7 @@ impl Shard {
         reply: ReplyPort<Result<KeyAddress, Refused>>,
     ) {
         // The request does not name its caller, which may be an actor that the shard waits for.
-        match self.held.data().gate.admit(&id, Caller::Actor) {
+        match self.held.data().admission.admit(&id, Caller::Actor) {
             Ok(()) => self.answer(Arc::clone(&self.held).start_child(id, arguments), reply),
             Err(refused) => reply.send(Err(refused)),
         }
@@ -375,7 +375,7 @@ impl Shard {
     }
 
     fn open_for(&mut self, caller: Caller, key: String, reply: ReplyPort<Opened>) {
-        if let Err(refused) = self.held.data().gate.admit(&key, caller) {
+        if let Err(refused) = self.held.data().admission.admit(&key, caller) {
             return reply.send(refused.into());
         }
         let held = Arc::clone(&self.held);

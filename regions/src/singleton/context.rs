@@ -8,14 +8,14 @@ use crate::lease::{Answer, Holder, RegionSet, Request, RequestKind, Time};
 use crate::report::{ShardEvent, ShardLog};
 
 use super::message::{HostCommand, ManagerCommand, Responder};
-use super::outbox::{Outbox, Receipt, Requester};
+use super::request_queue::{Receipt, RequestQueue, Requester};
 
 pub(super) struct ManagerContext {
     now: Time,
     holder: Holder,
     /// The revision of the holder whose validities the driver has.
     published: u64,
-    outbox: Outbox,
+    requests: RequestQueue,
     /// The commands since the driver last polled. It polls after a bounded number of inputs.
     commands: VecDeque<ManagerCommand>,
     shard_log: ShardLog,
@@ -28,7 +28,7 @@ impl ManagerContext {
             now,
             holder,
             published: 0,
-            outbox: Outbox::default(),
+            requests: RequestQueue::default(),
             commands: VecDeque::new(),
             shard_log: ShardLog::default(),
             entropy: Cell::new(entropy),
@@ -75,7 +75,7 @@ impl ManagerContext {
 
     /// Sends a request of a state machine to a region.
     pub(super) fn send(&mut self, region: RegionName, requester: Requester, request: Request) {
-        self.outbox.add(region, requester, request);
+        self.requests.add(region, requester, request);
     }
 
     /// Sends a request of a department to a region, if that region votes.
@@ -91,9 +91,9 @@ impl ManagerContext {
         receipt: &Receipt,
         answers: Vec<Option<Answer>>,
     ) -> Vec<(Requester, Answer)> {
-        let answers = self.outbox.ended(receipt, answers);
+        let answers = self.requests.ended(receipt, answers);
         if let Some(sent_at) = receipt.timed_from().filter(|_| !answers.is_empty()) {
-            self.outbox
+            self.requests
                 .answered(receipt.region(), self.now.since(sent_at));
         }
         answers
@@ -112,7 +112,7 @@ impl ManagerContext {
             self.published = self.holder.revision();
             self.command(ManagerCommand::PublishValidities);
         }
-        let calls = self.outbox.take_messages(self.now).into_iter();
+        let calls = self.requests.take_messages(self.now).into_iter();
         self.commands.extend(calls.map(ManagerCommand::Call));
     }
 

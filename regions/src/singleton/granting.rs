@@ -11,7 +11,7 @@ use crate::lease::{Reply, RequestKind, Time};
 use crate::mutations::Mutation;
 
 use super::context::ManagerContext;
-use super::outbox::Requester;
+use super::request_queue::Requester;
 use super::surroundings::Surroundings;
 
 #[derive(Default)]

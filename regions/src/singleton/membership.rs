@@ -8,7 +8,7 @@ use crate::lease::{MemberRecord, Outcome, Reply, RequestKind, Time};
 use crate::report::MemberNote;
 
 use super::context::ManagerContext;
-use super::outbox::Requester;
+use super::request_queue::Requester;
 use super::surroundings::Surroundings;
 
 pub(super) struct OwnMembership {

@@ -10,7 +10,7 @@ use crate::id::{Epoch, MemberName, ProcessId, RegionName, ResourceId};
 use crate::lease::{Answer, RegionSet, ValidityPeriod};
 use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 
-use super::outbox::{Receipt, RegionCall};
+use super::request_queue::{Receipt, RegionCall};
 use super::search::TargetSearch;
 
 pub type HandOffResult = Result<HandedOff, HandOffError>;

@@ -5,7 +5,7 @@
 //! other files return commands, and write logs and metrics. Each uses only those above it here.
 //!
 //! ```text
-//! outbox        the requests to the regions that wait or are under way
+//! request_queue the requests to the regions that wait or are under way
 //! machines      many candidates or savers, by their deadlines
 //! search        finds the first of some nodes that can run a singleton
 //! pauses        the growing pauses after moves that have failed
@@ -41,9 +41,9 @@ mod manager;
 mod membership;
 mod message;
 mod moving;
-mod outbox;
 mod pauses;
 mod refs;
+mod request_queue;
 mod saves;
 mod search;
 mod surroundings;
@@ -67,7 +67,7 @@ pub use {
         HandOffResult, HostCommand, LeaseEvent, ManagerCommand, Notice, Responder, Response,
         SearchId,
     },
-    outbox::{Receipt, RegionCall},
+    request_queue::{Receipt, RegionCall},
     search::{Abilities, SearchStep, TargetSearch},
     surroundings::SingletonFacts,
 };

@@ -19,7 +19,7 @@ use crate::records::MARKER_SHAPE;
 use super::context::ManagerContext;
 use super::machines::{Machine, Machines};
 use super::message::Responder;
-use super::outbox::Requester;
+use super::request_queue::Requester;
 use super::search::{Need, TargetSearch};
 use super::surroundings::Surroundings;
 

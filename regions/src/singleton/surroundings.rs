@@ -16,7 +16,7 @@ use crate::report::{HandedOff, RegionTable, RegionTables};
 
 use super::context::ManagerContext;
 use super::message::{ManagerCommand, Notice};
-use super::outbox::Requester;
+use super::request_queue::Requester;
 
 /// The facts about a node that hold as long as its process runs.
 pub struct NodeFacts {

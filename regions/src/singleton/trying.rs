@@ -15,7 +15,7 @@ use crate::report::ShardEvent;
 
 use super::context::ManagerContext;
 use super::machines::Machines;
-use super::outbox::Requester;
+use super::request_queue::Requester;
 use super::surroundings::Surroundings;
 
 pub(super) struct Trying {

@@ -24,7 +24,7 @@ use tokio::time::sleep;
 use crate::backoff::Backoff;
 use crate::records::Agenda;
 use crate::report::ActorProblem;
-use crate::sharding::gate::Caller;
+use crate::sharding::admission::Caller;
 use crate::sharding::key_store::DueTimes;
 
 use super::ShardActors;
@@ -169,7 +169,7 @@ impl ShardActors {
     /// Empties the outbox of a key, and returns its new times. The caller has the turn.
     async fn deliver_all(&self, key: &str) -> Result<DueTimes, SaveError> {
         // The senders that a move has stopped are left to the next holder, unless it is given up.
-        while !self.gate().is_open_for(Caller::Other) {
+        while !self.admission().is_open_for(Caller::Other) {
             sleep(PAUSE).await;
         }
         let loaded = self.data.records.load(key).await?;

@@ -19,7 +19,7 @@ use quorate::{ActorId, Restart, StartError, StoredState, System};
 
 use self::agenda::{ActForKey, AgendaDriver};
 use super::actors::ShardActors;
-use super::gate::Caller;
+use super::admission::Caller;
 use super::key_action::KeyAction;
 use super::key_spec::KeySpec;
 use super::key_store::DueTimes;
@@ -147,7 +147,7 @@ impl KeyedShard {
         if self.actors.has(&key) {
             return true;
         }
-        if !self.data().gate.is_open_for(Caller::Other) {
+        if !self.data().admission.is_open_for(Caller::Other) {
             return false;
         }
         let is_early = |due: DueTimes| due.wake_at.is_none_or(|at| at > now);
@@ -231,7 +231,7 @@ impl KeyedShard {
         if let Some(running) = self.actors.find(key).await {
             return Ok(running.actor.release(release).await);
         }
-        if self.actors.name.is_paused || !self.data().gate.is_open_for(Caller::Other) {
+        if self.actors.name.is_paused || !self.data().admission.is_open_for(Caller::Other) {
             return Ok(Released::Later);
         }
         if self.checked_spec(key).is_ok_and(|it| it.has_store()) {

@@ -18,7 +18,7 @@ use crate::rpc::{RemoteActors, RemoteRegions};
 use crate::singleton::message::{
     HandOffResult, LeaseEvent, ManagerInput, Notice, Responder, SearchId,
 };
-use crate::singleton::outbox::RegionCall;
+use crate::singleton::request_queue::RegionCall;
 use crate::singleton::search::{Abilities, SearchStep, TargetSearch};
 
 use super::endpoint::{HandOffResponse, ManagerEndpoint};

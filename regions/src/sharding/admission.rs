@@ -1,4 +1,4 @@
-//! The gate of a shard: decides for which callers an actor may start while the shard moves.
+//! [`StartAdmission`]: decides for which callers an actor may start while the shard moves.
 //!
 //! ```text
 //!               a round begins                later, for ever more callers
@@ -50,12 +50,12 @@ pub(super) enum Phase {
     Closed,
 }
 
-/// The gate of one shard under one lease.
+/// The admission of starts in one shard under one lease.
 #[derive(Default)]
-pub(super) struct Gate(Mutex<GateState>);
+pub(super) struct StartAdmission(Mutex<AdmissionState>);
 
 #[derive(Default)]
-struct GateState {
+struct AdmissionState {
     phase: Phase,
     /// The children that were stopped for the move. A message starts the child again.
     stopped_children: HashMap<String, oneshot::Sender<()>>,
@@ -65,7 +65,7 @@ struct GateState {
     given_up: u32,
 }
 
-impl Gate {
+impl StartAdmission {
     pub(super) fn enter(&self, phase: Phase) {
         let mut state = self.0.lock();
         if state.phase == Phase::Closed {
@@ -139,7 +139,7 @@ impl Gate {
         self.live_blocking().blocking.keys().cloned().collect()
     }
 
-    fn live_blocking(&self) -> MutexGuard<'_, GateState> {
+    fn live_blocking(&self) -> MutexGuard<'_, AdmissionState> {
         let mut state = self.0.lock();
         state.blocking.retain(|_, it| it.has_changed().is_ok());
         state

@@ -1,4 +1,4 @@
-//! Tests of the outbox.
+//! Tests of the request queue.
 
 use super::*;
 use crate::id::{ConfigVersion, Epoch, ProcessId, RaftGroupId, ResourceName};
@@ -43,10 +43,10 @@ fn probe(names: &[&str]) -> (Requester, RequestKind) {
     )
 }
 
-/// An outbox, and the messages that it has sent to one region.
+/// A queue, and the messages that it has sent to one region.
 #[derive(Default)]
 struct Sender {
-    outbox: Outbox,
+    requests: RequestQueue,
     messages: Vec<RegionCall>,
 }
 
@@ -58,9 +58,9 @@ impl Sender {
             seq: Seq(seq),
             kind,
         };
-        self.outbox
+        self.requests
             .add(RegionName::new("east").unwrap(), requester, request);
-        self.messages.extend(self.outbox.take_messages(Time(0)));
+        self.messages.extend(self.requests.take_messages(Time(0)));
     }
 
     fn end(&mut self, message: usize, is_answered: bool) -> Vec<(Requester, Answer)> {
@@ -76,9 +76,9 @@ impl Sender {
             })
         };
         let answers = self
-            .outbox
+            .requests
             .ended(receipt, requests.iter().map(answer).collect());
-        self.messages.extend(self.outbox.take_messages(Time(0)));
+        self.messages.extend(self.requests.take_messages(Time(0)));
         answers
     }
 

@@ -34,7 +34,7 @@ const PROBE_LIMITS: (usize, usize) = (1, SMALL_UNDER_WAY_MAX);
 
 /// All requests to the regions that have no answer yet.
 #[derive(Debug, Default)]
-pub(super) struct Outbox {
+pub(super) struct RequestQueue {
     lanes: Vec<Lane>,
     distances: BTreeMap<RegionName, Distance>,
     /// Counts the requests.
@@ -122,7 +122,7 @@ enum Subject {
     Probe(u64),
 }
 
-impl Outbox {
+impl RequestQueue {
     /// Adds a request.
     pub(super) fn add(&mut self, region: RegionName, requester: Requester, request: Request) {
         self.added += 1;
