@@ -38,7 +38,7 @@
 //! `#[doc(hidden)]`.
 //!
 //! ```text
-//! ChildSpec     the store, the name, the lifetime, the view and the watch of an actor that is placed
+//! ChildSpec     the store, name, lifetime, view and watch of an actor that is placed
 //! Lease         its validity, its holds, and the work that waits for its end
 //! Redirector    held casts, early calls, absent actors, and refs that move with another one
 //! System        the owning cluster; the resolvers of names, keys and marks

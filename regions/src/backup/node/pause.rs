@@ -1,7 +1,7 @@
 //! Brings the actors of this node to rest, and marks the snapshots of one moment (B4).
 //!
 //! ```text
-//! Drain <--> Hold --> Mark --> Resume          the limit ends each of them, and drops the snapshots
+//! Drain <--> Hold --> Mark --> Resume      the limit ends each of them, and drops the snapshots
 //! ```
 
 use std::sync::Arc;

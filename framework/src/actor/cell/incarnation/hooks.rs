@@ -1,0 +1,130 @@
+//! Begins the hooks and the methods for which the [message loop](super::message_loop) is left.
+
+use super::timers::Timers;
+use super::{Exit, Runner, start};
+use crate::actor::Actor;
+use crate::actor::any_actor::any_actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::cell::state::Turn;
+use crate::actor::context::AfterSave;
+use crate::actor::durable::{once, pipeline, reminders};
+use crate::actor::handler::run_method;
+use crate::actor::start::watch;
+use crate::header::exit::ExitReason;
+use crate::header::signals::Signal;
+use crate::runtime::mailbox::MessageNode;
+use crate::runtime::memory::pooled_future::PooledFuture;
+
+/// The work for which the loop is left. It is passed on by value, so it is small.
+pub(super) enum Next<A: Actor> {
+    End(Box<ExitReason>),
+    /// End because of this signal.
+    Interrupted(Signal),
+    /// End because there was no message for `stop_after_idle`.
+    Idle,
+    /// Do the work that a save has left.
+    AfterSave,
+    /// Wait until the gate lets such code begin.
+    Gate {
+        is_pipelined: bool,
+    },
+    Continue,
+    Tick(usize),
+    Reminder,
+    Item(MessageNode<Item<A>>),
+}
+
+/// Begins the hook for this work, if it has one.
+///
+/// # Errors
+/// The actor ends, for this reason.
+pub(super) fn begin_hook<A: Actor>(
+    runner: &Runner<'_, A>,
+    Turn { state, notes }: &mut Turn<'_, A>,
+    next: Next<A>,
+) -> Result<(), Exit> {
+    match next {
+        Next::End(reason) => return Err(Exit::Ended(*reason)),
+        Next::Interrupted(signal) => return Err(Exit::Ended(signal.reason())),
+        // An item was taken after a look at the lease.
+        _ if !matches!(next, Next::Item(_)) && !runner.header.has_valid_lease() => {
+            return Err(Exit::Ended(ExitReason::LeaseExpired));
+        }
+        Next::Idle => return Err(Exit::Idle),
+        Next::AfterSave if state.get().cx.must_reinitialise() => {
+            let start = runner.cell.start_fn(false);
+            state.begin_handler(|actor, cx| {
+                PooledFuture::new(start::reinitialise(start, actor, cx))
+            });
+        }
+        Next::AfterSave => {
+            let cx = &mut state.get().cx;
+            cx.after_save = AfterSave::Nothing;
+            Timers::set_alarm(&mut notes.timers, cx.durable().and_then(|it| it.alarm()));
+        }
+        Next::Gate { is_pipelined } => {
+            if A::HAS_PIPELINED
+                && let Some(pipeline) = state.get().cx.pipeline().cloned()
+            {
+                // The next pass of the loop finds a failure.
+                let ready = async move { drop(pipeline.ready(is_pipelined).await) };
+                state.begin_handler(|_, _| PooledFuture::new(ready));
+            }
+        }
+        Next::Reminder => {
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, |cx| reminders::deliver(any_actor(actor, cx, None)))
+            });
+        }
+        Next::Continue => {
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, |cx| watch::hook(cx, |cx| actor.continued(cx)))
+            });
+        }
+        Next::Tick(_) if const { A::TICKS.is_empty() } => {}
+        Next::Tick(index) => {
+            state.begin_handler(|actor, cx| {
+                pipeline::hook(cx, move |cx| watch::hook(cx, |cx| actor.tick(index, cx)))
+            });
+        }
+        Next::Item(item) => match item.into_inner() {
+            Item::Down(down) if state.get().cx.take_monitor(down.monitor) => {
+                state.begin_handler(|actor, cx| PooledFuture::new(actor.down(*down, cx)));
+            }
+            Item::Exit(signal) => {
+                let info = runner
+                    .code()
+                    .exit_signal(*signal, state.get().cx.traps_exits());
+                if let Some(info) = info.map_err(Exit::Ended)? {
+                    state.begin_handler(|actor, cx| PooledFuture::new(actor.info(info, cx)));
+                }
+            }
+            // Only calls with a key and pipelined methods come here. The loop handles all others.
+            Item::Message { envelope, ext } => {
+                let call = ext.and_then(|ext| ext.into_inner().once);
+                let sample = state.get().cx.sampler.begin::<A>();
+                notes.sample = runner.cell.suspend_sample(sample);
+                state.begin_handler(|actor, cx| {
+                    let pipeline = cx
+                        .pipeline()
+                        .filter(|_| A::is_pipelined(&envelope))
+                        .cloned();
+                    let method = match call {
+                        Some(call) => once::deliver(any_actor(actor, cx, Some(envelope)), call),
+                        None if A::HAS_PIPELINED => {
+                            PooledFuture::new(run_method(actor, envelope, cx))
+                        }
+                        None => unreachable!("the actor has no pipelined method"),
+                    };
+                    match pipeline {
+                        Some(pipeline) => PooledFuture::new(pipeline::run(pipeline, method)),
+                        None => method,
+                    }
+                });
+            }
+            // An end mark is that of an earlier incarnation, or of an end that did not come.
+            Item::Down(_) | Item::End(_) => {}
+        },
+    }
+    Ok(())
+}

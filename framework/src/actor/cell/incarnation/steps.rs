@@ -1,0 +1,261 @@
+//! The steps of the [message loop](super::message_loop), with all that the features add to them.
+//!
+//! Each step lets the loop go on, or says why it is left. The steps that every message takes are
+//! inlined into the loop.
+
+use std::task::{Context, Poll};
+
+use tracing::Span;
+
+use super::Runner;
+use super::hooks::Next;
+use super::timers::{Due, Timers};
+use crate::actor::Actor;
+use crate::actor::cell::envelope::Item;
+use crate::actor::cell::state::Turn;
+use crate::actor::cell::{self, Inbox};
+use crate::actor::context::{AfterSave, Context as ActorContext};
+use crate::actor::durable::once;
+use crate::actor::request::Refusal;
+use crate::header::exit::ExitReason;
+use crate::header::signals::Signal;
+use crate::lease::fencing::FencingToken;
+use crate::lease::hold::Hold;
+use crate::metrics;
+use crate::runtime::mailbox::{Mailbox, MessageNode};
+
+/// The reason why the loop does not take its next step.
+pub(super) enum Leave<A: Actor> {
+    /// Something will wake the loop.
+    Wait,
+    For(Next<A>),
+}
+
+impl<A: Actor> Runner<'_, A> {
+    /// Returns whether there is a hold, during which the loop may take only one item.
+    #[inline(always)]
+    pub(super) fn check_hold(
+        &self,
+        turn: &mut Turn<'_, A>,
+        inbox: &mut Inbox<A>,
+        task: &mut Context<'_>,
+    ) -> Result<bool, Leave<A>> {
+        match self.header.poll_hold(task.waker()) {
+            None => Ok(false),
+            Some(hold) if has_work_in_hold(hold, self, &turn.state.get().cx, inbox, task) => {
+                Ok(true)
+            }
+            Some(_) => Err(Leave::Wait),
+        }
+    }
+
+    /// Takes the steps 3 and 4. Returns whether the actor stops, and waits for its open work.
+    #[inline(always)]
+    pub(super) fn check_end(
+        &self,
+        cx: &mut ActorContext<A>,
+        task: &mut Context<'_>,
+    ) -> Result<bool, Leave<A>> {
+        if let Some(reason) = cx.take_exit() {
+            return Err(Leave::For(Next::End(reason)));
+        }
+        self.header.life.resume();
+        match self.end_signal() {
+            Some(signal) if !self.waits_for_work(signal, task) => {
+                Err(Leave::For(Next::Interrupted(signal)))
+            }
+            signal => Ok(signal.is_some()),
+        }
+    }
+
+    /// Takes step 7. Returns whether a timer has fired that needs no hook.
+    pub(super) fn check_timers(
+        &self,
+        timers: &mut Timers,
+        cx: &mut ActorContext<A>,
+        inbox: &mut Inbox<A>,
+        is_stopping: bool,
+        task: &mut Context<'_>,
+    ) -> Result<bool, Leave<A>> {
+        let is_evicted = self.header.is_evicted() && !is_stopping && !cx.any().has_open_work();
+        let next = match timers.poll(!self.cell.mailbox().is_empty(inbox), is_evicted, task) {
+            None => return Ok(false),
+            Some(Due::Tick(index)) => Next::Tick(index),
+            Some(Due::Reminder) => Next::Reminder,
+            Some(Due::Stop) if cx.pipeline().is_some_and(|it| !it.may_begin(false)) => {
+                timers.end_idle();
+                Next::Gate {
+                    is_pipelined: false,
+                }
+            }
+            Some(Due::Stop) if is_stopping || cx.any().has_open_work() => {
+                timers.put_off_stop();
+                return Ok(true);
+            }
+            Some(Due::Stop) => Next::Idle,
+            Some(Due::Hibernate) => {
+                Mailbox::<Item<A>>::trim();
+                return Ok(true);
+            }
+        };
+        Err(Leave::For(next))
+    }
+
+    /// Leaves the loop if the next item must wait for the gate. The item stays in the mailbox.
+    #[inline(always)]
+    pub(super) fn check_may_begin(
+        &self,
+        cx: &ActorContext<A>,
+        inbox: &mut Inbox<A>,
+    ) -> Result<(), Leave<A>> {
+        if A::HAS_PIPELINED
+            && let Some(pipeline) = cx.pipeline()
+        {
+            let (is_pipelined, method) = match self.cell.mailbox().peek_or_idle(inbox) {
+                Some(Item::Message { envelope, .. }) => (
+                    A::is_pipelined(envelope),
+                    A::METHODS.get(A::method_index(envelope)),
+                ),
+                Some(Item::Down(_) | Item::Exit(_) | Item::End(_)) => (false, None),
+                None => return Err(Leave::Wait),
+            };
+            if !pipeline.may_begin(is_pipelined) {
+                metrics::waited_for_gate(A::NAME, method.unwrap_or(&metrics::HOOK));
+                return Err(Leave::For(Next::Gate { is_pipelined }));
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes step 9: refuses an item, runs its method, or leaves the loop for it.
+    #[inline(always)]
+    pub(super) fn handle_item(
+        &self,
+        mut item: MessageNode<Item<A>>,
+        turn: &mut Turn<'_, A>,
+        inbox: &mut Inbox<A>,
+        is_stopping: bool,
+        task: &mut Context<'_>,
+    ) -> Result<(), Leave<A>> {
+        let (cell, notes, state) = (self.cell, &mut *turn.notes, turn.state.get());
+        if let Some(timers) = &mut notes.timers {
+            timers.end_idle();
+        }
+        let Item::Message { envelope, ext } = &mut *item else {
+            return Err(Leave::For(Next::Item(item)));
+        };
+        if is_stopping && self.is_new_call(envelope, ext.as_deref()) {
+            cell::refuse(item.into_inner(), &Refusal::Exited(ExitReason::Shutdown));
+            return Ok(());
+        }
+        match self.admit(&state.cx, envelope, ext.as_deref(), notes) {
+            Ok(token) => state.cx.set_caller(token),
+            Err(refusal) => {
+                cell::refuse(item.into_inner(), &refusal);
+                return Ok(());
+            }
+        }
+        if let Some(attempt) = ext.as_ref().and_then(|ext| ext.once.as_ref()) {
+            once::expect_attempts(&mut state.cx, attempt, inbox.iter());
+            return Err(Leave::For(Next::Item(item)));
+        }
+        if A::is_pipelined(envelope) {
+            return Err(Leave::For(Next::Item(item)));
+        }
+        let span = ext.take().and(notes.message_span.as_deref());
+        let in_message = span.map(Span::enter);
+        // Copied as a whole from the node to the handler: to take it apart and put it together
+        // again would stall on the partial writes.
+        // SAFETY: `envelope` is valid and initialised. It is moved out once: `forget` drops
+        // nothing of the item, whose other field is `None`.
+        let envelope = unsafe { std::ptr::read(envelope) };
+        item.forget();
+        let sample = state.cx.sampler.begin::<A>();
+        if A::is_async(&envelope) {
+            let handler = turn
+                .state
+                .begin_handler(|actor, cx| actor.handle(envelope, cx).0);
+            if handler.poll(task).is_pending() {
+                notes.sample = cell.suspend_sample(sample);
+                cell.mailbox().release_capacity(inbox);
+                // Sent while the handler ran: the wake-up for it may have come before.
+                let Some(signal) = self.interruption(Signal::LeaseExpired) else {
+                    return Err(Leave::Wait);
+                };
+                self.finish(Some(&signal.reason()));
+                return Err(Leave::For(Next::Interrupted(signal)));
+            }
+            turn.state.end_handler();
+        } else {
+            state.actor.handle_now(envelope, &mut state.cx);
+        }
+        cell.end_sample(sample);
+        drop(in_message);
+        if span.is_some() {
+            notes.message_span = None;
+        }
+        self.finish(None);
+        Ok(())
+    }
+}
+
+/// Takes the steps 5 and 6: the work that the last handler has left.
+#[inline(always)]
+pub(super) fn check_left_work<A: Actor>(
+    cx: &mut ActorContext<A>,
+    task: &mut Context<'_>,
+) -> Result<(), Leave<A>> {
+    if cx.pipeline().is_some_and(|it| it.has_failed()) {
+        cx.reinitialise();
+    }
+    if cx.after_save != AfterSave::Nothing {
+        return Err(Leave::For(Next::AfterSave));
+    }
+    if cx.goes_on() {
+        // Counted like messages: an actor may ask for this again and again.
+        let Poll::Ready(coop) = tokio::task::coop::poll_proceed(task) else {
+            return Err(Leave::Wait);
+        };
+        coop.made_progress();
+        cx.take_go_on();
+        return Err(Leave::For(Next::Continue));
+    }
+    Ok(())
+}
+
+/// Returns whether the loop may take its next step during a hold. A message that may be handled
+/// becomes the next one.
+#[cold]
+fn has_work_in_hold<A: Actor>(
+    hold: Hold,
+    runner: &Runner<'_, A>,
+    cx: &ActorContext<A>,
+    inbox: &mut Inbox<A>,
+    task: &mut Context<'_>,
+) -> bool {
+    let mailbox = runner.cell.mailbox();
+    mailbox.release_capacity(inbox);
+    let stops = runner
+        .end_signal()
+        .is_some_and(|it| !runner.waits_for_work(it, task));
+    let finishes = cx.goes_on() || cx.has_exit() || stops;
+    if finishes || hold == Hold::AllWork {
+        return finishes;
+    }
+    let is_leased = |item: &Item<A>| matches!(item, Item::Message { ext: Some(ext), .. } if ext.token != FencingToken::NONE);
+    let is_awaited = |item: &mut Item<A>| match item {
+        Item::Message { envelope, .. } => hold == Hold::NewWork || A::port(envelope).is_call(),
+        _ => false,
+    };
+    // The successor of an actor must not overtake the news of its end.
+    let is_end = |item: &Item<A>| !matches!(item, Item::Message { .. });
+    // A mailbox that is full of held messages would keep the others out.
+    let has_work = cx.has_asked()
+        || mailbox.bring_forward(inbox, is_leased, is_awaited, is_end)
+        || !mailbox.has_room();
+    if !has_work {
+        // No call can overtake the held messages, because an actor with a lease never runs inline.
+        mailbox.wait_for_message();
+    }
+    has_work
+}
