@@ -11,7 +11,8 @@
 //! tables/        the keys and values of users' tables as entries
 //! outbox/        messages that must arrive, and their courier
 //! stores/        the trait of a store, and the stores that need no cluster
-//! stored, types  a value with its schema; its conversion for the types of this program
+//! stored         a value with its schema
+//! types/         its conversion for the types of this program
 //! format         the byte order of stored archives
 //! clock, pauses  the time of a store; the pauses between attempts
 //! unattended     changes of a record whose actor does not run
@@ -42,11 +43,13 @@ mod unattended;
 pub use self::backup::{EntryContent, EntryReader, RestoredRecord};
 pub use self::clock::{ClockFuture, WallClock};
 pub(crate) use self::clock::{millis, millis_of, time_of};
-pub(crate) use self::entries::{ActorEntries, EntryChange, PAGE_ROWS_MAX, UnwrittenRecord};
+pub(crate) use self::entries::{
+    ActorEntries, EntryChange, PAGE_ROWS_MAX, SaveGate, UnwrittenRecord,
+};
 pub use self::error::SaveError;
 pub use self::inspect::{EntryFacts, SavedEntries, UnsentFacts};
+pub(crate) use self::open_record::OpenRecord;
 pub use self::open_record::REMINDERS_MAX;
-pub(crate) use self::open_record::{OpenRecord, SaveGate};
 pub(crate) use self::outbox::{
     BatchFailure, BatchFault, BatchResult, Courier, CourierPauses, DurableReceiver, Mark,
     Receivers, UnsentMessage,
@@ -54,11 +57,11 @@ pub(crate) use self::outbox::{
 pub use self::outbox::{DurableAttempt, MarkHolder, MarkQuery, Released};
 pub(crate) use self::pauses::backoff;
 pub use self::pauses::pause_after_death;
-pub(crate) use self::receipts::{AttemptAnswer, Receipts, ReceivedAttempt};
+pub(crate) use self::receipts::{Receipts, ReceivedAttempt};
 pub use self::record::ReminderFacts;
 pub(crate) use self::record::{
-    Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall, Reminder, Risk,
-    SavedMessage, digest,
+    AttemptAnswer, Change, Contents, DueTime, IDEMPOTENCY_KEY_BYTES_MAX, ReceivedCall, Reminder,
+    Risk, SavedMessage, digest,
 };
 pub use self::restore_hold::RestoreHold;
 pub use self::stored::StoredState;
@@ -67,7 +70,8 @@ pub use self::stores::{
     SpaceId, StateStore, Storing,
 };
 pub use self::tables::TableKey;
-pub(crate) use self::tables::{StoredTable, UsedTables, sealed, value_head};
+pub(crate) use self::tables::{StoredTable, sealed, value_head};
+pub(crate) use self::types::UsedTables;
 pub use self::types::{Readability, StoredTypes};
 pub(crate) use self::unattended::empty_outbox;
 pub use self::unattended::{drop_unsent, read_mark, release_mark};

@@ -6,8 +6,8 @@ use super::clock::{ClockReading, millis_of};
 use super::entries::{ActorEntries, Draft, SMALL_BYTES_MAX, ScopedTask, Tail, UnwrittenRecord};
 use super::record::{KeyReceipt, risk};
 use super::{
-    Change, Contents, Courier, Reminder, RestoreHold, SaveError, SpaceId, StateStore, StoredState,
-    Storing,
+    Change, Contents, Courier, Reminder, RestoreHold, SaveError, SaveGate, SpaceId, StateStore,
+    StoredState, Storing,
 };
 use crate::header::exit::ExitReason;
 
@@ -28,15 +28,6 @@ pub(crate) struct OpenRecord {
     is_shared: bool,
     /// Whether the entries in memory may differ from those of `saved`, after a failure (T1).
     needs_load: bool,
-}
-
-/// Takes the saves of a pipelined method in place of the store, and writes them later.
-pub(crate) trait SaveGate: Send + Sync {
-    /// Collects a save for a store that takes up to `bytes_max`.
-    fn save(&self, record: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError>;
-
-    /// Waits until all collected saves are confirmed.
-    fn flush(self: Arc<Self>) -> Storing<()>;
 }
 
 impl OpenRecord {

@@ -12,7 +12,8 @@ use super::clock::{ClockReading, millis};
 use super::entries::EntryChange;
 use super::record::{KeyReceipt, PackedInput, RECEIPT_LIFETIME, RECEIPTS_MAX};
 use super::{
-    Change, DurableAttempt, Mark, OpenRecord, ReceivedCall, RowKey, SaveError, StoredState,
+    AttemptAnswer, Change, DurableAttempt, Mark, OpenRecord, ReceivedCall, RowKey, SaveError,
+    StoredState,
 };
 use crate::header::Header;
 use crate::message::Body;
@@ -27,20 +28,6 @@ pub(crate) enum ReceivedAttempt {
     /// A call with an idempotency key, with its age at the instant of its arrival.
     Call(ReceivedCall, Duration, Instant),
     Durable(DurableAttempt),
-}
-
-/// The answer to an attempt. The variants without a reply are those of `CallError`.
-#[quorate::message]
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum AttemptAnswer {
-    /// The archive of the reply, with its refs as a saved state has them.
-    Reply(Vec<u8>),
-    AlreadyHandled,
-    KeyReused,
-    TooOld,
-    TooManyKeys,
-    NoStore,
-    NotSaved(SaveError),
 }
 
 /// The part of an actor's receipts that is not saved yet.

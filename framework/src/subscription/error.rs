@@ -20,7 +20,7 @@ pub enum SubscriptionError {
     /// The position is of another history: the actor was forgotten, has expired, or was restored
     /// from a backup. Discard what you have built from its events, and subscribe anew.
     Replaced,
-    /// The method has returned [`Events::refused`](crate::actor::durable::Events::refused) with
+    /// The method has returned [`Events::refused`](crate::Events::refused) with
     /// this text, or has called [`fail`](crate::Context::fail).
     Refused(String),
     /// The actor cannot read the next event from its table.

@@ -36,6 +36,7 @@ use super::outbox::SharedOutbox;
 use super::record::{Contents, TAG_BYTES, append_tail};
 use super::stored::StoredState;
 use super::stores::{RowKey, RowStore};
+use super::{SaveError, Storing};
 use crate::runtime::lock::Mutex;
 
 /// The entries of one actor, from one load of its record on. The actor shares them with its tasks.
@@ -68,6 +69,15 @@ pub(crate) struct UnwrittenRecord {
 
 /// A save with its number and its spaces, if the actor has entries.
 pub(crate) struct UnconfirmedSave(Option<(Arc<ActorEntries>, u64, Spaces)>);
+
+/// Takes the saves of a pipelined method in place of the store, and writes them later.
+pub(crate) trait SaveGate: Send + Sync {
+    /// Collects a save for a store that takes up to `bytes_max`.
+    fn save(&self, record: UnwrittenRecord, bytes_max: usize) -> Result<(), SaveError>;
+
+    /// Waits until all collected saves are confirmed.
+    fn flush(self: Arc<Self>) -> Storing<()>;
+}
 
 impl ActorEntries {
     pub(super) fn new(rows: Option<Arc<dyn RowStore>>, tail: Tail) -> Self {

@@ -33,5 +33,5 @@ pub(crate) use self::key_receipts::{
 pub(crate) use self::packed::{
     Contents, Reminder, SavedMessage, TAG_BYTES, VERSION_WITH_SPACES, append_tail,
 };
-pub(crate) use self::repetition::{ReceivedCall, digest};
+pub(crate) use self::repetition::{AttemptAnswer, ReceivedCall, digest};
 pub(crate) use self::risk::Risk;

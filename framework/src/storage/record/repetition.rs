@@ -11,7 +11,7 @@ use crate::message::form::Form;
 use crate::message::schema::{CallConversion, Conversion, OwnMethod, Signature};
 use crate::message::{Body, shape};
 use crate::storage::stored::{StoredData, prefixed};
-use crate::storage::{AttemptAnswer, StoredState};
+use crate::storage::{SaveError, StoredState};
 
 /// A call with an idempotency key, as its caller has sent it.
 pub(crate) struct ReceivedCall {
@@ -21,6 +21,20 @@ pub(crate) struct ReceivedCall {
     pub(crate) method: OwnMethod,
     /// Set if the caller has other types than this program.
     pub(crate) conversion: Option<Arc<CallConversion>>,
+}
+
+/// The answer to an attempt. The variants without a reply are those of `CallError`.
+#[quorate::message]
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum AttemptAnswer {
+    /// The archive of the reply, with its refs as a saved state has them.
+    Reply(Vec<u8>),
+    AlreadyHandled,
+    KeyReused,
+    TooOld,
+    TooManyKeys,
+    NoStore,
+    NotSaved(SaveError),
 }
 
 /// The signature of all receipts of one method and one stored shape.

@@ -23,7 +23,7 @@ use crate::storage::{SaveError, StoredState};
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
 /// use the file.
 ///
-/// Once the actor's [tables](crate::actor::durable::Table) or [idempotency
+/// Once the actor's [tables](crate::Table) or [idempotency
 /// keys](crate::Request::once) exceed 4 KiB, they lie in a folder beside the file, with `.rows` at
 /// the end of its name. Copy, move and restore the two only together, and while the actor does not
 /// run. A start without the file deletes the folder, and one with an older file fails. A store

@@ -3,14 +3,11 @@
 //! ```text
 //! key      the types of keys, and their bytes
 //! layout   the entries in which tables keep their values and schemas
-//! used     the types of the tables that a program has used, for restores
 //! ```
 
 mod key;
 mod layout;
-mod used;
 
 pub use self::key::TableKey;
 pub(crate) use self::key::sealed;
 pub(crate) use self::layout::{EncodedEntry, StoredTable, value_head};
-pub(crate) use self::used::UsedTables;

@@ -1,9 +1,11 @@
 //! [`StoredTypes`]: finds the type of this program that reads some stored data, and converts the
 //! data for it (rule E7).
 
+mod used_tables;
+
 use std::sync::Arc;
 
-use super::UsedTables;
+pub(crate) use self::used_tables::UsedTables;
 use super::stored::{StoredData, StoredState};
 use crate::message::Body;
 use crate::message::schema::{
