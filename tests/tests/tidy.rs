@@ -6,8 +6,6 @@
 
 #[path = "tidy/checks.rs"]
 mod checks;
-#[path = "tidy/framework_layers.rs"]
-mod framework_layers;
 #[path = "tidy/layers.rs"]
 mod layers;
 #[path = "tidy/rules.rs"]
@@ -27,30 +25,22 @@ use sources::{PACKAGES, PUBLISHED, Rule, allows, keeps, read, root, sources};
 const LINES_MAX: usize = 500;
 
 /// Code that decides and takes `now`: files, or folders with all files in them.
-const PURE: [&str; 46] = [
+const PURE: &[&str] = &[
     "framework/src/actor/durable/pipeline/gate",
     "framework/src/storage/entries/spaces",
     "framework/src/storage/entries/tail",
-    "framework/src/actor/durable/repetition",
-    "framework/src/actor/durable/requests",
-    "framework/src/storage/outbox/outbox",
+    "framework/src/storage/record",
+    "framework/src/storage/outbox/queue",
     "framework/src/storage/outbox/room",
     "framework/src/storage/outbox/unsent",
-    "framework/src/actor/durable/tables/key",
+    "framework/src/storage/tables/key",
     "framework/src/actor/stream/queue",
     "framework/src/actor/turn/verdict",
     "framework/src/supervision/pool/queue",
     "framework/src/supervision/intensity",
     "framework/src/supervision/state",
-    "framework/src/remote/action",
-    "framework/src/remote/code",
-    "framework/src/remote/convert",
-    "framework/src/remote/protocol/flow",
-    "framework/src/remote/frame",
-    "framework/src/remote/handshake",
-    "framework/src/remote/header",
-    "framework/src/remote/series",
-    "framework/src/remote/session",
+    "framework/src/remote/protocol",
+    "framework/src/remote/wire",
     "framework/src/remote/streams/batch",
     "framework/src/remote/streams/window",
     "framework/src/message/schema",
@@ -187,6 +177,7 @@ fn what_decides_reads_no_clock_and_does_nothing() {
 fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
     let rule: Rule = |source| {
         let readers = [
+            "backup/client",
             "cli",
             "os/wall_clock",
             "rpc/voter",
@@ -206,6 +197,15 @@ fn only_the_command_and_the_clock_of_the_regions_read_a_wall_clock() {
             ("regions/src/node/guard.rs", "wall_clock::now()"),
         ],
     );
+}
+
+#[test]
+fn only_one_type_knows_of_poisoned_locks() {
+    let rule: Rule = |source| {
+        let is_bound = source.is_published_code() && !source.is_in("framework/src/runtime/lock");
+        source.lines_with(|line| is_bound && line.contains("PoisonError"))
+    };
+    keeps(rule, &[("regions/src/x.rs", "use std::sync::PoisonError;")]);
 }
 
 #[test]

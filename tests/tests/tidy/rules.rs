@@ -13,18 +13,29 @@ const PAGES: [(char, &[&str], &str); 10] = [
     ),
     (
         'D',
-        &["framework/src/actor", "regions/src", "tests/tests"],
+        &[
+            "framework/src/actor",
+            "framework/src/storage",
+            "regions/src",
+            "tests/tests",
+        ],
         "docs/internals/durable-sends.md",
     ),
     (
         'T',
-        &["framework/src/actor", "regions/src", "tests/tests"],
+        &[
+            "framework/src/actor",
+            "framework/src/storage",
+            "regions/src",
+            "tests/tests",
+        ],
         "docs/internals/tables.md",
     ),
     (
         'E',
         &[
             "framework/src/actor",
+            "framework/src/storage",
             "framework/src/message/schema",
             "framework/src/testing",
         ],

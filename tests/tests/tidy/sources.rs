@@ -51,7 +51,7 @@ impl Source {
     }
 
     /// The code: without comments, and without the module of tests at the end.
-    fn code(&self) -> impl Iterator<Item = (usize, &str)> {
+    pub(crate) fn code(&self) -> impl Iterator<Item = (usize, &str)> {
         let lines: Vec<&str> = self.text.lines().collect();
         let tests = lines.windows(2).position(|pair| {
             pair[0].starts_with("#[cfg(test)]")
@@ -81,17 +81,6 @@ fn without_comment(line: &str) -> &str {
         .match_indices("//")
         .find(|(at, _)| !line[..*at].ends_with(':'));
     comment.map_or(line, |(at, _)| &line[..at])
-}
-
-/// Whether a line names a module of its crate that is not one of these.
-pub(crate) fn names_other_modules(line: &str, known: &[&str]) -> bool {
-    line.match_indices("crate::").any(|(at, found)| {
-        let path = &line[at + found.len()..];
-        let module = path
-            .split(|c: char| !c.is_alphanumeric() && c != '_')
-            .next();
-        !module.is_some_and(|module| known.contains(&module))
-    })
 }
 
 pub(crate) fn root() -> PathBuf {
