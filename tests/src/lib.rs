@@ -11,6 +11,7 @@ pub mod log_capture;
 mod manual;
 pub mod ports;
 pub mod processor_share;
+pub mod scripted_store;
 pub mod test_process;
 #[cfg(feature = "regions")]
 pub mod three_regions;

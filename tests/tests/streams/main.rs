@@ -18,7 +18,7 @@ use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing::TestLease;
 use quorate::{Lease, ReplyStream, StreamError};
 
-use self::room::{Outside, Room, SlowStore};
+use self::room::{Outside, Room};
 
 quorate::testing::simulation_hooks!();
 
@@ -45,7 +45,7 @@ impl World {
         );
         let room_lease = lease.lease("room", 1);
         let spec = Room::spec(outside.clone())
-            .store(SlowStore(outside.clone()))
+            .store(outside.store.clone())
             .lease(room_lease.clone());
         let local = home.spawn(spec.name(Name::new("room"))).await.unwrap();
         let listener =

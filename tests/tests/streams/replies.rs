@@ -104,12 +104,11 @@ fn a_drop_cancels_a_silent_source_before_and_after_the_first_poll() {
 fn items_of_a_pipelined_method_leave_after_their_save_or_never() {
     near_and_far(async |World { room, outside, .. }| {
         let mut watched = room.watch().await.unwrap();
-        for (fails, expected) in [(false, Ok(7)), (true, Err(Abandoned))] {
-            let disk = outside.disk.lock().await;
-            outside.fails_next_save.store(fails, SeqCst);
+        outside.store.hold();
+        for (saved, expected) in [(Ok(()), Ok(7)), (Err(SaveError::Full), Err(Abandoned))] {
             room.say(7).cast().unwrap();
             assert!(waits(watched.next()).await);
-            drop(disk);
+            outside.store.end_oldest(saved).await;
             assert_eq!(watched.next().await, Some(expected));
         }
 

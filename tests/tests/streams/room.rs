@@ -1,14 +1,12 @@
-//! The actor of these tests, and a store that is as slow as a test says.
+//! The actor of these tests.
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 
 use futures_util::{StreamExt as _, stream};
 use quorate::prelude::*;
-use quorate::{
-    Events, MemoryStore, Position, ReplyStream, StateStore, StoredState, Storing, StreamSender,
-    Table,
-};
+use quorate::{Events, Position, ReplyStream, StreamSender, Table};
+use tests::scripted_store::ScriptedStore;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
@@ -17,35 +15,13 @@ static LINES: Table<u64, u64> = Table::new("lines");
 /// The things that the room and its test share.
 #[derive(Default)]
 pub(super) struct Outside {
-    memory: MemoryStore,
-    /// Saves wait while the test holds this.
-    pub(super) disk: tokio::sync::Mutex<()>,
-    pub(super) fails_next_save: AtomicBool,
+    pub(super) store: ScriptedStore,
     /// Each source of blocks has a receiver.
     pub(super) sources: watch::Sender<()>,
     pub(super) blocks: AtomicU64,
     pub(super) pages: AtomicU64,
     pub(super) paid: AtomicU64,
     pub(super) hook_time: Mutex<Duration>,
-}
-
-pub(super) struct SlowStore(pub(super) Arc<Outside>);
-
-impl StateStore for SlowStore {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.0.memory.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        let outside = self.0.clone();
-        Box::pin(async move {
-            drop(outside.disk.lock().await);
-            if outside.fails_next_save.swap(false, SeqCst) {
-                return Err(SaveError::Full);
-            }
-            outside.memory.save(state).await
-        })
-    }
 }
 
 #[message]

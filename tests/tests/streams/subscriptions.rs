@@ -84,10 +84,9 @@ fn a_subscription_begins_after_its_position_and_outlasts_a_restart() {
 fn an_event_leaves_after_its_save_or_never() {
     near_and_far(async |world| {
         let (mut lines, room) = (world.subscribe(Position::NOW).await.unwrap(), &world.room);
+        world.outside.store.hold();
         for way in 1..=4 {
-            for (line, fails) in [(99, true), (way, false)] {
-                let disk = world.outside.disk.lock().await;
-                world.outside.fails_next_save.store(fails, SeqCst);
+            for (line, saved) in [(99, Err(SaveError::Full)), (way, Ok(()))] {
                 let key = format!("{way} {line}");
                 let say = async {
                     match way {
@@ -98,8 +97,8 @@ fn an_event_leaves_after_its_save_or_never() {
                     }
                 };
                 assert!(waits(say).await && waits(lines.next()).await);
-                drop(disk);
-                expect(&mut lines, (!fails).then_some(line)).await;
+                world.outside.store.end_oldest(saved.clone()).await;
+                expect(&mut lines, saved.is_ok().then_some(line)).await;
             }
         }
     });

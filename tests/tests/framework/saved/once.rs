@@ -1,13 +1,12 @@
 //! Calls with a key: each has its effect once, and a repetition gets the first reply.
 
-use std::collections::VecDeque;
-use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::testing::Log;
-use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
+use quorate::{MemoryStore, StateStore as _};
+use tests::scripted_store::ScriptedStore;
 use tests::until;
 use tokio::time::{Instant, advance};
 
@@ -87,46 +86,21 @@ impl Bare {
     pub fn ping(&mut self) {}
 }
 
-/// A store whose next saves fail, each after it has taken the state or not.
-#[derive(Clone, Default)]
-struct Flaky {
-    store: MemoryStore,
-    failures: Arc<Mutex<VecDeque<(SaveError, bool)>>>,
+/// Returns a store whose saves take time, so that other calls arrive meanwhile.
+fn slow_store() -> ScriptedStore {
+    let mut store = ScriptedStore::default();
+    store.delay = Duration::from_millis(1);
+    store
 }
 
-impl StateStore for Flaky {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.store.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        let (saving, failure) = (
-            self.store.save(state),
-            self.failures.lock().unwrap().pop_front(),
-        );
-        Box::pin(async move {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-            match failure {
-                Some((error, true)) => saving.await.and(Err(error)),
-                Some((error, false)) => Err(error),
-                None => saving.await,
-            }
-        })
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.store.clock()
-    }
-}
-
-async fn open(store: &Flaky) -> ActorRef<Account> {
+async fn open(store: &ScriptedStore) -> ActorRef<Account> {
     let spec = Account::spec().store(store.clone());
     System::new("bank").spawn(spec).await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_repetition_gets_the_first_reply_also_from_a_later_instance() {
-    let store = Flaky::default();
+    let store = slow_store();
     let account = open(&store).await;
     let twice = tokio::join!(account.pay(5).once("a"), account.pay(5).once("a"));
     assert_eq!(twice, (Ok(Ok(5)), Ok(Ok(5))));
@@ -141,7 +115,7 @@ async fn a_repetition_gets_the_first_reply_also_from_a_later_instance() {
 
 #[tokio::test(start_paused = true)]
 async fn a_key_serves_one_method_with_one_set_of_arguments() {
-    let account = open(&Flaky::default()).await;
+    let account = open(&slow_store()).await;
     account.pay(5).once("a").await.unwrap().unwrap();
     assert_eq!(account.pay(6).once("a").await, Err(CallError::KeyReused));
     assert_eq!(
@@ -158,7 +132,7 @@ async fn a_key_serves_one_method_with_one_set_of_arguments() {
 
 #[tokio::test(start_paused = true)]
 async fn a_reply_that_was_not_saved_is_given_once() {
-    let account = open(&Flaky::default()).await;
+    let account = open(&slow_store()).await;
     let handled = CallError::AlreadyHandled;
     assert_eq!(account.pay_plainly(5).once("plain").await, Ok(Ok(5)));
     assert_eq!(
@@ -181,15 +155,13 @@ async fn a_reply_that_was_not_saved_is_given_once() {
 #[tokio::test(start_paused = true)]
 async fn a_save_in_doubt_is_repeated_and_counts_once_whether_it_was_written_or_not() {
     for was_written in [false, true] {
-        let store = Flaky::default();
+        let store = slow_store();
         let account = open(&store).await;
-        let doubts = [
-            (SaveError::InDoubt, false),
-            (SaveError::InDoubt, was_written),
-        ];
-        store.failures.lock().unwrap().extend(doubts.clone());
+        store.doubt_next(false);
+        store.doubt_next(was_written);
         assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
-        store.failures.lock().unwrap().extend(doubts);
+        store.doubt_next(false);
+        store.doubt_next(was_written);
         let plain = account.pay_plainly(2).once("b").await;
         assert_eq!(
             plain.err(),
@@ -201,13 +173,9 @@ async fn a_save_in_doubt_is_repeated_and_counts_once_whether_it_was_written_or_n
 
 #[tokio::test(start_paused = true)]
 async fn no_reply_leaves_before_its_write_and_a_panic_writes_nothing() {
-    let store = Flaky::default();
+    let store = slow_store();
     let account = open(&store).await;
-    store
-        .failures
-        .lock()
-        .unwrap()
-        .push_back((SaveError::Full, false));
+    store.fail_next(SaveError::Full);
     assert_eq!(
         account.pay(5).once("a").await,
         Err(CallError::NotSaved(SaveError::Full))
@@ -220,28 +188,23 @@ async fn no_reply_leaves_before_its_write_and_a_panic_writes_nothing() {
     assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
     assert_eq!(account.pay(1).once("b").await, Ok(Ok(6)));
 
-    let doubts = vec![(SaveError::InDoubt, false); 100];
-    store.failures.lock().unwrap().extend(doubts);
+    store.fail_all(Some(SaveError::InDoubt));
     let error = account.pay(1).once("c").await.unwrap_err();
     assert!(error.may_have_been_handled(), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_hook_does_not_save_the_effect_of_a_request_without_its_key() {
-    let store = Flaky::default();
+    let store = slow_store();
     let account = open(&store).await;
-    store
-        .failures
-        .lock()
-        .unwrap()
-        .push_back((SaveError::InDoubt, false));
+    store.doubt_next(false);
     assert_eq!(account.pay_last(5).once("a").await, Ok(Ok(5)));
     assert_eq!(account.pay_last(5).once("a").await, Ok(Ok(5)));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_key_holds_for_a_day_and_an_older_request_never_runs() {
-    let account = open(&Flaky::default()).await;
+    let account = open(&slow_store()).await;
     let pay = |age| {
         account
             .pay(5)
@@ -259,7 +222,7 @@ async fn a_key_holds_for_a_day_and_an_older_request_never_runs() {
 
 #[tokio::test(start_paused = true)]
 async fn an_actor_refuses_new_keys_rather_than_drop_old_ones() {
-    let account = open(&Flaky::default()).await;
+    let account = open(&slow_store()).await;
     for key in 1..=1_000 {
         assert_eq!(account.pay(1).once(key.to_string()).await, Ok(Ok(key)));
     }
@@ -332,7 +295,7 @@ async fn a_call_that_loses_one_node_after_another_pauses() {
 
 #[tokio::test]
 async fn a_call_whose_node_is_lost_goes_on_at_the_next_location() {
-    let (near, far, store) = (System::new("near"), System::new("far"), Flaky::default());
+    let (near, far, store) = (System::new("near"), System::new("far"), slow_store());
     let spec = Account::spec().store(store.clone()).name(ACCOUNT);
     far.spawn(spec).await.unwrap();
     let listener = Listener::bind_with(([127, 0, 0, 1], 0).into(), ListenOptions::cluster("c"));
@@ -367,15 +330,11 @@ async fn a_call_whose_node_is_lost_goes_on_at_the_next_location() {
 
 #[tokio::test(start_paused = true)]
 async fn a_call_stays_with_the_one_of_many_actors_that_may_have_its_key() {
-    let (store, (redirector, any)) = (Flaky::default(), ActorRef::redirected());
-    let (first, second) = (open(&store).await, open(&Flaky::default()).await);
+    let (store, (redirector, any)) = (slow_store(), ActorRef::redirected());
+    let (first, second) = (open(&store).await, open(&slow_store()).await);
     redirector.choose_among_many();
     redirector.set(&first, 0);
-    store
-        .failures
-        .lock()
-        .unwrap()
-        .push_back((SaveError::InDoubt, true));
+    store.doubt_next(true);
     let choosing = async {
         while first.balance().await != Ok(5) {}
         redirector.set(&second, 0);
@@ -390,7 +349,7 @@ async fn a_call_stays_with_the_one_of_many_actors_that_may_have_its_key() {
 /// These bytes are stored for ever.
 #[tokio::test]
 async fn a_key_keeps_its_stored_form() {
-    let store = Flaky::default();
+    let store = slow_store();
     open(&store).await.pay(5).once("a").await.unwrap().unwrap();
     let mut stored = store.load().await.unwrap().unwrap().bytes;
     // The end of the key's day, in the request and in its signature.

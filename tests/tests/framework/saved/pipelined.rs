@@ -5,9 +5,10 @@ mod ledger;
 use quorate::prelude::*;
 use quorate::remote::{ConnectOptions, ListenOptions, Listener};
 use quorate::{ExitReason, MemoryStore};
+use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 
-use self::ledger::{Audit, LEDGER, Ledger, ManualStore, Overlapping, Seen, Way, settle};
+use self::ledger::{Audit, LEDGER, Ledger, Overlapping, Seen, Way, settle};
 
 const IN_DOUBT: CallError = CallError::NotSaved(SaveError::InDoubt);
 
@@ -15,7 +16,7 @@ struct Stage {
     system: System,
     ledger: ActorRef<Ledger>,
     audit: ActorRef<Audit>,
-    store: ManualStore,
+    store: ScriptedStore,
     seen: Seen,
 }
 
@@ -25,13 +26,12 @@ impl Stage {
     }
 
     async fn with(
-        finish: impl FnOnce(ChildSpec<Ledger>, ManualStore) -> ChildSpec<Ledger>,
+        finish: impl FnOnce(ChildSpec<Ledger>, ScriptedStore) -> ChildSpec<Ledger>,
     ) -> Self {
-        let (system, store, seen) = (
-            System::new("books"),
-            ManualStore::default(),
-            Seen::default(),
-        );
+        let (system, seen) = (System::new("books"), Seen::default());
+        let mut store = ScriptedStore::default();
+        store.bytes_max = Some(1_000);
+        store.hold();
         let noted = seen.clone();
         let audit = system
             .spawn(Audit::spec_with(move || Audit(noted.clone())))
@@ -46,6 +46,12 @@ impl Stage {
             store,
             seen,
         }
+    }
+
+    /// Ends the oldest write, and lets the ledger go as far as it can.
+    async fn end_write(&self, result: Result<(), SaveError>) {
+        self.store.end_oldest(result).await;
+        settle().await;
     }
 
     fn seen(&self) -> Vec<u64> {
@@ -77,16 +83,16 @@ async fn saves_share_the_next_write_and_each_reply_waits_for_its_own() {
         begin!(stage, add(1)),
     ];
     let read = begin!(stage, read());
-    assert_eq!((stage.store.under_way(), first.is_finished()), (1, false));
-    stage.store.end(Ok(())).await;
+    assert_eq!((stage.store.held(), first.is_finished()), (1, false));
+    stage.end_write(Ok(())).await;
     assert_eq!(first.await.unwrap(), Ok(Ok(1)));
     assert!(!second.is_finished() && !read.is_finished());
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(
         (third.await.unwrap(), read.await.unwrap()),
         (Ok(Ok(3)), Ok(3))
     );
-    assert_eq!(stage.store.under_way(), 0);
+    assert_eq!(stage.store.held(), 0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -106,7 +112,7 @@ async fn each_effect_waits_for_its_save_and_is_dropped_with_it() {
         for (written, seen) in [(Err(SaveError::InDoubt), &[][..]), (Ok(()), &[1])] {
             let call = begin!(stage, add_and_tell(way));
             assert!(stage.seen().is_empty(), "{way:?}");
-            stage.store.end(written.clone()).await;
+            stage.end_write(written.clone()).await;
             assert_eq!(
                 call.await.unwrap(),
                 written.map_err(CallError::NotSaved),
@@ -123,7 +129,7 @@ async fn a_forward_and_a_port_on_another_thread_wait_for_a_save_that_comes_after
     for (written, reply) in [(Err(SaveError::InDoubt), Err(IN_DOUBT)), (Ok(()), Ok(1))] {
         let (watch, forward) = (begin!(stage, watch()), begin!(stage, add_and_forward()));
         assert!(stage.seen().is_empty() && !watch.is_finished());
-        stage.store.end(written).await;
+        stage.end_write(written).await;
         assert_eq!(watch.await.unwrap(), reply);
         assert_eq!(forward.await.unwrap(), reply);
     }
@@ -133,13 +139,13 @@ async fn a_forward_and_a_port_on_another_thread_wait_for_a_save_that_comes_after
 async fn other_methods_and_reminders_see_only_saved_state() {
     let stage = Stage::new().await;
     let (_add, report) = (begin!(stage, add(5)), begin!(stage, report()));
-    stage.store.end(Err(SaveError::Full)).await;
+    stage.end_write(Err(SaveError::Full)).await;
     assert_eq!((report.await.unwrap(), stage.seen()), (Ok(()), vec![0]));
 
     let _calls = (begin!(stage, add(2)), begin!(stage, remind()));
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(stage.seen(), [0], "the reminder itself is not saved yet");
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(stage.seen(), [0, 2]);
 }
 
@@ -151,9 +157,9 @@ async fn a_store_that_opts_in_gets_several_writes_and_all_end_before_the_next_lo
         begin!(stage, add(1)),
         begin!(stage, add(1)),
     ];
-    assert_eq!(stage.store.under_way(), 3);
-    stage.store.end(Ok(())).await;
-    stage.store.end(Err(SaveError::TooLarge(1))).await;
+    assert_eq!(stage.store.held(), 3);
+    stage.end_write(Ok(())).await;
+    stage.end_write(Err(SaveError::TooLarge(1))).await;
     assert_eq!(first.await.unwrap(), Ok(Ok(1)));
     assert_eq!(
         second.await.unwrap(),
@@ -162,7 +168,7 @@ async fn a_store_that_opts_in_gets_several_writes_and_all_end_before_the_next_lo
     );
     assert_eq!(third.await.unwrap(), Err(IN_DOUBT));
     let read = begin!(stage, read());
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(read.await.unwrap(), Ok(3));
 }
 
@@ -171,20 +177,20 @@ async fn a_panic_drops_only_the_saves_and_replies_of_its_method() {
     let stage = Stage::new().await;
     let (earlier, unlucky) = (begin!(stage, add(1)), begin!(stage, add(13)));
     assert!(matches!(unlucky.await.unwrap(), Err(CallError::Exited(_))));
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(earlier.await.unwrap(), Ok(Ok(1)));
     assert_eq!(stage.ledger.read().await, Ok(1));
 
     let (watch, _unlucky) = (begin!(stage, watch()), begin!(stage, add(13)));
     assert!(matches!(watch.await.unwrap(), Err(CallError::Exited(_))));
-    assert_eq!(stage.store.under_way(), 0);
+    assert_eq!(stage.store.held(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_state_that_is_too_large_fails_only_its_own_call() {
     let (stage, too_large) = (Stage::new().await, SaveError::TooLarge(1_000));
     let (earlier, large) = (begin!(stage, add(1)), begin!(stage, add(2_000)));
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!(earlier.await.unwrap(), Ok(Ok(1)));
     assert_eq!(large.await.unwrap(), Ok(Err(too_large.clone())));
     assert_eq!(
@@ -201,20 +207,17 @@ async fn a_repetition_waits_for_the_first_attempt_and_both_outlast_a_failed_writ
         begin!(stage, add(1).once("a")),
         begin!(stage, add(1).once("a")),
     ];
-    stage.store.end(Err(SaveError::InDoubt)).await;
+    stage.end_write(Err(SaveError::InDoubt)).await;
     sleep(Duration::from_secs(20)).await;
     assert!(
         calls.iter().all(|it| !it.is_finished()),
         "their default timeout is 30 s"
     );
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     for call in calls {
         assert_eq!(call.await.unwrap(), Ok(Ok(1)));
     }
-    assert_eq!(
-        (stage.ledger.read().await, stage.store.under_way()),
-        (Ok(1), 0)
-    );
+    assert_eq!((stage.ledger.read().await, stage.store.held()), (Ok(1), 0));
 }
 
 #[tokio::test(start_paused = true)]
@@ -227,7 +230,7 @@ async fn a_stop_and_an_idle_end_wait_for_the_write_and_a_kill_does_not() {
     ActorRef::stop(&stage.ledger);
     settle().await;
     assert!(stage.seen().is_empty(), "`stopped` waits");
-    stage.store.end(Ok(())).await;
+    stage.end_write(Ok(())).await;
     assert_eq!((add.await.unwrap(), stage.seen()), (Ok(Ok(1)), vec![1]));
 
     let stage = Stage::new().await;
@@ -242,11 +245,8 @@ async fn a_stop_and_an_idle_end_wait_for_the_write_and_a_kill_does_not() {
             Err(CallError::Exited(ExitReason::Killed))
         );
     }
-    stage.store.end(Err(SaveError::InDoubt)).await;
-    assert_eq!(
-        (stage.ledger.read().await, stage.store.under_way()),
-        (Ok(0), 0)
-    );
+    stage.end_write(Err(SaveError::InDoubt)).await;
+    assert_eq!((stage.ledger.read().await, stage.store.held()), (Ok(0), 0));
 }
 
 #[tokio::test(start_paused = true)]
@@ -350,10 +350,10 @@ async fn a_caller_on_another_node_learns_why_a_write_has_failed() {
         SaveError::Failed("disk".into()),
     ] {
         let failing = async {
-            while stage.store.under_way() == 0 {
+            while stage.store.held() == 0 {
                 tokio::task::yield_now().await;
             }
-            stage.store.end(Err(error.clone())).await;
+            stage.end_write(Err(error.clone())).await;
         };
         let (reply, ()) = tokio::join!(ledger.add(1).timeout(tests::PATIENCE), failing);
         assert_eq!(reply, Err(CallError::NotSaved(error)));

@@ -8,25 +8,23 @@ use std::time::SystemTime;
 use quorate::host::ReminderFacts;
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
+use quorate::{StateStore as _, StoredState};
+use tests::scripted_store::ScriptedStore;
 use tokio::time::{Instant, sleep};
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// A store that counts its writes, and the times of the attempts.
+/// A store, and the times of the attempts.
 #[derive(Clone, Default)]
 struct World {
-    store: MemoryStore,
-    wakes_actor: bool,
-    is_full: Arc<AtomicBool>,
+    store: ScriptedStore,
     is_fatal: Arc<AtomicBool>,
-    writes: Log<()>,
     attempts: Log<Instant>,
 }
 
 impl World {
     async fn start(&self, init: &'static str) -> Option<ActorRef<Folder>> {
-        let spec = Folder::spec(self.clone(), init).reminder_store(self.clone());
+        let spec = Folder::spec(self.clone(), init).reminder_store(self.store.clone());
         let spec = spec.restart(Restart::Temporary);
         System::new("test").spawn(spec).await.ok()
     }
@@ -37,7 +35,6 @@ impl World {
         assert_eq!(folder.plan().await, Ok(Ok(())));
         ActorRef::kill(&folder);
         sleep(2 * SECOND).await;
-        self.writes.take();
     }
 
     /// Starts an actor, and kills it in its next attempt. Returns the time of that attempt.
@@ -59,28 +56,6 @@ impl World {
 
     async fn facts(&self) -> ReminderFacts {
         self.stored().await.unwrap().reminder_facts().remove(0)
-    }
-}
-
-impl StateStore for World {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.store.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        if state.is_some() && self.is_full.load(Ordering::Relaxed) {
-            return Box::pin(async { Err(SaveError::Full) });
-        }
-        self.writes.add(());
-        self.store.save(state)
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.store.clock()
-    }
-
-    fn wakes_actor(&self) -> bool {
-        self.wakes_actor
     }
 }
 
@@ -140,17 +115,14 @@ async fn an_ordinary_reminder_pays_no_write_before_its_attempt() {
     ActorRef::kill(&first);
     world.start("").await.unwrap();
     sleep(2 * SECOND).await;
-    assert_eq!(
-        (world.attempts.all().len(), world.writes.all().len()),
-        (1, 2)
-    );
+    assert_eq!((world.attempts.all().len(), world.store.saves()), (1, 2));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_store_that_is_full_does_not_keep_a_risky_attempt_from_running() {
     let world = World::default();
     world.leave_due_reminder().await;
-    world.is_full.store(true, Ordering::Relaxed);
+    world.store.run_out_of_space();
     world.start("").await.unwrap();
     sleep(SECOND).await;
     assert_eq!(world.attempts.all().len(), 1);
@@ -160,14 +132,12 @@ async fn a_store_that_is_full_does_not_keep_a_risky_attempt_from_running() {
 #[tokio::test(start_paused = true)]
 async fn the_start_of_a_woken_actor_counts_only_if_it_never_ends() {
     for init in ["fails", "panics", "hangs"] {
-        let world = World {
-            wakes_actor: true,
-            ..World::default()
-        };
+        let mut world = World::default();
+        world.store.wakes_actor = true;
         world.leave_due_reminder().await;
         let started = tokio::time::timeout(SECOND, world.start(init)).await;
         assert!(!matches!(started, Ok(Some(_))));
-        let is_paused = world.facts().await.due > world.clock().now_at_once();
+        let is_paused = world.facts().await.due > world.store.clock().now_at_once();
         assert_eq!(is_paused, init == "hangs", "{init}");
     }
 }

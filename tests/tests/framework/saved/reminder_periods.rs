@@ -1,40 +1,38 @@
 //! Periodic reminders, and the clock of an actor, in virtual time.
 
-use std::sync::Arc;
 use std::time::SystemTime;
 
+use quorate::StateStore as _;
 use quorate::prelude::*;
 use quorate::testing::Log;
-use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
+use tests::scripted_store::ScriptedStore;
 use tokio::time::sleep;
 
 type Saved = Result<(), SaveError>;
 
-/// A store that counts its writes, and the seconds at which reports have run.
+/// A store, and the seconds at which reports have run.
 #[derive(Clone)]
 struct World {
     system: System,
-    store: MemoryStore,
+    store: ScriptedStore,
     began: SystemTime,
-    writes: Log<()>,
     runs: Log<u64>,
 }
 
 impl World {
     fn new() -> Self {
-        let store = MemoryStore::default();
+        let store = ScriptedStore::default();
         Self {
             system: System::new("test"),
             began: store.clock().now_at_once(),
             store,
-            writes: Log::default(),
             runs: Log::default(),
         }
     }
 
     async fn start(&self, period: u64, kind: &str) -> ActorRef<Reporter> {
         let spec = Reporter::spec(self.clone(), period, kind.to_owned());
-        let spec = spec.reminder_store(self.clone());
+        let spec = spec.reminder_store(self.store.clone());
         self.system.spawn(spec).await.unwrap()
     }
 
@@ -44,21 +42,6 @@ impl World {
         sleep(Duration::from_secs(seconds)).await;
         self.system.terminate(&reporter).await;
         self.runs.take()
-    }
-}
-
-impl StateStore for World {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.store.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        self.writes.add(());
-        self.store.save(state)
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.store.clock()
     }
 }
 
@@ -109,7 +92,7 @@ async fn each_start_may_set_a_period_without_moving_its_next_run_and_without_a_w
         runs.extend(world.run(10, "plain", 7).await);
     }
     assert_eq!(runs, [10, 20, 30]);
-    assert_eq!(world.writes.all().len(), 1 + runs.len());
+    assert_eq!(world.store.saves(), 1 + runs.len());
 }
 
 #[tokio::test(start_paused = true)]

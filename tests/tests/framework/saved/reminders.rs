@@ -1,12 +1,12 @@
 //! Reminders on one node, mostly in virtual time.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use proptest::prelude::{any, proptest};
 use quorate::prelude::*;
-use quorate::{FileStore, MemoryStore, REMINDERS_MAX, StateStore, StoredState, Storing, WallClock};
+use quorate::{FileStore, REMINDERS_MAX, StateStore as _, StoredState};
+use tests::scripted_store::ScriptedStore;
 use tests::until;
 use tokio::time::{Instant, sleep};
 
@@ -16,9 +16,7 @@ type Saved = Result<(), SaveError>;
 #[derive(Clone)]
 struct World {
     system: System,
-    store: MemoryStore,
-    is_broken: Arc<AtomicBool>,
-    wakes_actor: bool,
+    store: ScriptedStore,
     began: Instant,
     log: Arc<Mutex<Vec<String>>>,
 }
@@ -27,16 +25,14 @@ impl World {
     fn new() -> Self {
         Self {
             system: System::new("test"),
-            store: MemoryStore::default(),
-            is_broken: Arc::default(),
-            wakes_actor: false,
+            store: ScriptedStore::default(),
             began: Instant::now(),
             log: Arc::default(),
         }
     }
 
     fn spec(&self) -> ChildSpec<Bell> {
-        Bell::spec(self.clone()).store(self.clone())
+        Bell::spec(self.clone()).store(self.store.clone())
     }
 
     /// Starts a bell, and sets reminders with these names and delays in seconds.
@@ -61,27 +57,6 @@ impl World {
 
     async fn stored(&self) -> Option<StoredState> {
         self.store.load().await.unwrap()
-    }
-}
-
-impl StateStore for World {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.store.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        if self.is_broken.load(Ordering::Relaxed) {
-            return Box::pin(async { Err(SaveError::Full) });
-        }
-        self.store.save(state)
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.store.clock()
-    }
-
-    fn wakes_actor(&self) -> bool {
-        self.wakes_actor
     }
 }
 
@@ -228,9 +203,8 @@ async fn a_failed_reminder_comes_ever_later_up_to_an_hour_apart() {
     for name in ["err", "panic", "unsaved", "unremoved"] {
         let world = World::new();
         let first = ActorRef::pin(&world.bell(&[(name, 1)]).await);
-        world
-            .is_broken
-            .store(name == "unremoved", Ordering::Relaxed);
+        let failure = (name == "unremoved").then_some(SaveError::Full);
+        world.store.fail_all(failure);
         let times = (1..=12).map(|it| (1 << it) - 1).chain([7_695, 11_295]);
         let expected: Vec<_> = times.map(|at| format!("{name}@{at}")).collect();
         assert_eq!(world.pass(12_000).await, expected.join(" "));
@@ -261,10 +235,8 @@ async fn reminders_and_messages_do_not_starve_each_other() {
 #[tokio::test(start_paused = true)]
 async fn an_idle_actor_ends_before_its_reminder_only_if_it_will_be_started_for_it() {
     for (wakes_actor, expected) in [(false, "a@1 b@60"), (true, "a@1")] {
-        let world = World {
-            wakes_actor,
-            ..World::new()
-        };
+        let mut world = World::new();
+        world.store.wakes_actor = wakes_actor;
         let first = world.bell(&[("a", 1), ("b", 60)]).await;
         world.system.terminate(&first).await;
         assert_eq!(world.pass(1).await, "");
@@ -284,14 +256,14 @@ async fn an_unreadable_reminder_is_kept_for_a_program_that_reads_it() {
     let bell = world.bell(&[("a", 1)]).await;
     assert_eq!(bell.count().await, Ok(Ok(1)));
     world.system.terminate(&bell).await;
-    let gong = Gong::spec(world.clone()).reminder_store(world.clone());
+    let gong = Gong::spec(world.clone()).reminder_store(world.store.clone());
     let gong = world.system.spawn(gong).await.unwrap();
     assert_eq!(world.pass(100).await, "gong@0");
     let stuck = world.stored().await.unwrap().stuck_reminders();
     assert_eq!(stuck, ["the reminder \"a\" for the method `ring`"]);
 
     world.system.terminate(&gong).await;
-    let chime = Chime::spec(world.clone()).reminder_store(world.clone());
+    let chime = Chime::spec(world.clone()).reminder_store(world.store.clone());
     world.system.spawn(chime).await.unwrap();
     assert_eq!(world.pass(100).await, "a*0@127");
     assert_eq!(world.stored().await, Some(StoredState::of(&1u8)));

@@ -1,12 +1,11 @@
 //! Actors that save a part of their state, on one node.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate::prelude::*;
 use quorate::testing::{self, ActorWatch};
-use quorate::{FileStore, MemoryStore, StartError, StateStore, StoredState, Storing};
+use quorate::{FileStore, MemoryStore, StartError};
+use tests::scripted_store::ScriptedStore;
 
 /// The saved part of [`Invoices`].
 #[message]
@@ -47,13 +46,13 @@ impl Reserved {
 #[tokio::test]
 async fn a_start_can_save_and_fails_if_it_cannot() {
     let system = System::new("test");
-    let store = Unreliable::default();
+    let store = ScriptedStore::default();
     for starts in 1..=2 {
         let spec = Reserved::spec().store(store.clone());
         let actor = system.spawn(spec).await.expect("it starts");
         assert_eq!(actor.starts().await, Ok(starts));
     }
-    store.is_broken.store(true, Ordering::Relaxed);
+    store.fail_all(Some(SaveError::InDoubt));
     let spec = Reserved::spec().store(store.clone());
     system.spawn(spec).await.expect_err("it cannot save");
 }
@@ -107,29 +106,6 @@ impl Invoices {
     }
 }
 
-/// A store that can be out of order.
-#[derive(Clone, Default)]
-struct Unreliable {
-    store: MemoryStore,
-    is_broken: Arc<AtomicBool>,
-}
-
-impl StateStore for Unreliable {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.store.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        if self.is_broken.load(Ordering::Relaxed) {
-            return Box::pin(async {
-                tokio::task::yield_now().await;
-                Err(SaveError::InDoubt)
-            });
-        }
-        self.store.save(state)
-    }
-}
-
 fn invoices() -> ChildSpec<Invoices> {
     Invoices::spec("A-".to_owned())
 }
@@ -171,12 +147,13 @@ async fn a_file_keeps_the_state_beyond_the_process() {
 #[tokio::test]
 async fn after_a_failed_save_the_actor_goes_on_from_the_last_saved_state() {
     let system = System::new("test");
-    let store = Unreliable::default();
+    let mut store = ScriptedStore::default();
+    store.delay = Duration::from_millis(1);
     let spec = invoices().store(store.clone());
     let invoices = system.spawn(spec.restart(Restart::Temporary)).await;
     let invoices = invoices.expect("it starts");
     assert_eq!(invoices.number(7).await, Ok(Ok(1)));
-    store.is_broken.store(true, Ordering::Relaxed);
+    store.fail_all(Some(SaveError::InDoubt));
     // More failures than restarts would be allowed, and a call that waits behind each.
     for _ in 0..20 {
         let (failed, waiting) = tokio::join!(async { invoices.number(8).await }, async {
@@ -185,18 +162,18 @@ async fn after_a_failed_save_the_actor_goes_on_from_the_last_saved_state() {
         assert_eq!(failed, Ok(Err(SaveError::InDoubt)));
         assert_eq!(waiting.as_deref(), Ok("A-1"));
     }
-    store.is_broken.store(false, Ordering::Relaxed);
+    store.fail_all(None);
     assert_eq!(invoices.number(8).await, Ok(Ok(2)));
 }
 
 #[test]
 fn a_failed_save_fires_the_monitors_of_its_actor_and_ends_no_incarnation() {
     testing::run(async {
-        let store = Unreliable::default();
+        let store = ScriptedStore::default();
         let spec = invoices().store(store.clone());
         let invoices = System::new("test").spawn(spec).await.expect("it starts");
         let watch = ActorWatch::of(&invoices);
-        store.is_broken.store(true, Ordering::Relaxed);
+        store.fail_all(Some(SaveError::InDoubt));
         for _ in 0..2 {
             let exited = testing::wait_for(ActorRef::exited(&invoices));
             let (reason, _) = tokio::join!(biased; exited, invoices.number(8));
@@ -211,10 +188,10 @@ fn a_failed_save_fires_the_monitors_of_its_actor_and_ends_no_incarnation() {
 #[tokio::test]
 async fn a_save_that_is_dropped_before_its_end_reinitialises_the_actor() {
     let system = System::new("test");
-    let store = Unreliable::default();
+    let store = ScriptedStore::default();
     let invoices = system.spawn(invoices().store(store.clone())).await;
     let invoices = invoices.expect("it starts");
-    store.is_broken.store(true, Ordering::Relaxed);
+    store.hold();
     invoices.hurry().await.expect("it is handled");
     assert_eq!(invoices.last().await.as_deref(), Ok("A-0"));
 }

@@ -2,6 +2,7 @@
 
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
+use tests::scripted_store::ScriptedStore;
 use tests::three_regions::until;
 use tests::{PATIENCE, simulate};
 
@@ -67,19 +68,6 @@ impl Listener {
     }
 }
 
-/// A store whose saves fail.
-struct Broken;
-
-impl quorate::StateStore for Broken {
-    fn load(&self) -> quorate::Storing<Option<quorate::StoredState>> {
-        Box::pin(async { Ok(None) })
-    }
-
-    fn save(&self, _: Option<quorate::StoredState>) -> quorate::Storing<()> {
-        Box::pin(async { Err(SaveError::InDoubt) })
-    }
-}
-
 #[test]
 fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_actor() {
     simulate(async || {
@@ -94,7 +82,9 @@ fn monitors_on_all_nodes_hear_each_failed_save_of_a_plain_keyed_or_singleton_act
         site.settle().await.unwrap();
         let first = site.node("solo", 0);
         let system = first.cluster().system().clone();
-        let plain = Room::spec().store(Broken).group(PLAIN);
+        let broken = ScriptedStore::default();
+        broken.fail_all(Some(SaveError::InDoubt));
+        let plain = Room::spec().store(broken).group(PLAIN);
         let plain = system.spawn(plain).await.unwrap();
 
         let mut listeners = Vec::new();

@@ -1,11 +1,10 @@
-//! An actor with pipelined methods, and a store whose writes end when the test says so.
+//! An actor with pipelined methods, and a store that takes several writes at once.
 
-use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 
 use quorate::prelude::*;
-use quorate::{MemoryStore, StateStore, StoredState, Storing, WallClock};
-use tokio::sync::oneshot;
+use quorate::{StateStore, StoredState, Storing};
+use tests::scripted_store::ScriptedStore;
 
 pub(super) const LEDGER: Name<Ledger> = Name::new("ledger");
 
@@ -159,53 +158,9 @@ impl Ledger {
     }
 }
 
-type Write = (Option<StoredState>, oneshot::Sender<Result<(), SaveError>>);
-
-/// A store that takes one write at a time.
-#[derive(Clone, Default)]
-pub(super) struct ManualStore {
-    memory: MemoryStore,
-    writes: Arc<Mutex<VecDeque<Write>>>,
-}
-
-impl ManualStore {
-    pub(super) fn under_way(&self) -> usize {
-        self.writes.lock().unwrap().len()
-    }
-
-    /// Ends the oldest write.
-    pub(super) async fn end(&self, result: Result<(), SaveError>) {
-        let (state, done) = self.writes.lock().unwrap().pop_front().expect("a write");
-        if result.is_ok() {
-            self.memory.save(state).await.unwrap();
-        }
-        drop(done.send(result));
-        settle().await;
-    }
-}
-
-impl StateStore for ManualStore {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.memory.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        let (done, result) = oneshot::channel();
-        self.writes.lock().unwrap().push_back((state, done));
-        Box::pin(async move { result.await.unwrap() })
-    }
-
-    fn bytes_max(&self) -> usize {
-        1_000
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.memory.clock()
-    }
-}
-
-/// The same store, which takes several writes at once.
-pub(super) struct Overlapping(pub(super) ManualStore);
+/// Opts in to several writes at once. The scripted store itself keeps the default of `begin_save`,
+/// so that the other tests cover that default.
+pub(super) struct Overlapping(pub(super) ScriptedStore);
 
 impl StateStore for Overlapping {
     fn load(&self) -> Storing<Option<StoredState>> {

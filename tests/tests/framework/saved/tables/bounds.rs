@@ -2,9 +2,10 @@
 
 use quorate::prelude::*;
 use quorate::{MemoryStore, StateStore as _, Table};
+use tests::scripted_store::ScriptedStore;
 use tokio::time::Instant;
 
-use super::{BOOKS, OwnStore, book, books, fill, in_actor, open, record};
+use super::{BOOKS, book, books, fill, in_actor, open, record};
 
 #[tokio::test]
 async fn a_key_a_value_and_a_save_have_bounds() {
@@ -60,7 +61,7 @@ fn the_name_of_a_table_has_bounds() {
 
 #[tokio::test(start_paused = true)]
 async fn t10_a_store_without_rows_becomes_full_and_can_be_emptied() {
-    let shelf = open(&OwnStore::default()).await;
+    let shelf = open(&ScriptedStore::default()).await;
     for key in 1..=5 {
         assert_eq!(shelf.add(100_000).await, Ok(Ok(key)));
     }

@@ -12,10 +12,9 @@ mod reads;
 mod versions;
 
 use std::pin::Pin;
-use std::sync::Arc;
 
 use quorate::prelude::*;
-use quorate::{MemoryStore, ReadError, StateStore, StoredState, Storing, Table, WallClock};
+use quorate::{ReadError, StateStore, StoredState, Table};
 
 const BOOKS: Table<u64, Vec<u8>> = Table::new("books");
 
@@ -115,24 +114,6 @@ async fn fill(store: &(impl StateStore + Clone)) {
 
 async fn record(store: &impl StateStore) -> StoredState {
     store.load().await.unwrap().expect("a record")
-}
-
-/// A store of a user, which has no rows.
-#[derive(Clone, Default)]
-struct OwnStore(MemoryStore);
-
-impl StateStore for OwnStore {
-    fn load(&self) -> Storing<Option<StoredState>> {
-        self.0.load()
-    }
-
-    fn save(&self, state: Option<StoredState>) -> Storing<()> {
-        self.0.save(state)
-    }
-
-    fn clock(&self) -> Arc<dyn WallClock> {
-        self.0.clock()
-    }
 }
 
 type Running<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;

@@ -4,9 +4,10 @@ use std::time::SystemTime;
 
 use quorate::prelude::*;
 use quorate::{FileStore, MemoryStore, StateStore};
+use tests::scripted_store::ScriptedStore;
 use tokio::time::advance;
 
-use super::{OwnStore, Shelf, close, open, record};
+use super::{Shelf, close, open, record};
 
 /// Counts from 1 to `last` in a new actor, with one key for each number.
 async fn count_to(last: u64, store: &(impl StateStore + Clone)) {
@@ -51,12 +52,12 @@ async fn keys_keep_the_form_of_earlier_releases_up_to_4_kib() {
 
 #[tokio::test]
 async fn all_keys_of_an_earlier_release_move_with_the_next_save() {
-    let store = OwnStore::default();
+    let store = ScriptedStore::default();
     count_to(200, &store).await;
     assert!(!record(&store).await.has_entries());
-    count_to(201, &store.0).await;
+    count_to(201, &store.memory).await;
     assert!(record(&store).await.has_entries());
-    count_to(201, &store.0).await;
+    count_to(201, &store.memory).await;
 }
 
 #[tokio::test(start_paused = true)]

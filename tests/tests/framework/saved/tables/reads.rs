@@ -8,8 +8,9 @@ use proptest::collection::{btree_set, vec};
 use proptest::prelude::{ProptestConfig, Strategy, any, proptest};
 use proptest::sample::select;
 use quorate::{FileStore, HandlerError, MemoryStore, ReadError, StateStore, Table, TableKey};
+use tests::scripted_store::ScriptedStore;
 
-use super::{BOOKS, OwnStore, block_on, book, books, fill, in_actor, open, record};
+use super::{BOOKS, block_on, book, books, fill, in_actor, open, record};
 
 async fn entries_outlive_their_actor(store: impl StateStore + Clone) {
     const OTHER: Table<String, u8> = Table::new("book");
@@ -52,17 +53,17 @@ async fn entries_outlive_their_actor(store: impl StateStore + Clone) {
 async fn entries_outlive_their_actor_until_it_forgets_them() {
     let home = tempfile::tempdir().unwrap();
     entries_outlive_their_actor(MemoryStore::default()).await;
-    entries_outlive_their_actor(OwnStore::default()).await;
+    entries_outlive_their_actor(ScriptedStore::default()).await;
     entries_outlive_their_actor(FileStore::new(home.path().join("shelf"))).await;
     assert_eq!(home.path().read_dir().unwrap().count(), 0);
 }
 
 #[tokio::test]
 async fn a_record_without_its_rows_starts_and_its_table_never_seems_empty() {
-    let (store, copy) = (MemoryStore::default(), MemoryStore::default());
-    fill(&store).await;
-    copy.save(Some(record(&store).await)).await.unwrap();
-    for shelf in [open(&OwnStore(store)).await, open(&copy).await] {
+    let (without_rows, copy) = (ScriptedStore::default(), MemoryStore::default());
+    fill(&without_rows.memory).await;
+    copy.save(Some(record(&without_rows).await)).await.unwrap();
+    for shelf in [open(&without_rows).await, open(&copy).await] {
         assert_eq!(shelf.count().await, Ok(20));
         assert!(matches!(
             shelf.get(1).await,
