@@ -23,5 +23,6 @@ pub mod refs;
 pub mod replica;
 pub mod sharding;
 pub mod singletons;
+pub mod stores;
 
 quorate::testing::simulation_hooks!();

@@ -5,6 +5,8 @@
 //! - `once`: calls with an idempotency key.
 //! - `tables`: tables, and the idempotency keys that lie beside them.
 //! - `reminders`, `reminder_attempts`, `reminder_periods`, `reminder_retries`: reminders.
+//!
+//! The suite that all stores pass is `stores`, among the tests of the regions.
 
 mod field;
 pub mod once;

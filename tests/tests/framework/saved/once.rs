@@ -99,21 +99,6 @@ async fn open(store: &ScriptedStore) -> ActorRef<Account> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_repetition_gets_the_first_reply_also_from_a_later_instance() {
-    let store = slow_store();
-    let account = open(&store).await;
-    let twice = tokio::join!(account.pay(5).once("a"), account.pay(5).once("a"));
-    assert_eq!(twice, (Ok(Ok(5)), Ok(Ok(5))));
-    assert_eq!(account.balance().once("look").await, Ok(5));
-    assert_eq!(account.pay(2).await, Ok(Ok(7)));
-
-    let account = open(&store).await;
-    assert_eq!(account.pay(5).once("a").await, Ok(Ok(5)));
-    assert_eq!(account.balance().once("look").await, Ok(5));
-    assert_eq!(account.balance().await, Ok(7));
-}
-
-#[tokio::test(start_paused = true)]
 async fn a_key_serves_one_method_with_one_set_of_arguments() {
     let account = open(&slow_store()).await;
     account.pay(5).once("a").await.unwrap().unwrap();

@@ -1,13 +1,12 @@
-//! Reminders on one node, mostly in virtual time.
+//! Reminders on one node, in virtual time.
 
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use proptest::prelude::{any, proptest};
 use quorate::prelude::*;
-use quorate::{FileStore, REMINDERS_MAX, StateStore as _, StoredState};
+use quorate::{REMINDERS_MAX, StateStore as _, StoredState};
 use tests::scripted_store::ScriptedStore;
-use tests::until;
 use tokio::time::{Instant, sleep};
 
 type Saved = Result<(), SaveError>;
@@ -291,28 +290,6 @@ async fn a_reminder_with_a_ref_or_beyond_a_bound_saves_nothing() {
             .to_string()
             .contains("reminder_store")
     );
-}
-
-#[tokio::test]
-async fn a_reminder_in_a_file_outlives_its_actor() {
-    let (world, folder) = (World::new(), tempfile::tempdir().unwrap());
-    let spec = || {
-        world
-            .spec()
-            .store(FileStore::new(folder.path().join("bell")))
-    };
-    let has_rung = async || world.pass(0).await.starts_with("hang").then_some(());
-    let first = world
-        .system
-        .spawn(spec().shutdown(Shutdown::Kill))
-        .await
-        .unwrap();
-    assert_eq!(first.set("hang", 1).await, Ok(Ok(())));
-    until("the reminder", has_rung).await;
-    assert!(world.began.elapsed() >= Duration::from_secs(1));
-    world.system.terminate(&first).await;
-    world.system.spawn(spec()).await.unwrap();
-    until("its repetition", has_rung).await;
 }
 
 /// The time of the reminder in [`golden`], in the year 2109.

@@ -90,19 +90,9 @@ impl Invoices {
         drop(tokio::time::timeout(Duration::ZERO, save).await);
     }
 
-    /// Deletes the book.
-    pub async fn burn(&mut self, cx: &mut Context<Self>) -> Result<(), SaveError> {
-        cx.forget().await
-    }
-
     /// Returns the prefix and the last number.
     pub fn last(&mut self) -> String {
         format!("{}{}", self.prefix, self.book.last)
-    }
-
-    /// Panics.
-    pub fn crash(&mut self) {
-        panic!("as asked");
     }
 }
 
@@ -111,31 +101,9 @@ fn invoices() -> ChildSpec<Invoices> {
 }
 
 #[tokio::test]
-async fn an_actor_starts_again_from_its_last_saved_state() {
-    let system = System::new("test");
-    let invoices = system.spawn(invoices().store(MemoryStore::default())).await;
-    let invoices = invoices.expect("it starts");
-    assert_eq!(invoices.number(7).await, Ok(Ok(1)));
-    assert_eq!(invoices.number(8).await, Ok(Ok(2)));
-    assert!(invoices.crash().await.is_err());
-    assert_eq!(invoices.number(8).await, Ok(Ok(2)));
-    assert_eq!(invoices.number(9).await, Ok(Ok(3)));
-    assert_eq!(invoices.burn().await, Ok(Ok(())));
-    assert!(invoices.crash().await.is_err());
-    assert_eq!(invoices.last().await.as_deref(), Ok("A-0"));
-}
-
-#[tokio::test]
-async fn a_file_keeps_the_state_beyond_the_process() {
+async fn a_file_with_a_state_of_another_type_starts_no_actor() {
     let dir = tempfile::tempdir().expect("a directory");
     let path = dir.path().join("book");
-    for number in 1..=2 {
-        let system = System::new("test");
-        let spec = invoices().store(FileStore::new(&path));
-        let invoices = system.spawn(spec).await.expect("it starts");
-        assert_eq!(invoices.number(number).await, Ok(Ok(number)));
-        system.shutdown().await.expect("it ends");
-    }
     std::fs::write(&path, [1; 12]).expect("a file is written");
     let system = System::new("test");
     let other = system.spawn(invoices().store(FileStore::new(&path))).await;

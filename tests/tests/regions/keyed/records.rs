@@ -168,7 +168,7 @@ async fn put_all(carts: &KeyedActors<Cart>, keys: &[String], hours: Option<u32>)
     }
 }
 
-async fn all(mut cursor: KeyCursor) -> Vec<String> {
+pub(crate) async fn all(mut cursor: KeyCursor) -> Vec<String> {
     let mut keys = Vec::new();
     while let Some(key) = cursor.next().await.expect("the shards answer") {
         keys.push(key);

@@ -11,8 +11,9 @@ mod poolers;
 mod proxy;
 mod records;
 mod rows;
-mod server;
+pub(crate) mod server;
 mod standbys;
+mod stores;
 
 use std::convert::identity;
 

@@ -8,7 +8,7 @@ use quorate_regions::config::ConfigBuilder;
 use quorate_regions::testing::TestNode;
 use tests::three_regions::until;
 
-use crate::sharding::rows::room::{HOUR, ROOMS, assert_lines, only_rooms, visit, write};
+use crate::stores::room::{HOUR, ROOMS, assert_lines, only_rooms, visit, write};
 
 use super::server::Server;
 use super::{ONE_NODE, quorate, start};

@@ -16,7 +16,7 @@ use super::proxy::Proxy;
 pub(super) const PASSWORD: &str = "open-sesame";
 const STOP: &str = "pg_ctl stop --mode immediate";
 
-pub(super) struct Server {
+pub(crate) struct Server {
     folder: TempDir,
     pub(super) port: ReservedPort,
     /// The way of the nodes to the server.
@@ -42,7 +42,7 @@ impl ReservedPort {
 }
 
 impl Server {
-    pub(super) async fn new() -> Self {
+    pub(crate) async fn new() -> Self {
         let server = Self::without_data().await;
         // Unoptimised nodes are slow at SCRAM.
         server.run(
@@ -130,7 +130,7 @@ impl Server {
     }
 
     /// Waits until a query returns this value.
-    pub(super) async fn until(&self, sql: &'static str, value: &str) {
+    pub(crate) async fn until(&self, sql: &'static str, value: &str) {
         until(sql, async || (self.sql(sql).await == [value]).then_some(())).await;
     }
 
@@ -144,7 +144,7 @@ impl Server {
         until("the setting", is_set).await;
     }
 
-    pub(super) fn file(&self, name: &str) -> PathBuf {
+    pub(crate) fn file(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 

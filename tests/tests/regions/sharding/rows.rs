@@ -1,15 +1,12 @@
 //! The entries of singletons, keyed actors and children outgrow their records, and leave no rows.
 
-pub mod room;
-
 use quorate_regions::prelude::*;
 use quorate_regions::testing::TestCluster;
 use tests::simulate;
 use tests::three_regions::until;
 
-use self::room::{
-    BOOTHS, HALL, HOUR, ROOMS, all_kinds, assert_lines, each_kind, only_hall, only_rooms, visit,
-    write,
+use crate::stores::room::{
+    BOOTHS, HALL, HOUR, ROOMS, all_kinds, assert_lines, each_kind, only_hall, only_rooms, write,
 };
 
 const REGIONS: [(&str, usize); 3] = [("east", 1), ("south", 1), ("west", 1)];
@@ -47,29 +44,6 @@ fn tables_beyond_the_size_of_a_record_survive_the_loss_of_each_region() {
         }
         for name in NAMES {
             until_rows(&cluster, name, 3, 130 + OTHER_ROWS).await;
-        }
-    });
-}
-
-#[test]
-fn thousands_of_idempotency_keys_survive_a_crash_and_go_when_they_have_expired() {
-    simulate(async || {
-        let cluster = TestCluster::start(&REGIONS[..1], all_kinds)
-            .await
-            .expect("it starts");
-        let node = cluster.node("east", 0);
-        for room in each_kind(node).await {
-            assert_eq!(visit(&room, 0..3_000).await, 3_000);
-        }
-        node.restart().await.expect("it starts");
-        for room in each_kind(node).await {
-            assert_eq!(visit(&room, 0..250).await, 250);
-            assert_eq!(visit(&room, 2_750..3_001).await, 3_001);
-        }
-        cluster.pass(37 * HOUR).await;
-        for (name, room) in NAMES.into_iter().zip(each_kind(node).await) {
-            until_rows(&cluster, name, 1, 0).await;
-            assert_eq!(visit(&room, 0..1).await, 3_002);
         }
     });
 }

@@ -1,53 +1,11 @@
-//! The bounds of keys, values, saves and tails. Nothing is written beyond them.
+//! The bounds of names and tails. Nothing is written beyond them.
 
 use quorate::prelude::*;
 use quorate::{MemoryStore, StateStore as _, Table};
 use tests::scripted_store::ScriptedStore;
 use tokio::time::Instant;
 
-use super::{BOOKS, book, books, fill, in_actor, open, record};
-
-#[tokio::test]
-async fn a_key_a_value_and_a_save_have_bounds() {
-    const NAMED: Table<Vec<u8>, u8> = Table::new("named");
-    let store = MemoryStore::default();
-    in_actor(&store, |cx| {
-        Box::pin(async {
-            assert_eq!(
-                cx.put(BOOKS, &1, &book(1, 128 << 10)).await,
-                Err(SaveError::TooLarge(128 << 10))
-            );
-            let large = book(1, 100_000);
-            let saving = cx
-                .put(BOOKS, &1, &large)
-                .put(BOOKS, &2, &large)
-                .put(BOOKS, &3, &large);
-            assert_eq!(saving.await, Err(SaveError::TooLarge(256 << 10)));
-            let refused = cx.put(NAMED, &vec![1; 600], &1).await.unwrap_err();
-            assert!(refused.to_string().contains("longer than 256 bytes"));
-            // T1: nothing is saved after a failure.
-            assert_eq!(cx.put(NAMED, &vec![], &1).await, Err(SaveError::InDoubt));
-        })
-    })
-    .await;
-    assert_eq!(store.load().await, Ok(None));
-    in_actor(&store, |cx| {
-        Box::pin(async {
-            let (longest, too_long) = (vec![0; 256], vec![0; 9_000]);
-            cx.put(BOOKS, &1, &book(1, (128 << 10) - 8))
-                .put(NAMED, &longest, &1)
-                .remove(NAMED, &too_long)
-                .await
-                .unwrap();
-            assert_eq!(cx.get(NAMED, &too_long).await, Ok(None));
-            assert_eq!(
-                cx.range(NAMED, ..too_long).collect().await,
-                Ok(vec![(longest, 1)])
-            );
-        })
-    })
-    .await;
-}
+use super::{books, fill, open, record};
 
 #[test]
 fn the_name_of_a_table_has_bounds() {

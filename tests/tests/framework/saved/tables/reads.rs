@@ -1,4 +1,4 @@
-//! A read sees all earlier saves, in the order of the keys, in every kind of store.
+//! A read follows the order of the keys, and fails if the rows are missing.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -7,56 +7,10 @@ use std::ops::{Bound, RangeBounds as _};
 use proptest::collection::{btree_set, vec};
 use proptest::prelude::{ProptestConfig, Strategy, any, proptest};
 use proptest::sample::select;
-use quorate::{FileStore, HandlerError, MemoryStore, ReadError, StateStore, Table, TableKey};
+use quorate::{HandlerError, MemoryStore, ReadError, StateStore as _, Table, TableKey};
 use tests::scripted_store::ScriptedStore;
 
-use super::{BOOKS, block_on, book, books, fill, in_actor, open, record};
-
-async fn entries_outlive_their_actor(store: impl StateStore + Clone) {
-    const OTHER: Table<String, u8> = Table::new("book");
-    in_actor(&store, |cx| {
-        Box::pin(async {
-            assert_eq!(cx.get(BOOKS, &1).await, Ok(None));
-            for part in books(1_500, 100).chunks(100) {
-                let saving = cx.put(OTHER, "a", &1);
-                part.iter()
-                    .fold(saving, |saving, (key, it)| saving.put(BOOKS, key, it))
-                    .await
-                    .unwrap();
-            }
-        })
-    })
-    .await;
-    in_actor(&store, |cx| {
-        Box::pin(async {
-            assert_eq!(cx.range(BOOKS, ..).collect().await, Ok(books(1_500, 100)));
-            assert_eq!(
-                cx.range(OTHER, ..).collect().await,
-                Ok(vec![("a".to_owned(), 1)])
-            );
-            cx.remove(BOOKS, &9).put(BOOKS, &8, &vec![]).await.unwrap();
-            let last = cx.range(BOOKS, ..10).rev().limit(2).collect().await;
-            assert_eq!(last, Ok(vec![(8, vec![]), (7, book(7, 100))]));
-            assert_eq!(cx.range(BOOKS, ..).limit(0).next().await, Ok(None));
-            assert_eq!(cx.get(BOOKS, &9).await, Ok(None));
-            cx.forget().put(OTHER, "b", &2).await.unwrap();
-            assert_eq!(cx.range(BOOKS, ..).next().await, Ok(None));
-            assert_eq!(cx.get(OTHER, "b").await, Ok(Some(2)));
-            cx.forget().await.unwrap();
-        })
-    })
-    .await;
-    assert_eq!(store.load().await, Ok(None));
-}
-
-#[tokio::test]
-async fn entries_outlive_their_actor_until_it_forgets_them() {
-    let home = tempfile::tempdir().unwrap();
-    entries_outlive_their_actor(MemoryStore::default()).await;
-    entries_outlive_their_actor(ScriptedStore::default()).await;
-    entries_outlive_their_actor(FileStore::new(home.path().join("shelf"))).await;
-    assert_eq!(home.path().read_dir().unwrap().count(), 0);
-}
+use super::{block_on, fill, in_actor, open, record};
 
 #[tokio::test]
 async fn a_record_without_its_rows_starts_and_its_table_never_seems_empty() {

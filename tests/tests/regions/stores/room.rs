@@ -1,8 +1,12 @@
-//! An actor with a table, for the tests of rows in both stores.
+//! The actor of the suite of all stores, and of the tests of rows.
 
 use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
+use futures_util::future::BoxFuture;
 use quorate::prelude::*;
+use quorate::testing::Log;
 use quorate::{ReadError, Table};
 use quorate_regions::testing::TestNode;
 use quorate_regions::{ClusterBuilder, ClusterSupervisor};
@@ -15,15 +19,26 @@ pub(crate) static BOOTHS: Name<ClusterSupervisor<Room, u8>> = Name::new("booths"
 static LINES: Table<u32, String> = Table::new("lines");
 pub(crate) const HOUR: Duration = Duration::from_hours(1);
 
+pub(super) type Script = Box<dyn FnOnce(&mut Context<Room>) -> BoxFuture<'_, ()> + Send>;
+
+/// The things that a test shares with all instances of its room.
+#[derive(Clone, Default)]
+pub struct Probe {
+    pub(super) scripts: Log<Script>,
+    pub(super) heard: Log<u32>,
+    /// Keeps `hear` from ending.
+    pub(super) hangs: Arc<AtomicBool>,
+}
+
 /// A chat room that counts its visits.
 #[actor]
-pub struct Room(u32);
+pub struct Room(u32, Probe);
 
 #[actor]
 impl Room {
     #[init]
-    fn open(#[saved] visits: Option<u32>) -> Self {
-        Self(visits.unwrap_or_default())
+    fn open(probe: Probe, #[saved] visits: Option<u32>) -> Self {
+        Self(visits.unwrap_or_default(), probe)
     }
 
     /// Saves lines that have their numbers as text. The width 0 removes them.
@@ -72,21 +87,55 @@ impl Room {
         self.0 = 0;
         cx.forget().await
     }
+
+    /// Counts a visit as `visit` does, but waits for its save.
+    pub async fn enter(&mut self, cx: &mut Context<Self>) -> Result<u32, SaveError> {
+        self.0 += 1;
+        cx.save_with_reply(&self.0).await.map(|()| self.0)
+    }
+
+    /// Returns the number of visits.
+    pub fn visits(&self) -> u32 {
+        self.0
+    }
+
+    /// Appends a digit to the number of visits, which so shows the order of the messages.
+    pub async fn hear(&mut self, digit: u32, cx: &mut Context<Self>) -> Result<(), SaveError> {
+        self.1.heard.add(digit);
+        if self.1.hangs.load(SeqCst) {
+            std::future::pending::<()>().await;
+        }
+        self.0 = self.0 * 10 + digit;
+        cx.save(&self.0).done().await
+    }
+
+    /// Runs the script that the test has left in the probe.
+    pub async fn run(&mut self, cx: &mut Context<Self>) {
+        self.1.scripts.take().remove(0)(cx).await;
+    }
+
+    /// Lets a reminder be as large as a test needs.
+    pub fn ignore(&self, _text: &str) {}
+
+    /// Ends this instance.
+    pub fn panic(&self) {
+        panic!("as asked");
+    }
 }
 
 pub(crate) fn only_hall(node: ClusterBuilder) -> ClusterBuilder {
-    node.singleton(HALL, Room::spec())
+    node.singleton(HALL, Room::spec(Probe::default()))
 }
 
 pub(crate) fn only_rooms(node: ClusterBuilder) -> ClusterBuilder {
     node.keyed(ROOMS, |key| match key {
-        "brief" => Room::spec().forget_after(HOUR),
-        _ => Room::spec(),
+        "brief" => Room::spec(Probe::default()).forget_after(HOUR),
+        _ => Room::spec(Probe::default()),
     })
 }
 
 pub(crate) fn all_kinds(node: ClusterBuilder) -> ClusterBuilder {
-    only_rooms(only_hall(node)).supervisor(BOOTHS, |_, _| Room::spec())
+    only_rooms(only_hall(node)).supervisor(BOOTHS, |_, _| Room::spec(Probe::default()))
 }
 
 /// Returns a singleton, a keyed actor and a child.

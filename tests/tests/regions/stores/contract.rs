@@ -1,0 +1,207 @@
+//! The promises of every store. A case names each documented difference between the stores.
+
+use std::sync::atomic::Ordering::SeqCst;
+
+use quorate::Table;
+use quorate::prelude::*;
+use tests::{PATIENCE, until};
+use tokio::time::Instant;
+
+use super::room::{HOUR, visit};
+use super::site::{Site, Store};
+
+const BOOKS: Table<u64, Vec<u8>> = Table::new("books");
+const MINUTE: Duration = Duration::from_mins(1);
+
+pub(crate) async fn a_state_outlives_its_actor_until_it_is_forgotten(site: &Site) {
+    let enter = async || site.room().await.enter().timeout(PATIENCE).await;
+    assert_eq!((enter().await, enter().await), (Ok(Ok(1)), Ok(Ok(2))));
+    assert!(site.room().await.panic().await.is_err());
+    assert_eq!(enter().await, Ok(Ok(3)));
+    site.crash(Duration::ZERO).await;
+    assert_eq!(enter().await, Ok(Ok(4)));
+
+    site.run(|cx| Box::pin(async { cx.forget().await.unwrap() }))
+        .await;
+    assert!(site.room().await.panic().await.is_err());
+    assert_eq!(site.room().await.visits().await, Ok(0));
+    site.crash(Duration::ZERO).await;
+    assert_eq!(site.room().await.visits().await, Ok(0));
+}
+
+pub(crate) async fn entries_outlive_their_actor_until_it_forgets_them(site: &Site) {
+    const OTHER: Table<String, u8> = Table::new("book");
+    let book = |key| (key, vec![key as u8; 100]);
+    let books = move || (1..=1_500).map(book).collect::<Vec<_>>();
+    site.run(move |cx| {
+        Box::pin(async move {
+            assert_eq!(cx.get(BOOKS, &1).await, Ok(None));
+            for part in books().chunks(100) {
+                let mut saving = cx.put(OTHER, "a", &1);
+                for (key, book) in part {
+                    saving = saving.put(BOOKS, key, book);
+                }
+                saving.await.unwrap();
+            }
+        })
+    })
+    .await;
+    site.crash(Duration::ZERO).await;
+    site.run(move |cx| {
+        Box::pin(async move {
+            assert_eq!(cx.range(BOOKS, ..).collect().await, Ok(books()));
+            let others = cx.range(OTHER, ..).collect().await;
+            assert_eq!(others, Ok(vec![("a".to_owned(), 1)]));
+            cx.remove(BOOKS, &9).put(BOOKS, &8, &vec![]).await.unwrap();
+            let last = cx.range(BOOKS, ..10).rev().limit(2).collect().await;
+            assert_eq!(last, Ok(vec![(8, vec![]), (7, vec![7; 100])]));
+            assert_eq!(cx.range(BOOKS, ..).limit(0).next().await, Ok(None));
+            assert_eq!(cx.get(BOOKS, &9).await, Ok(None));
+            cx.forget().put(OTHER, "b", &2).await.unwrap();
+            assert_eq!(cx.range(BOOKS, ..).next().await, Ok(None));
+            assert_eq!(cx.get(OTHER, "b").await, Ok(Some(2)));
+            cx.forget().await.unwrap();
+        })
+    })
+    .await;
+    site.until_empty().await;
+}
+
+pub(crate) async fn a_key_a_value_and_a_save_have_bounds(site: &Site) {
+    const NAMED: Table<Vec<u8>, u8> = Table::new("named");
+    site.run(|cx| {
+        Box::pin(async {
+            let refused = cx.put(BOOKS, &1, &vec![1; 128 << 10]).await;
+            assert_eq!(refused, Err(SaveError::TooLarge(128 << 10)));
+            let large = vec![1; 100_000];
+            let saving = cx.put(BOOKS, &1, &large).put(BOOKS, &2, &large);
+            let refused = saving.put(BOOKS, &3, &large).await;
+            assert_eq!(refused, Err(SaveError::TooLarge(256 << 10)));
+            let refused = cx.put(NAMED, &vec![1; 600], &1).await.unwrap_err();
+            assert!(refused.to_string().contains("longer than 256 bytes"));
+            // T1: nothing is saved after a failure.
+            assert_eq!(cx.put(NAMED, &vec![], &1).await, Err(SaveError::InDoubt));
+        })
+    })
+    .await;
+    site.until_empty().await;
+    site.run(|cx| {
+        Box::pin(async {
+            assert_eq!(cx.range(BOOKS, ..).next().await, Ok(None));
+            let (longest, too_long) = (vec![0; 256], vec![0; 9_000]);
+            let saving = cx.put(BOOKS, &1, &vec![1; (128 << 10) - 8]);
+            let saving = saving.put(NAMED, &longest, &1).remove(NAMED, &too_long);
+            saving.await.unwrap();
+            assert_eq!(cx.get(NAMED, &too_long).await, Ok(None));
+            let all = cx.range(NAMED, ..too_long).collect().await;
+            assert_eq!(all, Ok(vec![(longest, 1)]));
+        })
+    })
+    .await;
+}
+
+pub(crate) async fn a_record_has_a_bound_only_in_the_stores_of_the_cluster(site: &Site) {
+    let fits = site.is_store_in_spec();
+    site.run(move |cx| {
+        Box::pin(async move {
+            let (mut saving, text) = (cx.save(&7), "x".repeat(60_000));
+            for name in 0..18 {
+                saving = saving.remind(&name.to_string(), |me| me.ignore(&text), HOUR);
+            }
+            let too_large = SaveError::TooLarge(1 << 20);
+            assert_eq!(saving.await.err(), (!fits).then_some(too_large));
+        })
+    })
+    .await;
+    site.crash(Duration::ZERO).await;
+    let visits = site.room().await.visits().await;
+    assert_eq!(visits, Ok(if fits { 7 } else { 0 }));
+}
+
+pub(crate) async fn a_repetition_gets_the_first_reply_also_from_a_later_instance(site: &Site) {
+    let room = site.room().await;
+    let twice = tokio::join!(room.enter().once("a"), room.enter().once("a"));
+    assert_eq!(twice, (Ok(Ok(1)), Ok(Ok(1))));
+    assert_eq!(room.visits().once("look").await, Ok(1));
+    assert_eq!(room.enter().await, Ok(Ok(2)));
+
+    site.crash(Duration::ZERO).await;
+    let room = site.room().await;
+    assert_eq!(room.enter().once("a").await, Ok(Ok(1)));
+    assert_eq!(room.visits().once("look").await, Ok(1));
+    assert_eq!(room.visits().await, Ok(2));
+}
+
+pub(crate) async fn many_idempotency_keys_outlive_a_crash_and_go_when_they_have_expired(
+    site: &Site,
+) {
+    let has_rows = site.store != Store::WithoutRows;
+    let count = if has_rows { 3_000 } else { 500 };
+    assert_eq!(visit(&site.room().await, 0..count).await, count);
+    site.crash(Duration::ZERO).await;
+    let room = site.room().await;
+    assert_eq!(visit(&room, 0..250).await, 250);
+    assert_eq!(visit(&room, count - 250..count + 1).await, count + 1);
+    // Only the clock of the regions can skip a day within the time limit of a simulation.
+    if !site.is_store_in_spec() {
+        site.cluster.pass(37 * HOUR).await;
+        site.until_empty().await;
+        assert_eq!(visit(&room, 0..1).await, count + 2);
+    }
+}
+
+pub(crate) async fn reminders_outlive_a_crash_and_are_never_early(site: &Site) {
+    // The test watches the probe, because a call would start an actor that nothing has woken.
+    let heard = &site.probe.heard;
+    let next = async || until("a reminder", async || heard.all().pop()).await;
+    let began = Instant::now();
+    site.probe.hangs.store(true, SeqCst);
+    site.run(|cx| {
+        Box::pin(async {
+            let saving = cx.remind("cancelled", |me| me.hear(9), 5 * MINUTE);
+            let saving = saving.remind("later", |me| me.hear(2), 15 * MINUTE);
+            saving.await.unwrap();
+            let saving = cx.remind("soon", |me| me.hear(1), Duration::from_secs(1));
+            saving.cancel_reminder("cancelled").await.unwrap();
+        })
+    })
+    .await;
+    next().await;
+    assert!(began.elapsed() >= Duration::from_secs(1));
+    assert_eq!(heard.take(), [1]);
+
+    // The crash cuts the first handler off, so its reminder comes again.
+    for (digit, visits) in [(1, 1), (2, 12)] {
+        site.crash(10 * MINUTE).await;
+        next().await;
+        assert_eq!(site.room().await.visits().await, Ok(visits));
+        assert_eq!(heard.take(), [digit]);
+    }
+}
+
+pub(crate) async fn durable_messages_outlive_a_crash_and_count_once_in_their_order(site: &Site) {
+    site.probe.hangs.store(true, SeqCst);
+    site.run(|cx| {
+        Box::pin(async {
+            let me = cx.me();
+            cx.send(me.hear(1)).send(me.hear(2)).await.unwrap();
+            cx.send(me.hear(3)).await.unwrap();
+        })
+    })
+    .await;
+    site.crash(Duration::ZERO).await;
+    until("the last message", async || {
+        site.probe.heard.all().contains(&3).then_some(())
+    })
+    .await;
+    assert_eq!(site.room().await.visits().await, Ok(123));
+
+    // The new message comes behind any message that is repeated after this crash.
+    site.crash(Duration::ZERO).await;
+    let room = site.room().await;
+    let me = room.clone();
+    site.run(|cx| Box::pin(async move { cx.send(me.hear(4)).await.unwrap() }))
+        .await;
+    let has_more = async || room.visits().await.ok().filter(|it| *it != 123);
+    assert_eq!(until("a further message", has_more).await, 1_234);
+}
