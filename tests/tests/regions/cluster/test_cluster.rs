@@ -6,7 +6,7 @@ use quorate_regions::{Cluster, ClusterBuilder, Config};
 use tests::counter::Counter;
 use tests::three_regions::{ONE_NODE_EACH, until};
 
-use crate::singletons::saved_state::{INVOICES, Invoices, number};
+use crate::singletons::invoices::{INVOICES, Invoices, number};
 
 fn program(node: ClusterBuilder) -> ClusterBuilder {
     node.singleton(INVOICES, Invoices::spec())

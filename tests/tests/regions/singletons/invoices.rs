@@ -1,10 +1,11 @@
-//! Numbers without gaps and duplicates, while nodes in three regions are killed one after the
-//! other.
+//! Numbers without gaps and duplicates, while a singleton moves, and while nodes in
+//! three regions are killed one after the other.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use quorate::prelude::*;
+use quorate_regions::HandOffTarget;
 use quorate_regions::testing::TestCluster;
 use tests::three_regions::{ONE_NODE_EACH, REGIONS, TERM, until};
 use tests::{PATIENCE, simulate};
@@ -14,7 +15,7 @@ use crate::cluster::config_file;
 /// How often a node is killed.
 const KILLS: usize = 24;
 
-static INVOICES: Name<Invoices> = Name::new("invoices");
+pub(crate) static INVOICES: Name<Invoices> = Name::new("invoices");
 
 /// The saved part of [`Invoices`].
 #[message]
@@ -48,6 +49,47 @@ impl Invoices {
         cx.save(&self.0).await?;
         Ok(self.0.last)
     }
+}
+
+pub(crate) async fn number(invoices: &ActorRef<Invoices>, order: u64) -> u64 {
+    let answer = async || invoices.number(order).await.ok()?.ok();
+    until("the number of an order", answer).await
+}
+
+#[test]
+fn a_singleton_goes_on_from_its_saved_state_on_every_node() {
+    simulate(async || {
+        let cluster = TestCluster::start(&ONE_NODE_EACH, |node| {
+            node.singleton(INVOICES, Invoices::spec())
+        });
+        let cluster = cluster.await.expect("it starts");
+        cluster.settle().await.expect("it settles");
+        let south = cluster.node("south", 0).cluster();
+        let invoices = south.singleton(INVOICES);
+        let mut order = 0;
+        // Each order has its own number, and no number is missing.
+        let mut enter = async |count| {
+            for _ in 0..count {
+                order += 1;
+                assert_eq!(number(&invoices, order).await, order);
+            }
+        };
+
+        enter(25).await;
+        for region in ["west", "south", "east"] {
+            let target = HandOffTarget::Region(region.parse().expect("a name"));
+            let holder = south.status().await.expect("it runs").singletons[0]
+                .holder
+                .clone();
+            if holder.is_none_or(|holder| holder.region.is_none_or(|own| own.as_str() != region)) {
+                south.hand_off("invoices", target).await.expect("it moves");
+            }
+            enter(5).await;
+        }
+        cluster.kill("east").await;
+        enter(5).await;
+        assert_eq!(number(&invoices, 1).await, 1, "the first order is known");
+    });
 }
 
 #[test]

@@ -4,4 +4,3 @@ pub mod counter;
 pub mod invoices;
 pub mod placement;
 pub mod reminders;
-pub mod saved_state;
