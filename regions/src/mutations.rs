@@ -33,6 +33,8 @@ pub enum Mutation {
     FloorIgnoresTime,
     /// The Raft term of a doubted start follows from its disk alone (breaks L26).
     TermIgnoresTime,
+    /// A holder keeps its lease although its start state is out of reach (breaks L35).
+    AwaitsLostState,
     /// A process may save without a grant (breaks L29).
     SavesWithoutGrant,
     /// An instance starts before its start state is saved under its own epoch (breaks L31).

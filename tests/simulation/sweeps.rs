@@ -9,8 +9,9 @@ use quorate::testing::{Simulation, note, random_below};
 use quorate_regions::cli::{self, Exit};
 use quorate_regions::config::ConfigBuilder;
 use quorate_regions::testing::{Faults, TestCluster, TestClusterError, TestNode};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
+use crate::journal::GLOBAL;
 use crate::workload::{Program, Workload};
 use crate::{Outcome, one_of};
 
@@ -56,6 +57,57 @@ fn promises_hold_while_disks_are_damaged_and_fail() {
             || Faults::DISK_DAMAGE | Faults::DISK_FAILURES | (Faults::all() - some_faults());
         disturbed(sizes, program, kinds).await
     });
+}
+
+#[test]
+#[ignore = "slow: .ci/run sweeps"]
+fn promises_hold_under_faults_and_planned_moves() {
+    Simulation::new().seeds(4).run(async || {
+        let sizes = one_of(&[&[3][..], &[1, 1, 1], &[1, 1, 1], &[2, 1, 1]]);
+        let program = one_of(&[Program::Singleton, Program::Singleton, Program::Keys]);
+        let cluster = start(sizes, program).await?;
+        let workload = Workload::new(&cluster, program);
+        workload.during(random_moves(&cluster, sizes.len())).await?;
+        workload.check().await
+    });
+}
+
+/// An operator hands the singleton off and drains nodes, during a minute of random faults.
+async fn random_moves(cluster: &TestCluster, regions: usize) -> Outcome {
+    let (faults, nodes) = (
+        cluster.disturb(some_faults()),
+        cluster.nodes().collect::<Vec<_>>(),
+    );
+    let mut drained = Vec::new();
+    let orders = async {
+        loop {
+            pause(4).await;
+            let node = one_of(&nodes);
+            // A drained node takes nothing on until it restarts, so one node is never drained.
+            let order = if random_below(4) == 0 && node.name() != nodes[0].name() {
+                drained.push(node);
+                format!("drain {}", node.name())
+            } else {
+                format!(
+                    "hand-off {} {}",
+                    GLOBAL.as_str(),
+                    one_of(&REGIONS[..regions])
+                )
+            };
+            // The next order may overtake this one.
+            let answer = timeout(Duration::from_secs(3), run_command(node, &order)).await;
+            note(format_args!("{order}: {answer:?}"));
+        }
+    };
+    let _: Result<(), _> = timeout(Duration::from_mins(1), orders).await;
+    faults.end().await?;
+    drained.sort_by_key(|it| it.name());
+    drained.dedup_by_key(|it| it.name());
+    for node in drained {
+        node.leave().await?;
+        node.restart().await?;
+    }
+    Ok(cluster.settle().await?)
 }
 
 pub(crate) async fn faults() -> Outcome {
@@ -252,7 +304,7 @@ pub(crate) async fn operate(node: &TestNode, command: &str) -> Outcome {
             sleep(Duration::from_secs(2)).await;
         }
     };
-    let ended = tokio::time::timeout(Duration::from_mins(10), attempts).await;
+    let ended = timeout(Duration::from_mins(10), attempts).await;
     Ok(ended.map_err(|_| format!("`{command}` does not succeed"))?)
 }
 

@@ -14,6 +14,7 @@ use crate::id::{Epoch, MemberName, RegionName, ResourceId, name_of};
 use crate::lease::{
     Answer, RegionSet, STATE_BYTES_MAX, SaveFailure, Saver, SaverCommand, State, Time, WonAttempt,
 };
+use crate::mutations::Mutation;
 use crate::records::MARKER_SHAPE;
 
 use super::context::ManagerContext;
@@ -191,7 +192,7 @@ impl Saves {
         unreachable.retain(|resource| {
             self.saver(cx, resource).is_some_and(|(saver, is_valid)| {
                 saver.handle_timeout(cx.now(), is_valid);
-                saver.is_state_unreachable()
+                saver.is_state_unreachable() && !Mutation::AwaitsLostState.is_planted()
             })
         });
         if let Some(first) = unreachable.first() {

@@ -6,9 +6,11 @@
 //! - `hand_offs`: M1 to M4, and M7.
 //! - `drains`: M5, M6 and M11.
 //! - `spreading`: M8 to M10.
+//! - `lost_state`: L35, by which a lease also moves on.
 
 mod drains;
 mod hand_offs;
+mod lost_state;
 mod scripted;
 mod spreading;
 

@@ -20,6 +20,8 @@ thread_local! {
     pub(super) static START_TIME: Cell<Duration> = Cell::default();
     /// The duration of each stop that begins from now on.
     pub(super) static STOP_TIME: Cell<Duration> = Cell::default();
+    /// The node on which each start fails.
+    pub(super) static FAILING_NODE: RefCell<String> = RefCell::default();
     static STEPS: RefCell<Vec<SeenStep>> = RefCell::default();
     static RUNTIMES: RefCell<BTreeMap<String, Handle>> = RefCell::default();
 }
@@ -49,12 +51,19 @@ pub(super) struct Scripted {
 #[actor]
 impl Scripted {
     #[init]
-    async fn start(node: String, key: String, #[saved] _saved: Option<u64>) -> Self {
+    async fn start(
+        node: String,
+        key: String,
+        #[saved] _saved: Option<u64>,
+    ) -> Result<Self, String> {
+        if FAILING_NODE.with_borrow(|it| *it == node) {
+            return Err("its node lacks a file".to_owned());
+        }
         let actor = Self { node, key };
         actor.record(Step::Starting);
         sleep(START_TIME.get()).await;
         actor.record(Step::Started);
-        actor
+        Ok(actor)
     }
 
     pub fn node(&self) -> String {

@@ -10,7 +10,7 @@ use quorate_regions::mutations::Mutation;
 use quorate_regions::testing::{TestCluster, TestNode};
 use tokio::time::{Instant, sleep};
 
-use super::scripted::{self, KEYS, SINGLETON, STOP_TIME, Scripted, Step, until_seen};
+use super::scripted::{self, FAILING_NODE, KEYS, SINGLETON, STOP_TIME, Scripted, Step, until_seen};
 use super::{SECOND, hand_off, nodes};
 use crate::Outcome;
 use crate::planted::is_found;
@@ -110,6 +110,34 @@ async fn abandoned_move() -> Outcome {
         "the shard has moved without its pause, {time:?} after the first attempt began"
     );
     Ok(())
+}
+
+/// M9: the shard arrives after 0, 10, 30 and 70 s.
+#[test]
+#[ignore = "slow: .ci/run scenarios"]
+fn a_node_that_starts_no_actor_of_a_shard_sends_it_back_and_takes_it_ever_more_seldom() {
+    Simulation::new().replays(0).run(async || {
+        let cluster = one_of_two_nodes().await?;
+        let [first, second] = [0, 1].map(|it| cluster.node("east", it));
+        FAILING_NODE.set(second.name().to_owned());
+        second.restart().await?;
+        sleep(10 * SECOND).await;
+        let mut actors = (0..).map(|it: u32| first.keyed(KEYS).get(&it.to_string()));
+        let actor = loop {
+            let actor = actors.next().expect("there are many keys");
+            if actor.node().await.is_err() {
+                break actor;
+            }
+        };
+        let (end, mut returns, mut runs) = (Instant::now() + 130 * SECOND, 0, false);
+        while Instant::now() < end {
+            let has_run = std::mem::replace(&mut runs, actor.node().await.is_ok());
+            returns += u32::from(runs && !has_run);
+            sleep(SECOND / 4).await;
+        }
+        assert_eq!((returns, runs), (4, true));
+        Outcome::Ok(())
+    });
 }
 
 #[test]
