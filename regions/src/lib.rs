@@ -153,7 +153,6 @@ pub mod format;
 #[doc(hidden)]
 pub mod formation;
 mod groups;
-#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 mod hosting;
 #[doc(hidden)]
 pub mod id;
@@ -181,12 +180,7 @@ pub mod replica;
 mod report;
 mod rpc;
 mod sharding;
-#[cfg(not(feature = "mutations"))]
-#[allow(unreachable_pub, reason = "public only for the simulation")]
 mod singleton;
-#[cfg(feature = "mutations")]
-#[doc(hidden)]
-pub mod singleton;
 #[doc(hidden)]
 pub mod store;
 #[cfg(feature = "cli")]

@@ -41,7 +41,7 @@ pub(crate) use hold::{HoldForm, SplitState};
 pub(crate) use host::NOT_RUNNING;
 pub(crate) use host::{HostedSingleton, KILL_AFTER, KILL_WAIT, Obstacle, START_MAX, SingletonHost};
 pub(crate) use problems::{LeaseProblems, NodeProblems};
-pub use shapes::Shapes;
+pub(crate) use shapes::Shapes;
 #[cfg(feature = "cli")]
 pub(crate) use shown_entries::ShownMessage;
 pub(crate) use shown_entries::{NOT_WAITING, ShownEntries, TablePosition, check_droppable};

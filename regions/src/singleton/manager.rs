@@ -40,7 +40,7 @@ use super::surroundings::{NodeFacts, Surroundings};
 use super::trying::Trying;
 
 /// The manager of one process.
-pub struct SingletonManager {
+pub(crate) struct SingletonManager {
     cx: ManagerContext,
     around: Surroundings,
     campaign: Campaign,
@@ -59,7 +59,7 @@ pub struct SingletonManager {
 
 impl SingletonManager {
     /// Creates a manager without leases. `entropy` is a random number.
-    pub fn new(now: Time, own: NodeFacts, region_set: RegionSet, entropy: u64) -> Self {
+    pub(crate) fn new(now: Time, own: NodeFacts, region_set: RegionSet, entropy: u64) -> Self {
         metrics::register(own.regions.iter(), own.singletons.keys());
         let mut campaign = Campaign::new(own.timing);
         for (resource, singleton) in &own.singletons {
@@ -87,7 +87,7 @@ impl SingletonManager {
     }
 
     /// Handles an input. Answers count up to a deadline, so `now` must be read after its arrival.
-    pub fn handle(&mut self, now: Time, input: ManagerInput) {
+    pub(crate) fn handle(&mut self, now: Time, input: ManagerInput) {
         let (cx, around) = (&mut self.cx, &mut self.around);
         cx.set_now(now);
         match input {
@@ -147,7 +147,7 @@ impl SingletonManager {
     }
 
     /// Does all that is due, and all that follows from the inputs since the last call.
-    pub fn handle_timeout(&mut self, now: Time) {
+    pub(crate) fn handle_timeout(&mut self, now: Time) {
         let (cx, around) = (&mut self.cx, &mut self.around);
         cx.set_now(now);
         cx.holder_mut().handle_timeout(now);
@@ -178,7 +178,7 @@ impl SingletonManager {
         }
     }
 
-    pub fn next_deadline(&self) -> Time {
+    pub(crate) fn next_deadline(&self) -> Time {
         let deadlines = [
             self.cx.holder().next_deadline(),
             self.membership.next_deadline(&self.cx, &self.around),
@@ -191,17 +191,17 @@ impl SingletonManager {
         deadlines.fold(self.around.next_deadline(), Time::min)
     }
 
-    pub fn poll_command(&mut self) -> Option<ManagerCommand> {
+    pub(crate) fn poll_command(&mut self) -> Option<ManagerCommand> {
         self.cx.poll_command()
     }
 
     /// Returns the validity of every lease that has not expired.
-    pub fn validities(&self) -> impl Iterator<Item = (&ResourceId, ValidityPeriod)> {
+    pub(crate) fn validities(&self) -> impl Iterator<Item = (&ResourceId, ValidityPeriod)> {
         self.cx.holder().validities()
     }
 
     /// Returns the shapes that this node reads, if it can take the singleton now.
-    pub fn ability(&self, resource: &ResourceId) -> Option<Shapes> {
+    pub(crate) fn ability(&self, resource: &ResourceId) -> Option<Shapes> {
         let readable = &self.around.singleton(resource)?.readable;
         let declines = self.moving.declines(self.cx.now(), resource);
         (self.around.can_run(resource) && !declines).then(|| readable.clone())

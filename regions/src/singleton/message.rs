@@ -13,10 +13,10 @@ use crate::report::{HandOffError, HandOffTarget, HandedOff, MoveCause};
 use super::request_queue::{Receipt, RegionCall};
 use super::search::TargetSearch;
 
-pub type HandOffResult = Result<HandedOff, HandOffError>;
+pub(crate) type HandOffResult = Result<HandedOff, HandOffError>;
 
 /// An input of the manager.
-pub enum ManagerInput {
+pub(crate) enum ManagerInput {
     /// A call of a region has ended. The answers are in the order of its requests.
     Answered(Receipt, Vec<Option<Answer>>),
     /// This node's region has released these resources, and all that these dead processes held.
@@ -44,7 +44,7 @@ pub enum ManagerInput {
 }
 
 /// An event of one lease. It may be late: the lease may be over.
-pub enum LeaseEvent {
+pub(crate) enum LeaseEvent {
     /// The actor has started.
     Started,
     /// The actor did not start, or has ended and is not restarted. `was_valid` is false if its
@@ -78,7 +78,7 @@ pub enum LeaseEvent {
 
 /// A hint from a holder to the other nodes. It may be lost, late or repeated.
 #[derive(Debug, Clone)]
-pub enum Notice {
+pub(crate) enum Notice {
     /// The actor has started on `node`, which listens at `at`.
     Started {
         at: HostPort,
@@ -92,7 +92,7 @@ pub enum Notice {
 }
 
 /// A command to the driver, which must begin the commands in their order.
-pub enum ManagerCommand {
+pub(crate) enum ManagerCommand {
     /// Call a region. [`ManagerInput::Answered`] must follow, also without answers.
     Call(RegionCall),
     /// Act on the actor of this singleton, or on this node's ref to it.
@@ -124,7 +124,7 @@ pub enum ManagerCommand {
 
 /// A command about one singleton.
 #[derive(Debug)]
-pub enum HostCommand {
+pub(crate) enum HostCommand {
     /// Start the actor. [`LeaseEvent::Started`] may follow, and [`LeaseEvent::Ended`] must.
     Start(ValidityPeriod),
     /// Stop the actor by its own shutdown policy. [`LeaseEvent::Stuck`] may follow, or
@@ -145,20 +145,20 @@ pub enum HostCommand {
 }
 
 /// Tells the searches of one manager apart.
-pub type SearchId = u64;
+pub(crate) type SearchId = u64;
 
 /// The way back to a requester. If it is dropped, the request is in doubt.
-pub struct Responder<T>(Box<dyn FnOnce(T) + Send>);
+pub(crate) struct Responder<T>(Box<dyn FnOnce(T) + Send>);
 
 /// A response that is ready to be sent.
-pub type Response = Box<dyn FnOnce() + Send>;
+pub(crate) type Response = Box<dyn FnOnce() + Send>;
 
 impl<T> Responder<T> {
-    pub fn new(send: impl FnOnce(T) + Send + 'static) -> Self {
+    pub(crate) fn new(send: impl FnOnce(T) + Send + 'static) -> Self {
         Self(Box::new(send))
     }
 
-    pub fn send(self, response: T) {
+    pub(crate) fn send(self, response: T) {
         (self.0)(response);
     }
 }

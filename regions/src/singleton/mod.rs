@@ -56,18 +56,6 @@ pub(crate) use driver::{
     DIRECTORY, Directory, EVENTS_MAX, Event, HostedActors, Inspection, ListedMember,
     MANAGER_ENDPOINT, ManagerDriver, ManagerEndpoint, NodeCalls, NodeWatches, RegisteredResource,
 };
-pub use manager::SingletonManager;
-pub use message::ManagerInput;
-pub use surroundings::NodeFacts;
-// The simulation needs these as well.
-#[cfg(feature = "mutations")]
-pub use {
-    crate::hosting::Shapes,
-    message::{
-        HandOffResult, HostCommand, LeaseEvent, ManagerCommand, Notice, Responder, Response,
-        SearchId,
-    },
-    request_queue::{Receipt, RegionCall},
-    search::{Abilities, SearchStep, TargetSearch},
-    surroundings::SingletonFacts,
-};
+pub(crate) use manager::SingletonManager;
+pub(crate) use message::ManagerInput;
+pub(crate) use surroundings::NodeFacts;

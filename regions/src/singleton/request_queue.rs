@@ -59,7 +59,7 @@ pub(super) enum Requester {
 
 /// Requests that are sent as one message.
 #[derive(Debug, Clone)]
-pub struct RegionCall {
+pub(crate) struct RegionCall {
     pub requests: Arc<[Request]>,
     /// Whether they are about saved states.
     pub is_state: bool,
@@ -70,7 +70,7 @@ pub struct RegionCall {
 
 /// Identifies a message that is under way.
 #[derive(Debug, Clone)]
-pub struct Receipt {
+pub(crate) struct Receipt {
     region: RegionName,
     timed_from: Option<Time>,
     lane: usize,
@@ -78,7 +78,7 @@ pub struct Receipt {
 }
 
 impl Receipt {
-    pub fn region(&self) -> &RegionName {
+    pub(crate) fn region(&self) -> &RegionName {
         &self.region
     }
 

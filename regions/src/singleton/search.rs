@@ -9,7 +9,7 @@ use crate::id::{ResourceId, name_of};
 
 /// The search for the next holder of one singleton.
 #[derive(Debug, Clone)]
-pub struct TargetSearch {
+pub(crate) struct TargetSearch {
     resource: ResourceId,
     /// The nodes to ask, best first.
     nodes: Vec<HostPort>,
@@ -34,7 +34,7 @@ pub(super) enum Need {
 
 /// The next step of a [`TargetSearch`].
 #[derive(Debug)]
-pub enum SearchStep {
+pub(crate) enum SearchStep {
     /// Ask this node, and pass its answer to [`Abilities::insert`].
     Ask(HostPort),
     /// The search is over, with this target or with none.
@@ -43,11 +43,16 @@ pub enum SearchStep {
 
 /// The answers of nodes. A node gives the same answer for all shards of a name.
 #[derive(Debug, Default)]
-pub struct Abilities(BTreeMap<(HostPort, String), Option<Shapes>>);
+pub(crate) struct Abilities(BTreeMap<(HostPort, String), Option<Shapes>>);
 
 impl Abilities {
     /// Notes the shapes that a node reads; `None` if it cannot run the singleton, or is silent.
-    pub fn insert(&mut self, node: HostPort, resource: &ResourceId, readable: Option<Shapes>) {
+    pub(crate) fn insert(
+        &mut self,
+        node: HostPort,
+        resource: &ResourceId,
+        readable: Option<Shapes>,
+    ) {
         self.0.insert((node, name_of(resource)), readable);
     }
 }
@@ -69,7 +74,7 @@ impl TargetSearch {
         }
     }
 
-    pub fn resource(&self) -> &ResourceId {
+    pub(crate) fn resource(&self) -> &ResourceId {
         &self.resource
     }
 
@@ -85,7 +90,7 @@ impl TargetSearch {
         self.own.before_upgrade()
     }
 
-    pub fn next_step(&self, known: &Abilities) -> SearchStep {
+    pub(crate) fn next_step(&self, known: &Abilities) -> SearchStep {
         for needed in self.choices() {
             for node in &self.nodes {
                 match known.0.get(&(node.clone(), name_of(&self.resource))) {

@@ -19,7 +19,7 @@ use super::message::{ManagerCommand, Notice};
 use super::request_queue::Requester;
 
 /// The facts about a node that hold as long as its process runs.
-pub struct NodeFacts {
+pub(crate) struct NodeFacts {
     pub process: ProcessId,
     pub name: MemberName,
     pub address: HostPort,
@@ -35,7 +35,7 @@ pub struct NodeFacts {
 
 /// A singleton, as the node's file and program describe it.
 #[allow(clippy::struct_excessive_bools, reason = "they are facts, not states")]
-pub struct SingletonFacts {
+pub(crate) struct SingletonFacts {
     /// The home regions in order of preference.
     pub homes: Vec<RegionName>,
     /// The `home` in the file; `None` for all regions that can host, also those that are added.

@@ -14,7 +14,6 @@ mod check;
 pub(crate) mod controller;
 pub(crate) mod dice;
 mod forgotten_votes;
-mod managers;
 mod node;
 mod region;
 mod rules;
