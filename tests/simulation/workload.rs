@@ -211,7 +211,7 @@ impl<'a> Workload<'a> {
         if matches!((way, answer), (Way::Reminder, Answer::Saw(_))) {
             self.reminders.borrow_mut().push(id);
         }
-        let appends = (!matches!(way, Way::Read | Way::Stored)).then_some(id);
+        let appends = (!matches!(way, Way::Read | Way::Stored)).then_some(id.into());
         let call = Call {
             appends,
             began,

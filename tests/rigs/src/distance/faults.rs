@@ -2,15 +2,16 @@
 //!
 //! Calls may fail or be slow. A fault that has missed the saves proves nothing, so it is repeated.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use super::Outcome;
 use super::geography::{EAST, REGIONS};
-use super::history::{self, Call};
+use super::history::{self, Answer, Call};
 use super::load::Load;
 use super::options::Options;
-use super::protocol::{Method, OrderId, Target, request_id};
+use super::protocol::{Method, OrderId, Sample, Target, request_id};
 use super::testbed::{Fault, Testbed};
 
 /// Enough keys that us-east holds some, and so few that their saves overlap.
@@ -31,6 +32,9 @@ struct Begun {
     target: Target,
     method: Method,
 }
+
+/// A call that a node has reported, with the request id of a save.
+type Reported<'a> = (Option<u64>, &'a Sample);
 
 pub(super) async fn run(options: &Options, dir: &Path) -> Outcome {
     for run in 0..options.count {
@@ -64,9 +68,7 @@ async fn hit(testbed: &mut Testbed<'_>, fault: Fault, all: &mut Vec<Begun>) -> O
         testbed.stop_loads().await?;
         let [singleton, keys] = targets().map(|target| {
             let actors = (0..target.actors()).map(|it| calls(testbed, &loads, &target, it));
-            actors
-                .map(|calls| history::saves_hit(&calls, at_ns))
-                .sum::<usize>()
+            actors.map(|calls| saves_hit(&calls, at_ns)).sum::<usize>()
         });
         println!("{name}: hit {singleton} saves of the singleton and {keys} of keys");
         all.extend(loads);
@@ -118,7 +120,7 @@ async fn check(testbed: &mut Testbed<'_>, loads: &[Begun]) -> Outcome {
         for actor in 0..target.actors() {
             let log = testbed.log(&target, actor).await?;
             let calls = calls(testbed, loads, &target, actor);
-            history::check(&calls, &log).map_err(|why| format!("{name} {actor}: {why}"))?;
+            check_calls(&calls, &log).map_err(|why| format!("{name} {actor}: {why}"))?;
         }
     }
     for (name, method) in [
@@ -142,18 +144,88 @@ async fn check(testbed: &mut Testbed<'_>, loads: &[Begun]) -> Outcome {
 }
 
 /// Returns the calls of these loads to one actor.
-fn calls(testbed: &Testbed, loads: &[Begun], target: &Target, actor: u64) -> Vec<Call> {
+fn calls<'a>(
+    testbed: &'a Testbed,
+    loads: &[Begun],
+    target: &Target,
+    actor: u64,
+) -> Vec<Reported<'a>> {
     let mut calls = Vec::new();
     for load in loads.iter().filter(|it| it.target == *target) {
+        let id = |index| (load.method != Method::Read).then(|| request_id(load.id, index));
         let samples = testbed.samples(load.id).iter();
-        calls.extend(
-            samples
-                .filter(|it| it.index % target.actors() == actor)
-                .map(|it| Call {
-                    appends: (load.method != Method::Read).then(|| request_id(load.id, it.index)),
-                    sample: it.clone(),
-                }),
-        );
+        let own = samples.filter(|it| it.index % target.actors() == actor);
+        calls.extend(own.map(|it| (id(it.index), it)));
     }
     calls
+}
+
+/// Checks the calls to one actor against the actor's final log.
+fn check_calls(reported: &[Reported], log: &[u64]) -> Result<(), String> {
+    let (mut calls, mut unreported) = (Vec::new(), log.iter().collect::<BTreeSet<_>>());
+    for (appends, sample) in reported {
+        if let Some(id) = appends {
+            unreported.remove(id);
+        }
+        let reply = sample.reply.as_ref();
+        calls.push(Call {
+            appends: *appends,
+            began: Duration::from_nanos(sample.start_ns),
+            ended: Duration::from_nanos(sample.end_ns),
+            answer: reply.map_or(Answer::InDoubt, |it| Answer::Saw((it.count, it.hash))),
+        });
+    }
+    // A node that is killed or leaves does not report the saves that it has under way.
+    calls.extend(unreported.into_iter().map(|id| Call {
+        appends: Some(*id),
+        began: Duration::ZERO,
+        ended: Duration::MAX,
+        answer: Answer::InDoubt,
+    }));
+    history::check(&calls, log)
+}
+
+/// Counts the saves that were under way at a fault; 0 if the actor has stayed on one node.
+fn saves_hit(calls: &[Reported], fault_ns: u64) -> usize {
+    let replies = calls.iter().filter_map(|(_, it)| it.reply.as_ref().ok());
+    if replies.map(|it| &it.node).collect::<BTreeSet<_>>().len() < 2 {
+        return 0;
+    }
+    let saves = calls.iter().filter(|(id, _)| id.is_some());
+    saves
+        .filter(|(_, it)| (it.start_ns..it.end_ns).contains(&fault_ns))
+        .count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::protocol::Reply;
+    use super::*;
+
+    /// Returns a call that takes 10 ns, and whose reply shows this log.
+    fn sample(start_ns: u64, node: &str, log: &[u64]) -> Sample {
+        let (node, (count, hash)) = (node.to_owned(), history::summary(log));
+        Sample {
+            index: 0,
+            start_ns,
+            end_ns: start_ns + 10,
+            reply: Ok(Reply { node, count, hash }),
+        }
+    }
+
+    #[test]
+    fn an_unreported_save_may_count_once_and_a_reported_reply_is_checked() {
+        let (save, stale) = (sample(0, "a", &[1]), sample(20, "a", &[]));
+        assert_eq!(check_calls(&[(Some(1), &save)], &[1, 2]), Ok(()));
+        assert!(check_calls(&[(Some(1), &save)], &[1, 2, 2]).is_err());
+        assert!(check_calls(&[(Some(1), &save), (None, &stale)], &[1]).is_err());
+    }
+
+    #[test]
+    fn a_fault_hits_only_open_saves_of_an_actor_that_moves() {
+        let save = sample(0, "a", &[1]);
+        let hits = |node, at| saves_hit(&[(Some(1), &save), (None, &sample(20, node, &[1]))], at);
+        assert_eq!(hits("a", 5), 0);
+        assert_eq!([5, 15, 25].map(|at| hits("b", at)), [1, 0, 0]);
+    }
 }

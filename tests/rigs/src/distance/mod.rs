@@ -12,7 +12,7 @@
 //! tables                        the mode for tables, many idempotency keys and durable sends
 //! streams, readers              the mode for streams and subscriptions, and its part in a node
 //! etcd                          three members of etcd behind the same proxies
-//! figures, history              the rows of the output, and the check of all replies
+//! figures, history              the rows of the output; the simulation's check of all replies
 //! ```
 
 mod calls;
@@ -20,6 +20,8 @@ mod etcd;
 mod faults;
 mod figures;
 mod geography;
+#[allow(dead_code, reason = "this rig counts each failed call as in doubt")]
+#[path = "../../../simulation/history.rs"]
 mod history;
 mod load;
 mod moves;
