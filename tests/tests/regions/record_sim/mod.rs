@@ -1,7 +1,7 @@
 //! Simulation of the [protocol of records](quorate_regions::docs::record_protocol), with the real
 //! holder, region and controller. Leases are left out: any holder may be replaced at any step.
 //!
-//! - `world`: holders and the network; `region`: one region; `history`: checks the invariants.
+//! - `world`: holders and the network; `region`: one region; `lineage`: checks the invariants.
 //! - `schedules`: directed runs, each with its deliberate fault; `walk`: random ones.
 //! - `changes`: both kinds of runs, while regions are added and removed.
 //! - `page_calls`: the requests for many keys; `pages` has their schedules and costs.
@@ -11,7 +11,7 @@
 
 mod changes;
 mod costs;
-mod history;
+mod lineage;
 mod page_calls;
 mod pages;
 mod region;

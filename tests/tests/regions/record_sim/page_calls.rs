@@ -3,7 +3,7 @@
 use quorate_regions::lease::State;
 use quorate_regions::records::{KeyRange, Record, RecordOutcome, ShardOp, WallTime};
 
-use super::history::{StateId, States};
+use super::lineage::{StateId, States};
 use super::schedules::op;
 use super::world::{Call, World};
 use crate::lease_sim::dice::Dice;
@@ -21,11 +21,11 @@ impl World {
         let (mut states, mut records) = (Vec::new(), Vec::new());
         for (index, &key) in saved.iter().chain(deleted).enumerate() {
             self.stop(key);
-            let (history, is_saved) = (self.history(key), index < saved.len());
+            let (lineage, is_saved) = (self.lineage(key), index < saved.len());
             let state = if is_saved {
-                history.add_overwritten()
+                lineage.add_overwritten()
             } else {
-                history.add_deleted()
+                lineage.add_deleted()
             };
             states.push((key.to_owned(), state));
             records.push((key.to_owned(), is_saved.then(|| record_of(state))));
@@ -37,7 +37,7 @@ impl World {
 
     /// Loads all keys that were ever used.
     pub(super) fn load_many(&mut self) {
-        let keys = self.histories.keys().cloned().collect();
+        let keys = self.lineages.keys().cloned().collect();
         self.call(
             Call::Page(PageCall::Load(self.known())),
             |it, now, ticket| it.load_many(now, ticket, keys),
@@ -90,12 +90,12 @@ impl World {
         match (call, outcome) {
             (PageCall::Save(states), RecordOutcome::Saved) => {
                 for (key, state) in states {
-                    self.history(&key).confirmed(state)?;
+                    self.lineage(&key).confirmed(state)?;
                 }
             }
             (PageCall::Load(known), RecordOutcome::LoadedMany(records)) => {
                 for ((key, known), record) in known.iter().zip(records) {
-                    self.history(key)
+                    self.lineage(key)
                         .read(known, record.as_ref().and_then(state_of))?;
                 }
             }
@@ -111,7 +111,7 @@ impl World {
                 );
                 for (key, known) in known.iter().filter(|it| covers(&it.0)) {
                     let found = page.records.iter().find(|it| it.0 == *key);
-                    self.history(key)
+                    self.lineage(key)
                         .read(known, found.and_then(|it| state_of(&it.1)))?;
                 }
                 self.page = page;
@@ -122,8 +122,8 @@ impl World {
     }
 
     fn known(&self) -> Vec<(String, States)> {
-        let histories = self.histories.iter();
-        histories
+        let lineages = self.lineages.iter();
+        lineages
             .map(|(key, it)| (key.clone(), it.known().clone()))
             .collect()
     }

@@ -17,7 +17,7 @@ use quorate_regions::records::{
     ShardRead, ShardSummary,
 };
 
-use super::history::{KeyHistory, StateId, States};
+use super::lineage::{Lineage, StateId, States};
 use super::page_calls::{PageCall, record_of};
 use super::region::Region;
 
@@ -40,7 +40,7 @@ pub(super) struct World {
     pub(super) delivered: Vec<(usize, RecordRequest)>,
     /// The state in the memory of each actor of the newest holder.
     pub(super) actors: BTreeMap<String, States>,
-    pub(super) histories: BTreeMap<String, KeyHistory>,
+    pub(super) lineages: BTreeMap<String, Lineage>,
     calls: BTreeMap<RecordTicket, Call>,
     /// The result of the last range.
     pub(super) page: RecordPage,
@@ -91,7 +91,7 @@ impl World {
             network: Vec::new(),
             delivered: Vec::new(),
             actors: BTreeMap::new(),
-            histories: BTreeMap::new(),
+            lineages: BTreeMap::new(),
             calls: BTreeMap::new(),
             page: RecordPage::default(),
             last_number: 100,
@@ -134,7 +134,7 @@ impl World {
             return;
         };
         let state = self
-            .histories
+            .lineages
             .entry(key.to_owned())
             .or_default()
             .add_saved(memory);
@@ -147,7 +147,7 @@ impl World {
 
     pub(super) fn delete(&mut self, key: &str) {
         self.stop(key);
-        let call = Call::Save(key.to_owned(), self.history(key).add_deleted());
+        let call = Call::Save(key.to_owned(), self.lineage(key).add_deleted());
         self.call(call, |it, now, ticket| it.save(now, ticket, key, None));
     }
 
@@ -159,7 +159,7 @@ impl World {
 
     /// Lists the first keys, or the first reminders.
     pub(super) fn list(&mut self, reminders: bool, limit: u16) {
-        let known = self.histories.iter();
+        let known = self.lineages.iter();
         let known = known.map(|(key, it)| (key.clone(), it.known().clone()));
         self.call(Call::List(known.collect()), |it, now, ticket| {
             if reminders {
@@ -320,8 +320,7 @@ impl World {
 
     fn load_all(&mut self) {
         self.settle();
-        let (keys, before): (Vec<_>, _) =
-            (self.histories.keys().cloned().collect(), self.successes);
+        let (keys, before): (Vec<_>, _) = (self.lineages.keys().cloned().collect(), self.successes);
         for key in &keys {
             self.load(key, false);
         }
@@ -410,29 +409,29 @@ impl World {
             (Call::Page(call), Ok(outcome)) => self.complete_page(call, outcome)?,
             (Call::Load { key, starts }, Ok(RecordOutcome::Loaded(record))) => {
                 let state = record.and_then(|it| it.state).map(|it| it.shape as StateId);
-                self.history(&key).loaded(state)?;
+                self.lineage(&key).loaded(state)?;
                 if starts && !self.actors.contains_key(&key) {
-                    let memory = self.history(&key).known().clone();
+                    let memory = self.lineage(&key).known().clone();
                     self.actors.insert(key, memory);
                 } else {
                     self.newest().unpin(&key);
                 }
             }
             (Call::Save(key, state), Ok(RecordOutcome::Saved)) => {
-                self.history(&key).confirmed(state)?;
+                self.lineage(&key).confirmed(state)?;
             }
             (Call::List(known), Ok(RecordOutcome::Keys(listed, next))) => {
                 for (key, known) in known.iter().filter(|it| next.iter().all(|end| it.0 < end)) {
                     if !listed.contains(&ListedKey::Disputed(key.clone())) {
                         let is_present = listed.contains(&ListedKey::Present(key.clone()));
-                        self.history(key).listed(known, is_present)?;
+                        self.lineage(key).listed(known, is_present)?;
                     }
                 }
             }
             (Call::List(known), Ok(RecordOutcome::Due(page))) => {
                 for (key, known) in known.iter().filter(|_| !page.has_more) {
                     if page.entries.iter().all(|it| it.1 != *key) {
-                        self.history(key).listed(known, false)?;
+                        self.lineage(key).listed(known, false)?;
                     }
                 }
             }
@@ -451,8 +450,8 @@ impl World {
         self.holders.last_mut().expect("a holder")
     }
 
-    pub(super) fn history(&mut self, key: &str) -> &mut KeyHistory {
-        self.histories.entry(key.to_owned()).or_default()
+    pub(super) fn lineage(&mut self, key: &str) -> &mut Lineage {
+        self.lineages.entry(key.to_owned()).or_default()
     }
 
     fn index_of(&self, name: &RegionName) -> usize {

@@ -1,4 +1,8 @@
-//! The states that one key has had, and the invariants I13, I14 and I18 about them.
+//! The states that one key has had, and which of them descends from which. Checks the invariants
+//! I13, I14 and I18 at each step of a run.
+//!
+//! This is no check of linearizability: it knows no times of calls and no final list, and it allows
+//! for deletes, overwrites and forks that are never confirmed.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +11,7 @@ pub(super) type StateId = usize;
 /// A state, or all that it may be. Deleted states cannot be told apart.
 pub(super) type States = BTreeSet<StateId>;
 
-pub(super) struct KeyHistory {
+pub(super) struct Lineage {
     states: Vec<State>,
     /// The newest state that a caller has heard of.
     known: States,
@@ -19,7 +23,7 @@ struct State {
     ancestors: States,
 }
 
-impl Default for KeyHistory {
+impl Default for Lineage {
     fn default() -> Self {
         let (is_deleted, ancestors) = (true, States::from([0]));
         Self {
@@ -32,7 +36,7 @@ impl Default for KeyHistory {
     }
 }
 
-impl KeyHistory {
+impl Lineage {
     /// Adds the state with which an actor goes on from `parent`.
     pub(super) fn add_saved(&mut self, parent: &States) -> StateId {
         let ancestors = parent.iter().flat_map(|it| &self.states[*it].ancestors);
