@@ -13,7 +13,7 @@ use std::task::Poll;
 use std::time::Instant;
 
 use quorate::prelude::*;
-use rigs::three_regions::clock::now_ns;
+use rigs::testbed::clock::now_ns;
 use rigs::three_regions::ledger::{self, Ledger, Refusal};
 use rigs::three_regions::record::{InstanceRecorder, PendingEffect, Recorder};
 use rigs::three_regions::report::End;

@@ -9,13 +9,11 @@
 //! distance        three regions that are far apart: times, rates, moves and faults
 //! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
-//! cluster_file    the keys that the files of the nodes share
+//! testbed         the processes of any rig, their ports and their files
 //! ```
 //!
-//! All rigs start their nodes as a [`three_regions::process::Process`].
+//! All rigs start their nodes as a [`testbed::process::Process`].
 
-#[cfg(feature = "rigs")]
-pub mod cluster_file;
 #[cfg(feature = "rigs")]
 pub mod cut_regions;
 #[cfg(feature = "distance")]
@@ -29,6 +27,11 @@ pub mod live_page;
 pub mod many_nodes;
 #[cfg(feature = "rigs")]
 pub mod records;
+#[cfg_attr(
+    not(feature = "distance"),
+    allow(dead_code, reason = "other rigs use its parts")
+)]
+pub mod testbed;
 #[cfg_attr(
     not(feature = "rigs"),
     allow(dead_code, reason = "other rigs use its parts")

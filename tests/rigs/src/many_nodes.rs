@@ -14,10 +14,10 @@ use tokio::net::TcpStream;
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
-use crate::cluster_file;
 use crate::records::Outcome;
-use crate::three_regions::layout::Ports;
-use crate::three_regions::process::{Process, die_with_the_parent, kill_all, node_command};
+use crate::testbed::cluster_file;
+use crate::testbed::ports::Ports;
+use crate::testbed::process::{Process, die_with_the_parent, kill_all, node_command};
 
 /// The voters of all regions, which are the first nodes.
 pub const VOTERS: usize = 9;

@@ -13,9 +13,10 @@ use std::time::Instant;
 
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
-use rigs::three_regions::layout::Ports;
-use rigs::three_regions::stdio::log_to_stderr;
-use rigs::{cluster_file, many_nodes};
+use rigs::many_nodes;
+use rigs::testbed::cluster_file;
+use rigs::testbed::ports::Ports;
+use rigs::testbed::stdio::log_to_stderr;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 

@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use rigs::records::{Outcome, backup, grow, node, run, service};
-use rigs::three_regions::stdio::log_to_stderr;
+use rigs::testbed::stdio::log_to_stderr;
 
 /// Fewer keys than callers would leave callers without work.
 const KEYS_MIN: u64 = 512;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use quorate::{CallError, ExitReason};
 
 use super::observed_calls::{ObservedCalls, Reasons};
-use crate::three_regions::clock::ms_between;
+use crate::testbed::clock::ms_between;
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::record::InstanceRecord;
 use crate::three_regions::report::End;

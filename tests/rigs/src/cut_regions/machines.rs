@@ -10,7 +10,7 @@ use super::dns_servers::DnsServers;
 use super::experiment::{Experiment, billing_calls, failed};
 use super::namespaces::Unsupported;
 use super::network;
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 use crate::three_regions::driver::scenario::{STATUS_EVERY, status, wait_for_members};
 use crate::three_regions::driver::testbed::Testbed;
 use crate::three_regions::layout::{LEASE_SECS, NodePlan, REGIONS, REPLACE_AFTER_SECS};

@@ -36,7 +36,7 @@ mod scenarios;
 
 use std::process::ExitCode;
 
-use super::three_regions;
+use crate::testbed::process::on_this_thread;
 
 /// Printed when the command line is wrong.
 const USAGE: &str = "usage: cut_regions [--keep]
@@ -51,7 +51,7 @@ pub fn main(example: fn() -> ExitCode) -> ExitCode {
         ["node" | "ledger", ..] => example(),
         [] | ["--keep"] => namespaces::start_inside(&words),
         [namespaces::INSIDE, options @ ..] => {
-            three_regions::on_this_thread(run::drive(options.contains(&"--keep")))
+            on_this_thread(run::drive(options.contains(&"--keep")))
         }
         _ => {
             eprintln!("{USAGE}");

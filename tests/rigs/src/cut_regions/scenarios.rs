@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::checks::{Checks, LEASE_EXPIRING, OUT_OF_REACH, SECOND_NS, Span};
 use super::experiment::{CUT, Experiment, SERVED_WITHIN, billing_calls, failed, till_calls};
 use super::network::{self, Side};
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 use crate::three_regions::driver::scenario::{DEADLINE_MS, leaders};
 use crate::three_regions::driver::steps;
 use crate::three_regions::driver::testbed::Testbed;

@@ -21,8 +21,8 @@ use super::options::Options;
 use super::protocol::{Reply, Report, Sample};
 use super::rates::CALLERS;
 use super::{Outcome, PATIENCE, POLL_INTERVAL};
-use crate::three_regions::layout::Ports;
-use crate::three_regions::process::{EVENTS_MAX, Event, Process};
+use crate::testbed::ports::Ports;
+use crate::testbed::process::{EVENTS_MAX, Event, Process};
 
 /// The number of single puts and gets from each region.
 const SINGLE_CALLS: u64 = 10;

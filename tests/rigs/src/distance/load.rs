@@ -8,7 +8,7 @@ use tokio::time::MissedTickBehavior;
 
 use super::Outcome;
 use super::protocol::{Reply, Sample};
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 
 /// The most characters of an error in a sample, so that a line of samples stays short.
 const ERROR_CHARS_MAX: usize = 120;

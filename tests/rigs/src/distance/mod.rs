@@ -40,8 +40,7 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use self::options::{Mode, Options, USAGE};
-use crate::three_regions::on_this_thread;
-use crate::three_regions::process::die_with_the_parent;
+use crate::testbed::process::{die_with_the_parent, on_this_thread};
 
 /// The result of a step. An error ends the run.
 type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;

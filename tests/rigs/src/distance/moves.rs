@@ -14,7 +14,7 @@ use super::load::Load;
 use super::options::Options;
 use super::protocol::{Method, OrderId, Target};
 use super::testbed::{Fault, Testbed, new_leases};
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 
 /// The number of keys of each kind of save.
 const KEYS: u64 = 500;

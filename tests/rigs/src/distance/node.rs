@@ -17,8 +17,8 @@ use super::protocol::{
 };
 use super::readers::{Flow, Item, Subscribers};
 use super::{Outcome, POLL_INTERVAL};
-use crate::three_regions::clock::now_ns;
-use crate::three_regions::stdio::{Orders, log_to_stderr, open_stdout};
+use crate::testbed::clock::now_ns;
+use crate::testbed::stdio::{Orders, log_to_stderr, open_stdout};
 
 /// The size of a usual state.
 pub(super) const SMALL_BYTES: u32 = 500;

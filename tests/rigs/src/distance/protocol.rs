@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::load::Load;
 use super::readers::Flow;
-use crate::three_regions::process::ProcessLine;
+use crate::testbed::process::ProcessLine;
 
 /// The number of an order. No two orders of a run have the same.
 pub(super) type OrderId = u64;

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 
 use super::Outcome;
 use super::protocol::{OrderId, Reply, Report, Sample};
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 
 /// The items of a stream, which come in bursts with a pause after each.
 #[message]

@@ -14,9 +14,9 @@ use tokio::time::timeout;
 
 use super::report::{Report, Step};
 use super::{CALLER, DatabaseError, NODES, SALES};
-use crate::cluster_file;
-use crate::three_regions::layout::Ports;
-use crate::three_regions::process::{Process, kill_all};
+use crate::testbed::cluster_file;
+use crate::testbed::ports::Ports;
+use crate::testbed::process::{Process, kill_all};
 
 /// The longest time that a run may take. Most take 7 s.
 const RUN_MAX: Duration = Duration::from_secs(20);

@@ -24,7 +24,7 @@ pub use self::node::Node;
 
 use std::io;
 
-use crate::three_regions::process::die_with_the_parent;
+use crate::testbed::process::die_with_the_parent;
 
 /// The nodes, each alone in the region of the same name.
 const NODES: [&str; 3] = ["east", "west", CALLER];

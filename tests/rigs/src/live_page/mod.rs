@@ -10,8 +10,8 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use self::browser::Browser;
+use crate::testbed::process::on_this_thread;
 use crate::three_regions::driver::scenario;
-use crate::three_regions::on_this_thread;
 use crate::three_regions::promises::BrokenPromise;
 
 /// Runs the checks, or one of the processes that they start. Those run `example`, the `main` of

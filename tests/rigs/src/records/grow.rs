@@ -20,9 +20,9 @@ use tokio::time::sleep;
 use super::Outcome;
 use super::protocol::{Calls, Order};
 use super::testbed::Testbed;
-use crate::cluster_file;
 use crate::dns::{DnsServer, Record};
-use crate::three_regions::layout::Ports;
+use crate::testbed::cluster_file;
+use crate::testbed::ports::Ports;
 
 /// The region of each node.
 const NODES: [&str; 5] = ["east", "east", "east", "south", "west"];

@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 
 use super::Outcome;
 use super::protocol::{Calls, Contents, Order, Report};
-use crate::three_regions::process::die_with_the_parent;
+use crate::testbed::process::die_with_the_parent;
 
 /// The size of a cart's archive.
 pub(super) const STATE_BYTES: usize = 500;

@@ -9,7 +9,7 @@ use super::Outcome;
 use super::node::STATE_BYTES;
 use super::protocol::{Calls, Order};
 use super::testbed::{CALLER, Testbed};
-use crate::three_regions::layout::Ports;
+use crate::testbed::ports::Ports;
 
 /// The region of each node. The last two join later, so that a voter can lose its disk.
 const REGIONS: [&str; 5] = ["east", "south", "west", "east", "east"];

@@ -10,7 +10,7 @@ use super::Outcome;
 use super::protocol::{Calls, Order};
 use super::run::{beside, millis, sample};
 use super::testbed::{CALLER, Seen, Testbed};
-use crate::three_regions::layout::Ports;
+use crate::testbed::ports::Ports;
 
 const THREE_REGIONS: &[&str] = &["east", "south", "west"];
 const ONE_REGION: &[&str] = &["east"; 3];

@@ -16,9 +16,9 @@ use tokio::sync::mpsc;
 
 use super::Outcome;
 use super::protocol::{Contents, Order, Report};
-use crate::cluster_file;
-use crate::three_regions::layout::Ports;
-use crate::three_regions::process::{Process, node_command};
+use crate::testbed::cluster_file;
+use crate::testbed::ports::Ports;
+use crate::testbed::process::{Process, node_command};
 
 /// The node with the callers.
 pub(super) const CALLER: usize = 1;

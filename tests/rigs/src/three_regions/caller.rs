@@ -8,8 +8,8 @@ use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::calls::{Call, Outcome};
-use super::clock::now_ns;
 use super::protocol::Line;
+use crate::testbed::clock::now_ns;
 
 /// The bound on calls in flight: twice as many as the longest deadline needs.
 const IN_FLIGHT_MAX: usize = 512;

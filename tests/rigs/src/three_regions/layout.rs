@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write as _};
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -10,6 +10,7 @@ use quorate_regions::generate_secret;
 use toml::{Table, Value};
 
 use super::promises::NODES;
+use crate::testbed::ports::Ports;
 
 /// The file that each node's own is made from. The constants below repeat some of its values.
 const FILE: &str = include_str!("../../../../examples/examples/three_regions/regions.toml");
@@ -36,11 +37,6 @@ pub const LEASE_SECS: u64 = 4;
 pub const REPLACE_AFTER_SECS: u64 = 15;
 
 const _: () = assert!(REGIONS.len() * NODES_PER_REGION == NODES as usize);
-
-/// The lowest port that is tried.
-const PORT_MIN: u16 = 10_000;
-/// The first port for outgoing connections, when the kernel does not name one.
-const EPHEMERAL_PORT_MIN_DEFAULT: u16 = 32_768;
 
 /// A node, the same one after each restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,9 +72,6 @@ pub struct Layout {
 impl Layout {
     /// Chooses free ports on 127.0.0.1 for all processes, and writes the configurations below
     /// `dir`.
-    ///
-    /// The ports lie below those that the kernel takes for outgoing connections. So the port of a
-    /// killed node is still free when the node is restarted.
     ///
     /// # Errors
     ///
@@ -273,68 +266,6 @@ pub fn nodes(
 /// The DNS name that leads to the nodes of a region.
 pub fn srv_name(region: &str) -> String {
     format!("_{CLUSTER}._tcp.{region}.{DOMAIN}")
-}
-
-/// Finds ports that are free for TCP and UDP.
-#[derive(Debug)]
-pub struct Ports {
-    next: u16,
-    end: u16,
-}
-
-impl Default for Ports {
-    fn default() -> Self {
-        Self::new()
-    }
-}
-
-impl Ports {
-    /// Begins at a port that differs between two runs at the same time.
-    pub fn new() -> Self {
-        let range =
-            fs::read_to_string("/proc/sys/net/ipv4/ip_local_port_range").unwrap_or_default();
-        let first = range
-            .split_whitespace()
-            .next()
-            .and_then(|word| word.parse().ok());
-        let end = first.unwrap_or(EPHEMERAL_PORT_MIN_DEFAULT);
-        // When the kernel leaves no ports below its own, ports in the middle of the range are the
-        // best choice.
-        let end = if end <= PORT_MIN + 1_000 {
-            EPHEMERAL_PORT_MIN_DEFAULT
-        } else {
-            end
-        };
-        let spread = u64::from(end - PORT_MIN);
-        let offset = u64::from(std::process::id()).wrapping_mul(97) % spread;
-        let offset = u16::try_from(offset).expect("less than a number of ports");
-        Self {
-            next: PORT_MIN + offset,
-            end,
-        }
-    }
-
-    /// Returns the next free port, with the address 127.0.0.1.
-    ///
-    /// # Errors
-    ///
-    /// No port is free.
-    pub fn take(&mut self) -> io::Result<SocketAddr> {
-        for _ in PORT_MIN..self.end {
-            let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, self.next));
-            self.next += 1;
-            if self.next == self.end {
-                self.next = PORT_MIN;
-            }
-            if TcpListener::bind(addr).is_ok() && UdpSocket::bind(addr).is_ok() {
-                return Ok(addr);
-            }
-        }
-        Err(io::Error::new(
-            io::ErrorKind::AddrInUse,
-            "no port is free on 127.0.0.1",
-        ))
-    }
 }
 
 #[cfg(test)]

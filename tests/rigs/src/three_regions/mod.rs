@@ -16,8 +16,8 @@
 //! ```text
 //! ledger, stale_writer                  the store with a fence, and a writer that it must refuse
 //! args, subcommands, node, caller       what each process does
-//! protocol, stdio                       how the driver controls the processes
-//! driver/, layout, process, timeline    the driver, which starts, disturbs and watches them
+//! protocol                              how the driver controls the processes
+//! driver/, layout, timeline             the driver, which starts, disturbs and watches them
 //! record, work, calls, overlap          what instances and the caller recorded: pure
 //! report, promises, times               the report of a run, its verdict and its times: pure
 //! ```
@@ -25,19 +25,16 @@
 pub mod args;
 pub mod caller;
 pub mod calls;
-pub mod clock;
 pub(crate) mod driver;
 pub mod layout;
 pub mod ledger;
 pub mod node;
 pub mod overlap;
-pub mod process;
 pub mod promises;
 pub mod protocol;
 pub mod record;
 pub mod report;
 pub mod stale_writer;
-pub mod stdio;
 pub mod subcommands;
 pub mod timeline;
 pub mod times;
@@ -47,6 +44,7 @@ use std::process::ExitCode;
 
 use self::args::{NodeArgs, Role, USAGE};
 use self::node::{DriverLink, Ended};
+use crate::testbed::process::{die_with_the_parent, on_this_thread};
 
 /// Runs the driver, or one of the processes that the driver starts. Each node runs `program`.
 pub fn main(program: impl AsyncFnOnce(NodeArgs, DriverLink) -> Ended) -> ExitCode {
@@ -58,7 +56,7 @@ pub fn main(program: impl AsyncFnOnce(NodeArgs, DriverLink) -> Ended) -> ExitCod
         }
     };
     if matches!(role, Role::Node(_)) {
-        if let Err(error) = process::die_with_the_parent() {
+        if let Err(error) = die_with_the_parent() {
             eprintln!("{error}");
             return ExitCode::FAILURE;
         }
@@ -77,23 +75,4 @@ pub fn main(program: impl AsyncFnOnce(NodeArgs, DriverLink) -> Ended) -> ExitCod
             Role::Ledger(listen) => subcommands::ledger(listen).await,
         }
     })
-}
-
-/// Runs a program on a new runtime, with the program's own future on this thread. The kernel tells
-/// child processes when the thread that started them ends, so this thread must live as long as the
-/// driver.
-pub(crate) fn on_this_thread(program: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = match tokio::runtime::Builder::new_multi_thread()
-        .enable_all()
-        .build()
-    {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            eprintln!("the tokio runtime cannot start: {error}");
-            return ExitCode::FAILURE;
-        }
-    };
-    let code = runtime.block_on(program);
-    runtime.shutdown_background();
-    code
 }

@@ -13,7 +13,7 @@ use super::caller::{CallerSettings, call_repeatedly};
 use super::calls::Outcome;
 use super::layout::{CALLER, SINGLETON};
 use super::protocol::{Holder, Line, Order};
-use super::stdio::Orders;
+use crate::testbed::stdio::Orders;
 
 /// Stands before the leader in the line of each region.
 pub const LED_BY: &str = "; led by ";

@@ -25,8 +25,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use super::clock::now_ns;
 use super::report::End;
+use crate::testbed::clock::now_ns;
 
 /// The record of one process.
 #[derive(Clone, Debug)]

@@ -8,9 +8,9 @@ use tokio::sync::mpsc;
 use super::args::NodeArgs;
 use super::ledger::{self, LEDGER, Totals};
 use super::node::{DriverLink, Ended};
-use super::process::die_with_the_parent;
 use super::protocol::{Line, Order};
-use super::stdio::{self, Orders};
+use crate::testbed::process::die_with_the_parent;
+use crate::testbed::stdio::{self, Orders};
 
 /// Runs a node until the driver tells it to leave.
 pub async fn node(

@@ -5,7 +5,7 @@
 use std::fmt;
 use std::io::{self, IsTerminal as _, Write};
 
-use super::clock::{ms_between, now_ns};
+use crate::testbed::clock::{ms_between, now_ns};
 
 /// Returns to the start of a terminal's line, and empties the line.
 const CLEAR_LINE: &str = "\r\x1b[K";

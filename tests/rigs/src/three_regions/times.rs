@@ -4,9 +4,9 @@
 
 use std::fmt;
 
-use super::process::HAS_GUARDS;
 use super::report::{Cause, Report};
 use super::timeline::Millis;
+use crate::testbed::process::HAS_GUARDS;
 
 /// The longest usual fail-over after the loss of a node or a region, with a lease of 4 s.
 const FAIL_OVER_MS: u64 = 6_000;

@@ -18,8 +18,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use quorate::prelude::*;
 use serde::{Deserialize, Serialize};
 
-use super::clock::{ms_between, now_ns};
 use super::overlap::max_concurrent;
+use crate::testbed::clock::{ms_between, now_ns};
 
 /// The end of the name of a record of importers and carts.
 pub const WORK_EXTENSION: &str = "work";

@@ -6,8 +6,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
-use rigs::cluster_file;
-use rigs::three_regions::layout::Ports;
+use rigs::testbed::cluster_file;
+use rigs::testbed::ports::Ports;
 use serde_json::{Value, json};
 
 use crate::{Outcome, PATIENCE, until};

@@ -20,8 +20,8 @@ use super::load::Load;
 use super::options::Options;
 use super::protocol::{Holders, Method, Order, OrderId, Report, Sample, Target};
 use super::{Outcome, PATIENCE};
-use crate::three_regions::layout::Ports;
-use crate::three_regions::process::{EVENTS_MAX, Event, Process};
+use crate::testbed::ports::Ports;
+use crate::testbed::process::{EVENTS_MAX, Event, Process};
 
 pub(super) struct Testbed<'a> {
     pub(super) options: &'a Options,

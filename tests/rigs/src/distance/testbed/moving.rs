@@ -6,7 +6,7 @@ use super::Testbed;
 use crate::distance::geography::{EAST, REGIONS, WEST};
 use crate::distance::protocol::{Holders, Order};
 use crate::distance::{Outcome, PATIENCE, POLL_INTERVAL};
-use crate::three_regions::clock::now_ns;
+use crate::testbed::clock::now_ns;
 
 /// The resource of the singleton. All other resources are shards.
 const SINGLETON: &str = "global/ledger";

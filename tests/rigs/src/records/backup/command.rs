@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use crate::records::Outcome;
 use crate::records::testbed::Testbed;
-use crate::three_regions::process::die_with_the_parent;
+use crate::testbed::process::die_with_the_parent;
 
 const NAME: &str = "quorate";
 /// The field of `/proc/self/status` with the peak of the resident memory, in KiB.

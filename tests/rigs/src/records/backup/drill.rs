@@ -19,7 +19,7 @@ use crate::records::Outcome;
 use crate::records::node::{NEW_REGION, lines};
 use crate::records::protocol::{Contents, Order};
 use crate::records::testbed::Testbed;
-use crate::three_regions::layout::Ports;
+use crate::testbed::ports::Ports;
 
 /// A singleton, a child, and keyed actors.
 const ACTORS: u64 = 12;

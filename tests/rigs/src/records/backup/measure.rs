@@ -15,7 +15,7 @@ use crate::records::Outcome;
 use crate::records::protocol::{Calls, Order};
 use crate::records::run::{beside, median, megabytes, millis, sample};
 use crate::records::testbed::{CALLER, Testbed};
-use crate::three_regions::layout::Ports;
+use crate::testbed::ports::Ports;
 
 const CALLERS: u64 = 4;
 const CALLED_KEYS: u64 = 512;

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::testbed::process::Event;
 use crate::three_regions::calls::{Call, CallLog};
 use crate::three_regions::layout::CALLER;
-use crate::three_regions::process::Event;
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Line};
 

@@ -1,8 +1,8 @@
 //! Waits for the next holder of the singleton, and measures how long `billing` was unavailable.
 
 use super::testbed::Testbed;
+use crate::testbed::clock::{ms_between, now_ns};
 use crate::three_regions::calls::HolderAnswers;
-use crate::three_regions::clock::{ms_between, now_ns};
 use crate::three_regions::layout::{Layout, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Holder;

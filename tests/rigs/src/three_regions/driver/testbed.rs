@@ -10,9 +10,9 @@ use tokio::time::{Instant, timeout_at};
 
 use super::patience::Patience;
 use super::reported::Reported;
+use crate::testbed::process::{EVENTS_MAX, Event, Process, kill_all};
 use crate::three_regions::args::NodeArgs;
 use crate::three_regions::layout::Layout;
-use crate::three_regions::process::{EVENTS_MAX, Event, Process, kill_all};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::Order;
 use crate::three_regions::report::{FailOver, HandOff};

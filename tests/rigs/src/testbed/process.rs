@@ -7,7 +7,7 @@
 use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::path::Path;
-use std::process::{ExitStatus, Stdio};
+use std::process::{ExitCode, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
@@ -17,7 +17,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::sync::mpsc;
 
 use super::clock::now_ns;
-use super::protocol::{self, LINE_BYTES_MAX, Line};
+use crate::three_regions::protocol::{self, LINE_BYTES_MAX, Line};
 
 /// The bound on lines that wait for the driver. Processes wait for room.
 pub const EVENTS_MAX: usize = 1024;
@@ -233,6 +233,25 @@ pub fn die_with_the_parent() -> io::Result<()> {
     } else {
         Err(io::Error::other("the driver is gone"))
     }
+}
+
+/// Runs a program on a new runtime, with the program's own future on this thread. The kernel tells
+/// child processes when the thread that started them ends, so this thread must live as long as the
+/// driver.
+pub fn on_this_thread(program: impl Future<Output = ExitCode>) -> ExitCode {
+    let runtime = match tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+    {
+        Ok(runtime) => runtime,
+        Err(error) => {
+            eprintln!("the tokio runtime cannot start: {error}");
+            return ExitCode::FAILURE;
+        }
+    };
+    let code = runtime.block_on(program);
+    runtime.shutdown_background();
+    code
 }
 
 fn log_end(path: &Path) -> io::Result<File> {

@@ -12,7 +12,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use super::protocol::{self, LINE_BYTES_MAX, Order};
+use crate::three_regions::protocol::{self, LINE_BYTES_MAX, Order};
 
 /// The bound on lines that wait to be written. Senders wait for room.
 const LINES_MAX: usize = 1024;
