@@ -9,10 +9,8 @@
 //! distance        three regions that are far apart: times, rates, moves and faults
 //! many_nodes      a hundred nodes at rest
 //! dns             a DNS server with faults, also for the tests of discovery
-//! testbed         the processes of any rig, their ports and their files
+//! testbed         starts, orders, signals and awaits the processes of all these rigs
 //! ```
-//!
-//! All rigs start their nodes as a [`testbed::process::Process`].
 
 #[cfg(feature = "rigs")]
 pub mod cut_regions;
@@ -37,3 +35,6 @@ pub mod testbed;
     allow(dead_code, reason = "other rigs use its parts")
 )]
 pub mod three_regions;
+
+/// The result of a step. An error ends the run.
+pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;

@@ -26,7 +26,6 @@ pub(super) const CUT: Duration = Duration::from_secs(2 * LEASE_SECS + 1);
 pub(super) const SERVED_WITHIN: Duration = Duration::from_mins(1);
 
 /// The processes and all observations so far.
-#[derive(Debug)]
 pub(super) struct Experiment {
     pub(super) testbed: Testbed,
     /// The promises that were broken so far.

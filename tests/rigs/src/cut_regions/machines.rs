@@ -61,7 +61,7 @@ async fn replace(
     let old = testbed.layout.region(region).last().cloned();
     let old = old.ok_or_else(|| BrokenPromise::new("machines", "the region has no node"))?;
     let new = new(&old);
-    let cut_ns = testbed.kill(from_ref(&old.name)).await;
+    let cut_ns = testbed.kill(from_ref(&old.name)).await?;
     testbed.watch(NOTICED).await?;
     network::remove(&old).map_err(failed)?;
     network::add(&new).map_err(failed)?;

@@ -49,7 +49,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
         outcome = run_scenarios(&mut experiment, &mut dns) => outcome,
         broken = scenario::interrupted() => Err(broken),
     };
-    experiment.testbed.kill_all().await;
+    let _judged_already = experiment.testbed.kill_all().await;
 
     let mut breaches: Vec<BrokenPromise> = outcome.err().into_iter().collect();
     let (report, more) = results::report(&experiment.testbed);
@@ -65,7 +65,7 @@ pub(super) async fn drive(keep: bool) -> ExitCode {
         .figures
         .iter()
         .for_each(|line| timeline.more(line));
-    scenario::leave_behind(experiment.testbed, &breaches, dir, keep)
+    scenario::leave_behind(&experiment.testbed, &breaches, dir, keep)
 }
 
 async fn run_scenarios(

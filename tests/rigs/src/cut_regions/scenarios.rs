@@ -4,7 +4,7 @@
 use std::ops::Range;
 
 use quorate::CallError;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
 use super::checks::{Checks, LEASE_EXPIRING, OUT_OF_REACH, SECOND_NS, Span};
 use super::experiment::{CUT, Experiment, SERVED_WITHIN, billing_calls, failed, till_calls};
@@ -300,7 +300,7 @@ async fn moves_away(
     let ends = Instant::now() + CUT;
     let cut_ns = experiment.cut(pairs, words)?;
     let (after, first_ns) = experiment.successor(promise, before, cut_ns).await?;
-    experiment.testbed.watch_until(ends).await?;
+    experiment.testbed.during(sleep_until(ends)).await?;
     let healed_ns = experiment.heal(pairs)?;
     let served_ns = experiment.all_served(after.epoch, healed_ns).await?;
 

@@ -5,24 +5,26 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Instant;
 
 use quorate_regions::testing::network::Network;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::sync::{Mutex, mpsc};
-use tokio::time::{sleep, timeout};
+use tokio::sync::Mutex;
+use tokio::time::timeout;
 
 use super::figures::{print_rate, print_times};
 use super::geography::{EAST, REGIONS};
 use super::load::{Load, sample};
 use super::node::{CALL_TIMEOUT, SMALL_BYTES};
 use super::options::Options;
-use super::protocol::{Reply, Report, Sample};
+use super::protocol::{Reply, Sample};
 use super::rates::CALLERS;
 use super::{Outcome, PATIENCE, POLL_INTERVAL};
+use crate::testbed::Testbed;
 use crate::testbed::ports::Ports;
-use crate::testbed::process::{EVENTS_MAX, Event, Process};
+use crate::testbed::process::this_program;
 
 /// The number of single puts and gets from each region.
 const SINGLE_CALLS: u64 = 10;
@@ -30,22 +32,17 @@ const SINGLE_CALLS: u64 = 10;
 struct Member {
     /// The address for clients, which has no proxy.
     address: SocketAddr,
-    _process: Process,
 }
 
 pub(super) async fn run(program: &str, options: &Options, dir: &Path) -> Outcome {
-    let (geography, (sender, mut events)) = (&options.geography, mpsc::channel(EVENTS_MAX));
-    let network = geography.network()?;
-    let members = start(program, options, dir, &network, &sender)?;
-    let led = async {
-        while !leads_in_east(&members).await.unwrap_or(false) {
-            sleep(POLL_INTERVAL).await;
+    let (geography, begun) = (&options.geography, Instant::now());
+    let (network, mut testbed) = (geography.network()?, Testbed::with_rig((), PATIENCE));
+    let members = start(program, options, dir, &network, &mut testbed)?;
+    while !leads_in_east(&members).await.unwrap_or(false) {
+        if begun.elapsed() > PATIENCE {
+            return Err("etcd has no leader in us-east".into());
         }
-    };
-    let ended = async { while events.recv().await.is_some_and(|it| it.line.is_some()) {} };
-    tokio::select! {
-        led = timeout(PATIENCE, led) => led.or(Err("etcd has no leader in us-east"))?,
-        () = ended => return Err(format!("{program} has ended; see its log").into()),
+        testbed.pass(POLL_INTERVAL).await?;
     }
     // Keys and values are in base 64.
     let value = "AAAA".repeat(SMALL_BYTES.div_ceil(3) as usize);
@@ -78,7 +75,7 @@ fn start(
     options: &Options,
     dir: &Path,
     network: &Network,
-    events: &mpsc::Sender<Event<Report>>,
+    testbed: &mut Testbed<()>,
 ) -> Outcome<Vec<Member>> {
     let (mut proxies, mut peers) = (Vec::new(), Vec::new());
     for region in REGIONS {
@@ -106,10 +103,8 @@ fn start(
             format!("--advertise-client-urls=http://{address}"),
         ];
         let log = options.log(dir, &name);
-        members.push(Member {
-            address,
-            _process: Process::start(&name, 1, &[], &arguments, &log, events.clone())?,
-        });
+        testbed.spawn(&name, this_program(&[])?.args(arguments), Some(log))?;
+        members.push(Member { address });
     }
     Ok(members)
 }

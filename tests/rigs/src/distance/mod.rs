@@ -7,7 +7,7 @@
 //! ```text
 //! options, geography            the command line; the regions and their round trips
 //! node, load, protocol          a node with its actor, its callers, and its lines to the driver
-//! testbed                       the processes of the cluster, and the faults that hit them
+//! testbed                       the cluster's files and proxies, its loads, and its faults
 //! calls, rates, moves, faults   the modes; `steady` is in `moves`
 //! tables                        the mode for tables, many idempotency keys and durable sends
 //! streams, readers              the mode for streams and subscriptions, and its part in a node
@@ -40,10 +40,8 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 
 use self::options::{Mode, Options, USAGE};
+use crate::Outcome;
 use crate::testbed::process::{die_with_the_parent, on_this_thread};
-
-/// The result of a step. An error ends the run.
-type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
 /// The time limit of each wait. It is far longer than a busy machine needs.
 const PATIENCE: Duration = Duration::from_mins(3);

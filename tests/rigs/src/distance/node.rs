@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex};
 use quorate::{Events, Position, ReplyStream, Table};
 use quorate_regions::HandOffTarget;
 use quorate_regions::prelude::*;
-use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::geography::REGIONS;
@@ -18,7 +17,8 @@ use super::protocol::{
 use super::readers::{Flow, Item, Subscribers};
 use super::{Outcome, POLL_INTERVAL};
 use crate::testbed::clock::now_ns;
-use crate::testbed::stdio::{Orders, log_to_stderr, open_stdout};
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::{Orders, Reports, log_to_stderr, open_stdout};
 
 /// The size of a usual state.
 pub(super) const SMALL_BYTES: u32 = 500;
@@ -210,7 +210,7 @@ fn line(key: u64) -> String {
 struct Node {
     cluster: Cluster,
     accounts: KeyedActors<Account>,
-    reports: mpsc::Sender<Report>,
+    reports: Reports<Report>,
     /// The id of the last [`Order::Stop`], which ends the loads of all earlier orders.
     stopped_at: AtomicU64,
 }
@@ -240,16 +240,16 @@ pub(super) async fn run(file: &str, place: Option<&str>) -> Outcome {
         reports: open_stdout().0,
         stopped_at: AtomicU64::new(0),
     });
-    node.reports.send(Report::Joined).await?;
+    node.reports.send(Output::Ready).await?;
     let (mut orders, mut tasks) = (Orders::open(), JoinSet::new());
-    while let Some((id, order)) = orders.read().await
+    while let Some((id, order)) = orders.next().await
         && !matches!(order, Order::Leave)
     {
         let node = Arc::clone(&node);
         tasks.spawn(async move {
             let report = match node.carry_out(id, order).await {
-                Ok(()) => Report::Done(id),
-                Err(error) => Report::Failed(error.to_string()),
+                Ok(()) => Output::Done(id),
+                Err(error) => Output::Failed(error.to_string()),
             };
             drop(node.reports.send(report).await);
         });
@@ -271,15 +271,10 @@ impl Node {
                 self.report(id, &flow.read(items).await?).await?;
             }
             Order::Subscribe(count) => self.subscribe(id, count).await?,
-            Order::Holders => {
-                let holders = self.holders().await?;
-                self.reports.send(Report::Holders(holders)).await?;
-            }
+            Order::Holders => self.send(Report::Holders(self.holders().await?)).await?,
             Order::Problems => {
                 let status = self.cluster.status().await.ok_or("the node has stopped")?;
-                self.reports
-                    .send(Report::Problems(status.problems()))
-                    .await?;
+                self.send(Report::Problems(status.problems())).await?;
             }
             Order::HandOff(region) => {
                 let target = HandOffTarget::Region(REGIONS[region].parse()?);
@@ -297,7 +292,7 @@ impl Node {
                     tokio::time::sleep(POLL_INTERVAL).await;
                 };
                 for batch in log.chunks(BATCH_MAX) {
-                    self.reports.send(Report::Log(batch.to_vec())).await?;
+                    self.send(Report::Log(batch.to_vec())).await?;
                 }
             }
         }
@@ -315,7 +310,8 @@ impl Node {
                 if load.pace.is_none() {
                     return Some(sample);
                 }
-                drop(reports.send(Report::Samples(id, vec![sample])).await);
+                let report = Report::Samples(id, vec![sample]);
+                drop(reports.send(Output::Report(report)).await);
                 None
             })
         });
@@ -349,11 +345,13 @@ impl Node {
 
     async fn report(&self, id: OrderId, samples: &[Sample]) -> Outcome {
         for batch in samples.chunks(BATCH_MAX) {
-            self.reports
-                .send(Report::Samples(id, batch.to_vec()))
-                .await?;
+            self.send(Report::Samples(id, batch.to_vec())).await?;
         }
         Ok(())
+    }
+
+    async fn send(&self, report: Report) -> Outcome {
+        Ok(self.reports.send(Output::Report(report)).await?)
     }
 
     fn actor(&self, target: &Target, index: u64) -> ActorRef<Account> {

@@ -1,4 +1,4 @@
-//! The lines between the driver and a node, as JSON.
+//! The orders and the reports of this rig.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use super::load::Load;
 use super::readers::Flow;
-use crate::testbed::process::ProcessLine;
+pub(super) use crate::testbed::protocol::OrderId;
 
-/// The number of an order. No two orders of a run have the same.
-pub(super) type OrderId = u64;
 /// The holder of each singleton and shard; `None` while it does not run.
 pub(super) type Holders = BTreeMap<String, Option<Holder>>;
 
-/// An order to a node, sent with an [`OrderId`]. A node works on many orders at once.
+/// An order to a node. A node works on many orders at once.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Order {
     Call(Target, Method, Load),
@@ -88,25 +86,14 @@ pub(super) fn request_id(order: OrderId, index: u64) -> u64 {
     (order << 32) | index
 }
 
-/// A line of a node.
+/// A report of a node.
 #[derive(Serialize, Deserialize)]
 pub(super) enum Report {
-    Joined,
     Samples(OrderId, Vec<Sample>),
     Holders(Holders),
     Problems(Vec<String>),
     /// The next request ids of a log.
     Log(Vec<u64>),
-    Done(OrderId),
-    Failed(String),
-    /// A line that the driver cannot read, such as the last one of a killed node.
-    Unreadable(String),
-}
-
-impl ProcessLine for Report {
-    fn unreadable(why: String) -> Self {
-        Self::Unreadable(why)
-    }
 }
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

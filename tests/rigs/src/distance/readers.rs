@@ -6,11 +6,12 @@ use std::sync::{Arc, Mutex};
 use quorate::prelude::*;
 use quorate::{ReplyStream, StreamSender, Subscription};
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc;
 
 use super::Outcome;
 use super::protocol::{OrderId, Reply, Report, Sample};
 use crate::testbed::clock::now_ns;
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::Reports;
 
 /// The items of a stream, which come in bursts with a pause after each.
 #[message]
@@ -91,7 +92,7 @@ impl Item {
 pub(super) struct Subscribers {
     pub(super) order: OrderId,
     pub(super) count: usize,
-    pub(super) reports: mpsc::Sender<Report>,
+    pub(super) reports: Reports<Report>,
     /// The number of subscribers that have each event.
     pub(super) reached: Mutex<BTreeMap<u64, usize>>,
 }
@@ -106,7 +107,7 @@ impl Subscribers {
                 Err(error) => break error.to_string(),
             }
         };
-        drop(self.reports.send(Report::Failed(error)).await);
+        drop(self.reports.send(Output::Failed(error)).await);
     }
 
     async fn read(&self, events: &mut Subscription<Item>, number: u64) -> Outcome {
@@ -118,7 +119,7 @@ impl Subscribers {
                 ..Reply::default()
             });
             let report = Report::Samples(self.order, vec![sample]);
-            self.reports.send(report).await?;
+            self.reports.send(Output::Report(report)).await?;
         }
         Ok(())
     }

@@ -57,7 +57,7 @@ async fn delays(testbed: &mut Testbed<'_>, reader: usize, round_trip_ms: f64) ->
             // The second burst must not wait for the reader's first poll, as the first one does.
             pause_ms: 50 + u64::from(longest_ms.unwrap_or(0)),
         };
-        let id = testbed.ask(reader, Order::Read(flow)).await?;
+        let id = testbed.order(reader, Order::Read(flow)).await?;
         let (first, later) = testbed.samples(id).split_at(1);
         let [first, median, worst] = [(first, 50), (later, 50), (later, 100)]
             .map(|(samples, percent)| 2.0 * time_ms(samples, percent) / round_trip_ms);
@@ -70,7 +70,7 @@ async fn delays(testbed: &mut Testbed<'_>, reader: usize, round_trip_ms: f64) ->
 }
 
 async fn rate(testbed: &mut Testbed<'_>, reader: usize) -> Outcome {
-    let id = testbed.ask(reader, Order::Read(BULK)).await?;
+    let id = testbed.order(reader, Order::Read(BULK)).await?;
     let [first, .., last] = testbed.samples(id) else {
         return Err("the stream has no samples".into());
     };
@@ -84,7 +84,7 @@ async fn room(testbed: &mut Testbed<'_>, subscribers: usize) -> Outcome {
     let (nodes, mut orders) = (REGIONS.len() * options.nodes, Vec::new());
     let share = |node: usize| ((subscribers + node) / nodes).max(1);
     for node in 0..nodes {
-        orders.push(testbed.ask(node, Order::Subscribe(share(node))).await?);
+        orders.push(testbed.order(node, Order::Subscribe(share(node))).await?);
     }
     let load = Load {
         count: options.count,

@@ -136,7 +136,7 @@ pub(super) async fn run(testbed: &mut Testbed, browser: &Browser, pictures: &Pat
     tried(std::fs::write(pictures.join("metrics.txt"), metrics))?;
 
     let victims = testbed.running_in(&before.region);
-    testbed.kill(&victims).await;
+    testbed.kill(&victims).await?;
     testbed
         .timeline
         .say(format_args!("{} killed (SIGKILL)", victims.join(", ")));

@@ -65,7 +65,7 @@ pub(super) async fn make_and_find(
             .timeline
             .say("users may mount no disk here, so none becomes full");
     }
-    testbed.crash(OTHER).await;
+    testbed.crash(OTHER).await?;
     let node = testbed.layout.node(OTHER);
     let file = testbed
         .layout
@@ -107,7 +107,8 @@ pub(super) async fn make_and_find(
 
 /// Writes until the disk of the node is full.
 fn fill_disk(testbed: &Testbed) -> Checked {
-    let pid = testbed.pid(FULL).ok_or_else(|| broken("no node to fill"))?;
+    let process = testbed.process(FULL);
+    let pid = process.ok_or_else(|| broken("no node to fill"))?.node();
     let disk = testbed.layout.data_dir(FULL);
     let file = format!("/proc/{pid}/root{}/ballast", disk.display());
     let mut file = tried(File::create(file))?;

@@ -52,7 +52,7 @@ async fn run(pictures: PathBuf) -> io::Result<ExitCode> {
     if outcome.is_err() {
         browser.picture(&pictures.join("failed.png"))?;
     }
-    testbed.kill_all().await;
+    let _judged_already = testbed.kill_all().await;
     let breaches: Vec<_> = outcome.err().into_iter().collect();
-    Ok(scenario::leave_behind(testbed, &breaches, dir, false))
+    Ok(scenario::leave_behind(&testbed, &breaches, dir, false))
 }

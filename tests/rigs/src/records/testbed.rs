@@ -144,7 +144,7 @@ impl Testbed {
     /// Gives a node an order, and does not wait for it.
     pub(super) async fn send(&mut self, node: usize, order: Order) -> Outcome {
         let running = self.nodes[node].as_mut().ok_or("the node is down")?;
-        Ok(running.process.order(&order).await?)
+        Ok(running.process.write(&order).await?)
     }
 
     /// Waits until a node has ended by itself.

@@ -1,8 +1,7 @@
 //! A process that the driver of any rig has started, such as a node or the ledger.
 //!
-//! The driver gets the lines that the process writes to stdout, and its end. The log of the process
-//! goes to a file. Real signals kill and pause it. The kernel kills it when the driver ends, for
-//! whatever reason, so that no process is left behind.
+//! Real signals kill and pause the process. The kernel kills it when the driver ends, for whatever
+//! reason, so that no process is left behind.
 
 use std::fs::{self, File, OpenOptions};
 use std::io;
@@ -11,42 +10,14 @@ use std::process::{ExitCode, ExitStatus, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
-use tokio::sync::mpsc;
 
 use super::clock::now_ns;
-use crate::three_regions::protocol::{self, LINE_BYTES_MAX, Line};
-
-/// The bound on lines that wait for the driver. Processes wait for room.
-pub const EVENTS_MAX: usize = 1024;
+use super::protocol;
 
 /// Whether nodes have a guard on this system.
 pub const HAS_GUARDS: bool = cfg!(all(target_os = "linux", not(quorate_portable)));
-
-/// The type of the lines that the processes of a rig write.
-pub trait ProcessLine: DeserializeOwned + Send + 'static {
-    /// Returns the value that stands for a line that cannot be read.
-    fn unreadable(why: String) -> Self;
-}
-
-impl ProcessLine for Line {
-    fn unreadable(why: String) -> Self {
-        Self::Failed(why)
-    }
-}
-
-/// A line or the end of a process.
-#[derive(Debug)]
-pub struct Event<L = Line> {
-    /// The name of the process.
-    pub process: String,
-    /// The number of this run of the process, from 1.
-    pub run: u32,
-    /// The line; `None` when stdout has ended.
-    pub line: Option<L>,
-}
 
 /// A running process. Dropping this value kills the process.
 #[derive(Debug)]
@@ -72,52 +43,20 @@ impl Process {
         })
     }
 
-    /// Starts this program with `arguments`, and appends its log to `log`. When `via` is not empty,
-    /// its program starts this one in its own process, as `nsenter` does.
-    /// The lines of the process go to `events`. See `spawn` for the thread that may call this.
-    ///
-    /// # Errors
-    ///
-    /// The system cannot start the process.
-    pub fn start(
-        name: &str,
-        run: u32,
-        via: &[String],
-        arguments: &[String],
-        log: &Path,
-        events: mpsc::Sender<Event<impl ProcessLine>>,
-    ) -> io::Result<Self> {
-        let program = std::env::current_exe()?;
-        let mut command = match via {
-            [] => Command::new(program),
-            [first, more @ ..] => {
-                let mut command = Command::new(first);
-                command.args(more).arg(program);
-                command
-            }
-        };
-        command
-            .args(arguments)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(log_end(log)?)
-            // Takes the process out of the terminal's foreground. So ctrl-c reaches only the
-            // driver, which then stops the others.
-            .process_group(0);
-        let mut process = Self::spawn(&mut command)?;
+    /// Starts a command with pipes as its stdin and stdout.
+    pub(super) fn start(command: &mut Command) -> io::Result<(Self, ChildStdout)> {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        // Takes the process out of the terminal's foreground. So ctrl-c reaches only the driver,
+        // which then stops the others.
+        let mut process = Self::spawn(command.process_group(0))?;
         let stdout = process.stdout.take().expect("stdout is piped");
-        tokio::spawn(forward(name.to_owned(), run, stdout, events));
-        Ok(process)
+        Ok((process, stdout))
     }
 
-    /// Sends an order.
-    ///
-    /// # Errors
-    ///
-    /// The process is gone, or its stdin is not piped.
-    pub async fn order(&mut self, order: &impl Serialize) -> io::Result<()> {
+    /// Writes a value as one line to the stdin of the process.
+    pub(crate) async fn write(&mut self, value: &impl Serialize) -> io::Result<()> {
         let stdin = self.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        stdin.write_all(protocol::encode(order).as_bytes()).await?;
+        stdin.write_all(protocol::encode(value).as_bytes()).await?;
         stdin.flush().await
     }
 
@@ -177,6 +116,18 @@ impl Process {
     pub async fn gone(&mut self) -> io::Result<ExitStatus> {
         self.child.wait().await
     }
+}
+
+/// Returns a command that starts this program. When `via` is not empty, its program starts this
+/// one in its own process, as `nsenter` does.
+pub fn this_program(via: &[String]) -> io::Result<Command> {
+    let program = std::env::current_exe()?;
+    let [first, more @ ..] = via else {
+        return Ok(Command::new(program));
+    };
+    let mut command = Command::new(first);
+    command.args(more).arg(program);
+    Ok(command)
 }
 
 /// Writes `config` beside the folder `data`, and returns the command `node FILE` of this program.
@@ -256,46 +207,4 @@ pub fn on_this_thread(program: impl Future<Output = ExitCode>) -> ExitCode {
 
 fn log_end(path: &Path) -> io::Result<File> {
     OpenOptions::new().create(true).append(true).open(path)
-}
-
-/// Forwards the lines of a process, until its stdout ends.
-async fn forward(
-    process: String,
-    run: u32,
-    stdout: ChildStdout,
-    events: mpsc::Sender<Event<impl ProcessLine>>,
-) {
-    let mut stdout = BufReader::new(stdout);
-    loop {
-        let line = next_line(&mut stdout).await;
-        let ended = line.is_none();
-        let event = Event {
-            process: process.clone(),
-            run,
-            line,
-        };
-        if events.send(event).await.is_err() || ended {
-            return;
-        }
-    }
-}
-
-/// Returns `None` at the end. A line that cannot be read counts as a failure of the process.
-async fn next_line<L: ProcessLine>(stdout: &mut BufReader<ChildStdout>) -> Option<L> {
-    let mut text = Vec::new();
-    let length = stdout
-        .take(LINE_BYTES_MAX)
-        .read_until(b'\n', &mut text)
-        .await
-        .ok()?;
-    if length == 0 {
-        return None;
-    }
-    let text = String::from_utf8_lossy(&text);
-    let line = protocol::decode(&text);
-    Some(
-        line.unwrap_or_else(|error| {
-            L::unreadable(format!("it said {:?}: {error}", text.trim_end()))
-        }),
-    )
 }

@@ -5,20 +5,23 @@ use std::io;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Stdin, stdin, stdout};
+use tokio::io::{AsyncWriteExt, BufReader, Stdin, stdin, stdout};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 
-use crate::three_regions::protocol::{self, LINE_BYTES_MAX, Order};
+use super::protocol::{self, OrderId, Output};
 
 /// The bound on lines that wait to be written. Senders wait for room.
 const LINES_MAX: usize = 1024;
 
 /// The log filter unless `RUST_LOG` sets one.
 const LOG_DEFAULT: &str = "info,hickory_server=warn";
+
+/// The sender of the lines that a process writes to the driver.
+pub type Reports<R> = mpsc::Sender<Output<R>>;
 
 /// Logs to stderr, filtered by `RUST_LOG` or by `LOG_DEFAULT`. A filter names targets and levels,
 /// like `info,quorate=debug`.
@@ -48,32 +51,22 @@ impl Orders {
         }
     }
 
-    /// Returns the next order. The end of stdin, or a line that cannot be read, is the order to
-    /// leave.
+    /// Returns the next order. After the end of stdin, or a line that cannot be read, the result is
+    /// `None`, and the process must leave.
     ///
     /// # Cancel safety
     ///
     /// When dropped, an order that was read in part is lost.
-    pub async fn next(&mut self) -> Order {
-        self.read().await.unwrap_or(Order::Leave)
-    }
-
-    /// As [`next`](Self::next), for the orders of any rig. `None` is the order to leave.
-    pub async fn read<O: DeserializeOwned>(&mut self) -> Option<O> {
-        let mut text = String::new();
-        let mut limited = (&mut self.stdin).take(LINE_BYTES_MAX);
-        match limited.read_line(&mut text).await {
-            Ok(length) if length > 0 => protocol::decode(&text).inspect_err(|error| {
-                tracing::error!(%error, order = text.trim_end(), "cannot read an order of the driver; this process leaves");
-            }).ok(),
-            Ok(_) | Err(_) => None,
-        }
+    pub async fn next<O: DeserializeOwned>(&mut self) -> Option<(OrderId, O)> {
+        let order = protocol::read(&mut self.stdin).await?;
+        let log = |error: &String| tracing::error!(%error, "this process leaves");
+        order.inspect_err(log).ok()
     }
 }
 
 /// Writes lines to stdout. The task ends when all senders are dropped and all lines are written.
-pub fn open_stdout<L: Serialize + Send + Sync + 'static>() -> (mpsc::Sender<L>, JoinHandle<()>) {
-    let (sender, mut receiver) = mpsc::channel::<L>(LINES_MAX);
+pub fn open_stdout<R: Serialize + Send + Sync + 'static>() -> (Reports<R>, JoinHandle<()>) {
+    let (sender, mut receiver) = mpsc::channel::<Output<R>>(LINES_MAX);
     let task = tokio::spawn(async move {
         let mut stdout = stdout();
         while let Some(line) = receiver.recv().await {

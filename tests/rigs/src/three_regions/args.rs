@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::protocol;
+use crate::testbed::protocol;
 
 /// Printed when the command line is wrong.
 pub const USAGE: &str = "usage: three_regions [--live] [--report FILE] [--keep]
@@ -65,7 +65,7 @@ impl Role {
     pub fn read(arguments: impl IntoIterator<Item = String>) -> Result<Self, String> {
         let arguments: Vec<String> = arguments.into_iter().collect();
         match &arguments[..] {
-            [role, json] if role == "node" => protocol::decode(json)
+            [role, json] if role == "node" => serde_json::from_str(json)
                 .map(Self::Node)
                 .map_err(|error| format!("a node cannot read its arguments: {error}")),
             [role, address] if role == "ledger" => address

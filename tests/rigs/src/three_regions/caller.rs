@@ -3,13 +3,15 @@
 
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::calls::{Call, Outcome};
 use super::protocol::Line;
 use crate::testbed::clock::now_ns;
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::Reports;
 
 /// The bound on calls in flight: twice as many as the longest deadline needs.
 const IN_FLIGHT_MAX: usize = 512;
@@ -30,7 +32,7 @@ pub(super) async fn call_repeatedly<One: Future<Output = Outcome> + Send + 'stat
     one: impl Fn(u64, Duration) -> One,
     line: fn(Call) -> Line,
     mut settings: watch::Receiver<CallerSettings>,
-    lines: &mpsc::Sender<Line>,
+    lines: &Reports<Line>,
 ) {
     let mut ticks = interval(settings.borrow().every);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -60,7 +62,7 @@ async fn report(
     seq: u64,
     one: impl Future<Output = Outcome>,
     line: fn(Call) -> Line,
-    lines: mpsc::Sender<Line>,
+    lines: Reports<Line>,
 ) {
     let sent_ns = now_ns();
     let outcome = one.await;
@@ -70,5 +72,5 @@ async fn report(
         done_ns: now_ns(),
         outcome,
     };
-    let _gone = lines.send(line(call)).await;
+    let _gone = lines.send(Output::Report(line(call))).await;
 }

@@ -1,19 +1,19 @@
 //! The side of a node that the driver controls: its orders, and the reports of its calls.
 
 use std::collections::BTreeMap;
-use std::error::Error;
 use std::io;
 use std::time::Duration;
 
 use quorate_regions::{Cluster, HandOffTarget, Status};
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::{mpsc, watch};
+use tokio::sync::watch;
 
 use super::caller::{CallerSettings, call_repeatedly};
 use super::calls::Outcome;
 use super::layout::{CALLER, SINGLETON};
 use super::protocol::{Holder, Line, Order};
-use crate::testbed::stdio::Orders;
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::{Orders, Reports};
 
 /// Stands before the leader in the line of each region.
 pub const LED_BY: &str = "; led by ";
@@ -27,18 +27,18 @@ const OTHERS_EVERY: Duration = Duration::from_millis(200);
 const DEADLINE: Duration = Duration::from_millis(500);
 
 /// The result of a process that the driver has started.
-pub type Ended = Result<(), Box<dyn Error + Send + Sync>>;
+pub type Ended = crate::Outcome;
 
 /// A node's connection to the driver.
 #[derive(Debug)]
 pub struct DriverLink {
-    lines: mpsc::Sender<Line>,
+    lines: Reports<Line>,
     settings: watch::Sender<CallerSettings>,
     terminated: Signal,
 }
 
 impl DriverLink {
-    pub(super) fn new(node: &str, lines: mpsc::Sender<Line>) -> io::Result<Self> {
+    pub(super) fn new(node: &str, lines: Reports<Line>) -> io::Result<Self> {
         let every = if node == CALLER {
             CALLER_EVERY
         } else {
@@ -57,7 +57,7 @@ impl DriverLink {
 
     /// Tells the driver that the node has joined.
     pub async fn report_ready(&self) -> Ended {
-        Ok(self.lines.send(Line::Ready).await?)
+        Ok(self.lines.send(Output::Ready).await?)
     }
 
     /// Starts a task that calls `billing` at a fixed rate, and reports each outcome. `call` gets
@@ -70,7 +70,7 @@ impl DriverLink {
         tokio::spawn(async move {
             call_repeatedly(call, Line::Call, settings, &lines).await;
             // Fails only when the driver is gone.
-            let _gone = lines.send(Line::CallsEnded).await;
+            let _gone = lines.send(Output::Report(Line::CallsEnded)).await;
         });
     }
 
@@ -88,7 +88,7 @@ impl DriverLink {
         let mut orders = Orders::open();
         loop {
             let order = tokio::select! {
-                order = orders.next() => order,
+                order = orders.next() => order.map_or(Order::Leave, |(_, it)| it),
                 _ = self.terminated.recv() => Order::Leave,
             };
             let line = match order {
@@ -111,7 +111,7 @@ impl DriverLink {
                     continue;
                 }
             };
-            self.lines.send(line).await?;
+            self.lines.send(Output::Report(line)).await?;
         }
     }
 }

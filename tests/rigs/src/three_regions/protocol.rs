@@ -1,14 +1,8 @@
-//! The messages between the driver and its processes: one JSON value a line, on stdin and stdout.
-//!
-//! The driver controls the processes with them. They have no part in the cluster, whose nodes talk
-//! over Quorate's own sessions. A process leaves when its stdin ends.
+//! The orders and the reports of this rig. A process leaves when its stdin ends.
 
-use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde::{Deserialize, Serialize};
 
 use super::calls::Call;
-
-/// The longest line that is read, in bytes.
-pub const LINE_BYTES_MAX: u64 = 64 * 1024;
 
 /// Sent by the driver to a process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,10 +24,6 @@ pub enum Order {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Line {
-    /// The process is ready: the node is a member of a formed cluster, or the ledger listens.
-    Ready,
-    /// The process cannot get ready, and exits.
-    Failed(String),
     /// The node's view of the cluster, as text.
     Status(String),
     /// The new holder after a hand-off, or the reason why the hand-off failed.
@@ -64,33 +54,17 @@ pub struct Holder {
     pub(crate) epoch: u64,
 }
 
-/// Writes a value as one line, with the line break.
-pub fn encode<T: Serialize>(value: &T) -> String {
-    let mut text =
-        serde_json::to_string(value).expect("orders and lines have no maps and no failing fields");
-    text.push('\n');
-    text
-}
-
-/// Reads a line.
-///
-/// # Errors
-///
-/// The text is not a `T`.
-pub fn decode<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
-    serde_json::from_str(text)
-}
-
 #[cfg(test)]
 mod tests {
+    use serde_json::from_str as decode;
+
     use super::super::calls::Outcome;
     use super::*;
+    use crate::testbed::protocol::encode;
 
     #[test]
     fn a_value_is_one_line_and_is_read_back() {
         let lines = [
-            Line::Ready,
-            Line::Failed("two\nlines".to_owned()),
             Line::Status("us-east\nus-west".to_owned()),
             Line::Call(Call {
                 seq: 1,

@@ -3,14 +3,13 @@
 use std::net::SocketAddr;
 use std::process::ExitCode;
 
-use tokio::sync::mpsc;
-
 use super::args::NodeArgs;
 use super::ledger::{self, LEDGER, Totals};
 use super::node::{DriverLink, Ended};
 use super::protocol::{Line, Order};
 use crate::testbed::process::die_with_the_parent;
-use crate::testbed::stdio::{self, Orders};
+use crate::testbed::protocol::Output;
+use crate::testbed::stdio::{self, Orders, Reports};
 
 /// Runs a node until the driver tells it to leave.
 pub async fn node(
@@ -29,19 +28,20 @@ pub async fn ledger(listen: SocketAddr) -> ExitCode {
     run(async |lines| be_the_ledger(listen, &lines).await).await
 }
 
-async fn be_the_ledger(listen: SocketAddr, lines: &mpsc::Sender<Line>) -> Ended {
+async fn be_the_ledger(listen: SocketAddr, lines: &Reports<Line>) -> Ended {
     let (system, _listener) = ledger::open(listen).await?;
-    lines.send(Line::Ready).await?;
+    lines.send(Output::Ready).await?;
     let mut orders = Orders::open();
-    while orders.next().await != Order::Leave {}
+    while !matches!(orders.next().await, None | Some((_, Order::Leave))) {}
     if let Some(ledger) = system.whereis(LEDGER) {
         let Totals { kept, lost, .. } = ledger.totals().await?;
-        lines.send(Line::Totals { kept, lost }).await?;
+        let totals = Line::Totals { kept, lost };
+        lines.send(Output::Report(totals)).await?;
     }
     Ok(system.shutdown().await?)
 }
 
-async fn run(process: impl AsyncFnOnce(mpsc::Sender<Line>) -> Ended) -> ExitCode {
+async fn run(process: impl AsyncFnOnce(Reports<Line>) -> Ended) -> ExitCode {
     stdio::log_to_stderr();
     let (lines, written) = stdio::open_stdout();
     let ended = match die_with_the_parent() {
@@ -53,7 +53,7 @@ async fn run(process: impl AsyncFnOnce(mpsc::Sender<Line>) -> Ended) -> ExitCode
         Err(error) => {
             tracing::error!(%error, "this process failed");
             // Fails only when the driver is gone.
-            let _gone = lines.send(Line::Failed(error.to_string())).await;
+            let _gone = lines.send(Output::Failed(error.to_string())).await;
             ExitCode::FAILURE
         }
     };

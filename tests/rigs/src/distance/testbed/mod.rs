@@ -1,4 +1,5 @@
-//! The processes of the cluster, and the orders to them. `moving` moves their actors.
+//! This rig on the testbed: the nodes behind their proxies, and their loads. `moving` moves their
+//! actors.
 //!
 //! A node is an index: the nodes of us-east come first. The reports of all nodes are read during
 //! each wait, so loads go on while the driver does something else.
@@ -7,12 +8,10 @@ mod moving;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_regions::Config;
 use quorate_regions::testing::network::Network;
-use tokio::sync::mpsc;
-use tokio::time::{Instant, timeout_at};
 
 pub(super) use self::moving::{Fault, new_leases};
 use super::geography::{EAST, REGIONS};
@@ -20,19 +19,18 @@ use super::load::Load;
 use super::options::Options;
 use super::protocol::{Holders, Method, Order, OrderId, Report, Sample, Target};
 use super::{Outcome, PATIENCE};
+use crate::testbed::Rig;
 use crate::testbed::ports::Ports;
-use crate::testbed::process::{EVENTS_MAX, Event, Process};
+use crate::testbed::process::this_program;
 
-pub(super) struct Testbed<'a> {
+pub(super) type Testbed<'a> = crate::testbed::Testbed<Distance<'a>>;
+
+/// The nodes, their network, and their reports.
+pub(super) struct Distance<'a> {
     pub(super) options: &'a Options,
     dir: &'a Path,
     nodes: Vec<Node>,
     network: Network,
-    sender: mpsc::Sender<Event<Report>>,
-    events: mpsc::Receiver<Event<Report>>,
-    last_order: OrderId,
-    /// The orders that are being carried out, each with its node.
-    open: BTreeMap<OrderId, usize>,
     samples: BTreeMap<OrderId, Vec<Sample>>,
     holders: Holders,
     log: Vec<u64>,
@@ -43,31 +41,38 @@ struct Node {
     /// The name, as `region/node`.
     name: String,
     file: PathBuf,
-    /// `None` from the moment at which the driver ends the node.
-    process: Option<Process>,
-    /// Whether the node has joined, and its output has not ended.
-    is_up: bool,
+}
+
+impl Rig for Distance<'_> {
+    type Order = Order;
+    type Report = Report;
+
+    fn note(&mut self, _: &str, report: Report) -> Result<(), String> {
+        match report {
+            Report::Samples(id, batch) => self.samples.entry(id).or_default().extend(batch),
+            Report::Holders(holders) => self.holders = holders,
+            Report::Problems(problems) => self.problems = problems,
+            Report::Log(batch) => self.log.extend(batch),
+        }
+        Ok(())
+    }
 }
 
 impl<'a> Testbed<'a> {
     /// Starts all nodes. Returns when the shards are spread, and the singleton runs in us-east.
     pub(super) async fn form(options: &'a Options, dir: &'a Path) -> Outcome<Self> {
         let (network, begun) = (options.geography.network()?, Instant::now());
-        let (sender, events) = mpsc::channel(EVENTS_MAX);
-        let mut testbed = Self {
+        let rig = Distance {
             options,
             dir,
             nodes: prepare(options, dir, &network)?,
             network,
-            sender,
-            events,
-            last_order: 0,
-            open: BTreeMap::new(),
             samples: BTreeMap::new(),
             holders: Holders::new(),
             log: Vec::new(),
             problems: Vec::new(),
         };
+        let mut testbed = Self::with_rig(rig, options.duration + PATIENCE);
         testbed.start_nodes().await?;
         testbed.until_spread().await?;
         testbed.hand_off(EAST).await?;
@@ -105,7 +110,7 @@ impl<'a> Testbed<'a> {
         load: Load,
     ) -> Outcome<Vec<Sample>> {
         let id = self
-            .ask(node, Order::Call(target.clone(), method, load))
+            .order(node, Order::Call(target.clone(), method, load))
             .await?;
         Ok(self.samples.remove(&id).unwrap_or_default())
     }
@@ -125,12 +130,11 @@ impl<'a> Testbed<'a> {
     /// Stops all loads, and waits for the calls that are under way.
     pub(super) async fn stop_loads(&mut self) -> Outcome {
         for node in 0..self.nodes.len() {
-            if self.nodes[node].is_up {
+            if self.is_ready(node) {
                 self.send(node, Order::Stop).await?;
             }
         }
-        self.until("the end of the loads", |it| it.open.is_empty())
-            .await
+        self.until("the end of the loads", Self::is_idle).await
     }
 
     /// Returns the calls of a load that have been reported so far.
@@ -140,13 +144,13 @@ impl<'a> Testbed<'a> {
 
     /// Returns the request ids in the state of an actor.
     pub(super) async fn log(&mut self, target: &Target, actor: u64) -> Outcome<Vec<u64>> {
-        self.ask(0, Order::Log(target.clone(), actor)).await?;
+        self.order(0, Order::Log(target.clone(), actor)).await?;
         Ok(std::mem::take(&mut self.log))
     }
 
     /// Returns the problems in the status of a node.
     pub(super) async fn problems(&mut self, node: usize) -> Outcome<Vec<String>> {
-        self.ask(node, Order::Problems).await?;
+        self.order(node, Order::Problems).await?;
         Ok(std::mem::take(&mut self.problems))
     }
 
@@ -157,95 +161,24 @@ impl<'a> Testbed<'a> {
 
     /// Returns the resident memory of each node that runs, without its guard.
     pub(super) fn resident_megabytes(&self) -> Vec<u64> {
-        let nodes = self.nodes.iter().filter_map(|it| it.process.as_ref());
+        let nodes = (0..self.nodes.len()).filter_map(|it| self.process(it));
         nodes
             .filter_map(|it| Some(it.node_memory("VmRSS:")? / 1_000_000))
             .collect()
     }
 
-    /// Reads reports for this time.
-    pub(super) async fn pass(&mut self, time: Duration) -> Outcome {
-        let deadline = Instant::now() + time;
-        while let Ok(Some(event)) = timeout_at(deadline, self.events.recv()).await {
-            self.note(event)?;
-        }
-        Ok(())
-    }
-
-    /// Reads reports until a condition holds.
-    pub(super) async fn until(&mut self, awaited: &str, holds: impl Fn(&Self) -> bool) -> Outcome {
-        let deadline = Instant::now() + self.options.duration + PATIENCE;
-        while !holds(self) {
-            let Ok(Some(event)) = timeout_at(deadline, self.events.recv()).await else {
-                return Err(format!("timed out waiting for {awaited}").into());
-            };
-            self.note(event)?;
-        }
-        Ok(())
-    }
-
     /// Starts the nodes that are down, and waits until they have joined.
     async fn start_nodes(&mut self) -> Outcome {
-        for node in self.nodes.iter_mut().filter(|it| it.process.is_none()) {
-            let mut arguments = vec!["node".to_owned(), node.file.display().to_string()];
-            arguments.extend(self.options.is_placed.then(|| "us".to_owned()));
-            let (log, events) = (self.options.log(self.dir, &node.name), self.sender.clone());
-            node.process = Some(Process::start(
-                &node.name,
-                1,
-                &[],
-                &arguments,
-                &log,
-                events,
-            )?);
-        }
-        self.until("the nodes to join", |it| {
-            it.nodes.iter().all(|node| node.is_up)
-        })
-        .await
-    }
-
-    /// Gives a node an order, and waits until the node has carried it out.
-    pub(super) async fn ask(&mut self, node: usize, order: Order) -> Outcome<OrderId> {
-        let id = self.send(node, order).await?;
-        self.until("a node's answer", |it| !it.open.contains_key(&id))
-            .await?;
-        Ok(id)
-    }
-
-    async fn send(&mut self, node: usize, order: Order) -> Outcome<OrderId> {
-        self.last_order += 1;
-        let process = self.nodes[node]
-            .process
-            .as_mut()
-            .ok_or("the node is down")?;
-        process.order(&(self.last_order, order)).await?;
-        self.open.insert(self.last_order, node);
-        Ok(self.last_order)
-    }
-
-    fn note(&mut self, event: Event<Report>) -> Outcome {
-        let Event { process, line, .. } = event;
-        let node = self.node_named(&process)?;
-        let is_ending = self.nodes[node].process.is_none();
-        match line {
-            Some(Report::Joined) => self.nodes[node].is_up = true,
-            Some(Report::Samples(id, batch)) => self.samples.entry(id).or_default().extend(batch),
-            Some(Report::Holders(holders)) => self.holders = holders,
-            Some(Report::Problems(problems)) => self.problems = problems,
-            Some(Report::Log(batch)) => self.log.extend(batch),
-            Some(Report::Done(id)) => drop(self.open.remove(&id)),
-            Some(Report::Unreadable(_)) if is_ending => {}
-            Some(Report::Failed(why) | Report::Unreadable(why)) => {
-                return Err(format!("{process}: {why}").into());
+        let all = 0..self.nodes.len();
+        for node in all.clone() {
+            if self.process(node).is_none() {
+                let (Node { name, file }, mut command) = (&self.nodes[node], this_program(&[])?);
+                let place = self.options.is_placed.then_some("us");
+                command.arg("node").arg(file).args(place);
+                self.spawn(node, &mut command, Some(self.options.log(self.dir, name)))?;
             }
-            None if is_ending => {
-                self.nodes[node].is_up = false;
-                self.open.retain(|_, it| *it != node);
-            }
-            None => return Err(format!("{process} has ended by itself; see its log").into()),
         }
-        Ok(())
+        self.until_ready(all).await
     }
 
     fn node_named(&self, name: &str) -> Outcome<usize> {
@@ -295,12 +228,7 @@ fn prepare(options: &Options, dir: &Path, network: &Network) -> Outcome<Vec<Node
         std::fs::write(&file, format!("{config}{}\n", options.lines.join("\n")))?;
         // Shows a mistake in `--set` here, and not only in the log of a node.
         Config::load(&file)?;
-        nodes.push(Node {
-            name,
-            file,
-            process: None,
-            is_up: false,
-        });
+        nodes.push(Node { name, file });
     }
     Ok(nodes)
 }

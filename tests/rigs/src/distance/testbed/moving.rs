@@ -55,26 +55,16 @@ impl Testbed<'_> {
                 0..self.options.nodes
             }
         };
-        if fault == Fault::Stop {
-            self.send(holder, Order::Leave).await?;
+        match fault {
+            Fault::Stop => {
+                self.send(holder, Order::Leave).await?;
+                self.until_ended(&[holder]).await?;
+            }
+            Fault::Kill => drop(self.crash(holder).await?),
+            Fault::Lose => drop(self.kill(&hit.clone().collect::<Vec<_>>()).await?),
+            Fault::HandOff | Fault::Cut => {}
         }
-        let (mut names, mut ending) = (Vec::new(), Vec::new());
-        for node in &mut self.nodes[hit] {
-            names.push(node.name.clone());
-            ending.extend(node.process.take_if(|_| fault != Fault::Cut));
-        }
-        for process in &ending {
-            match fault {
-                Fault::Kill => process.crash(),
-                Fault::Lose => process.kill(),
-                _ => continue,
-            };
-        }
-        let have_ended = |it: &Self| it.nodes.iter().all(|it| it.is_up == it.process.is_some());
-        self.until("the end of a node", have_ended).await?;
-        for mut process in ending {
-            process.gone().await?;
-        }
+        let names: Vec<_> = self.nodes[hit].iter().map(|it| it.name.clone()).collect();
         self.watch(|holders, _| !names.iter().any(|it| holds_any(holders, it)))
             .await?;
         Ok(at_ns)
@@ -113,7 +103,7 @@ impl Testbed<'_> {
             if self.region_of(node) == region {
                 return Ok(node);
             }
-            self.ask(node, Order::HandOff(region)).await?;
+            self.order(node, Order::HandOff(region)).await?;
             self.pass(POLL_INTERVAL).await?;
         }
         Err(format!("the singleton does not come to {}", REGIONS[region]).into())
@@ -121,7 +111,7 @@ impl Testbed<'_> {
 
     /// Returns the holders as us-west sees them, which no fault hits.
     pub(in crate::distance) async fn holders(&mut self) -> Outcome<Holders> {
-        self.ask(self.node_in(WEST), Order::Holders).await?;
+        self.order(self.node_in(WEST), Order::Holders).await?;
         Ok(std::mem::take(&mut self.holders))
     }
 

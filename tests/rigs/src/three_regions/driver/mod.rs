@@ -5,7 +5,7 @@
 //! scenario    the steps in their order, and the verdict
 //! steps       kill, restart, hand off, pause
 //! takeover    waits for the next holder, and measures the time without one
-//! testbed     the processes, and waiting for their lines
+//! testbed     the starts of the processes, and the waits for their lines
 //! patience    how long the driver waits, and what it says meanwhile
 //! reported    what the processes have reported: pure
 //! results     the report and the summary at the end

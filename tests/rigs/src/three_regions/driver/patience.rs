@@ -9,9 +9,9 @@ use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::timeline::{Millis, Timeline};
 
 /// The longest wait for one event. Most take less than 5 s on a quiet machine.
-const PATIENCE: Duration = Duration::from_mins(5);
+pub(super) const PATIENCE: Duration = Duration::from_mins(5);
 /// The time between two looks at the clock.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+pub(super) const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// The time between two lines that name what is missing.
 const TELL_EVERY: Duration = Duration::from_secs(15);
 
@@ -40,11 +40,6 @@ impl Patience {
             tell_after: TELL_EVERY,
             is_shown: false,
         }
-    }
-
-    /// The time of the next [`look`](Self::look).
-    pub(crate) fn next_look() -> Instant {
-        Instant::now() + LOOK_EVERY
     }
 
     /// Shows how long the wait has lasted.

@@ -76,7 +76,7 @@ pub(in crate::three_regions) async fn drive(
     };
     let is_complete = ended.is_ok();
     breaches.extend(ended.err());
-    testbed.kill_all().await;
+    let _judged_already = testbed.kill_all().await;
     let (report, more) = results::report(&testbed);
     if let Some(path) = report_file {
         report.write(path)?;
@@ -88,13 +88,13 @@ pub(in crate::three_regions) async fn drive(
     if !is_complete {
         timeline.heading("The run ended early, so only what it did until then was judged.");
     }
-    Ok(leave_behind(testbed, &breaches, dir, keep))
+    Ok(leave_behind(&testbed, &breaches, dir, keep))
 }
 
 /// Ends the run: shows logs and keeps the files when they are of interest, and prints the verdict
 /// last, because readers often see the end of the output only. Broken promises go to stderr.
 pub(crate) fn leave_behind(
-    testbed: Testbed,
+    testbed: &Testbed,
     breaches: &[BrokenPromise],
     dir: TempDir,
     keep: bool,
@@ -102,8 +102,8 @@ pub(crate) fn leave_behind(
     if breaches.is_empty() {
         testbed.timeline.heading("Every promise was kept.");
     } else {
-        let mut interesting = testbed.observed.interesting;
-        interesting.extend(testbed.reported.suspect);
+        let mut interesting = testbed.observed.interesting.clone();
+        interesting.extend(testbed.suspect().map(str::to_owned));
         results::logs(&testbed.layout, &interesting);
     }
     if keep || !breaches.is_empty() {
@@ -259,7 +259,7 @@ pub(crate) async fn wait_for_members(
 /// Returns the cluster as one node sees it.
 pub(crate) async fn status(testbed: &mut Testbed) -> Result<String, BrokenPromise> {
     testbed.reported.status.remove(OPERATOR);
-    testbed.order(OPERATOR, &Order::Status).await?;
+    testbed.send(OPERATOR, Order::Status).await?;
     let answered = |testbed: &Testbed| testbed.reported.status.contains_key(OPERATOR);
     testbed
         .wait_for("status", "a node's status", answered)
@@ -313,12 +313,12 @@ pub(crate) async fn place(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
 
 pub(crate) async fn end(testbed: &mut Testbed) -> Result<(), BrokenPromise> {
     testbed.timeline.heading("All processes leave.");
-    testbed.order(CALLER, &Order::EndCalls).await?;
+    testbed.send(CALLER, Order::EndCalls).await?;
     let ended = |testbed: &Testbed| testbed.reported.calls_ended;
     testbed
         .wait_for("calls", "the end of the calls", ended)
         .await?;
-    let stayed = testbed.leave(LEAVE_WITHIN).await;
+    let stayed = testbed.leave(LEAVE_WITHIN).await?;
     if stayed.is_empty() {
         testbed.timeline.say("all processes have left");
     } else {

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until};
 
-use super::patience::Patience;
+use super::patience::{LOOK_EVERY, Patience};
 use super::results;
 use super::scenario::{DEADLINE_MS, QUIET, wait_for_members, wait_until_all_are_seen};
 use super::takeover;
 use super::testbed::Testbed;
 use crate::testbed::clock::{ms_between, now_ns};
-use crate::testbed::process::HAS_GUARDS;
+use crate::testbed::process::{HAS_GUARDS, Process};
 use crate::three_regions::layout::{CALLER, LEASE_SECS, OPERATOR, REGIONS, SINGLETON};
 use crate::three_regions::promises::BrokenPromise;
 use crate::three_regions::protocol::{Holder, Order};
@@ -32,7 +32,7 @@ pub(super) async fn kill_the_holder(testbed: &mut Testbed) -> Result<(), BrokenP
     testbed.timeline.heading("A node dies.");
     let before = takeover::holder(testbed)?;
     testbed.observed.interesting = vec![before.node.clone()];
-    let killed_ns = testbed.kill(std::slice::from_ref(&before.node)).await;
+    let killed_ns = testbed.kill(std::slice::from_ref(&before.node)).await?;
     testbed.timeline.say(format_args!(
         "{} killed (SIGKILL): holder of {SINGLETON}, epoch {}",
         before.node,
@@ -47,7 +47,7 @@ pub(super) async fn kill_the_region(testbed: &mut Testbed) -> Result<(), BrokenP
     testbed.timeline.heading("A region dies.");
     let before = takeover::holder(testbed)?;
     let victims = testbed.running_in(&before.region);
-    let killed_ns = testbed.kill(&victims).await;
+    let killed_ns = testbed.kill(&victims).await?;
     testbed.timeline.say(format_args!(
         "{} killed (SIGKILL), all that was left of {}; {} was the holder, epoch {}",
         victims.join(", "),
@@ -119,7 +119,7 @@ async fn ask_for_hand_off(
                 before.node
             ));
         }
-        testbed.order(OPERATOR, &Order::HandOff).await?;
+        testbed.send(OPERATOR, Order::HandOff).await?;
         let answered = |testbed: &Testbed| testbed.reported.hand_off.is_some();
         testbed
             .wait_for("hand-off", "an answer to the request", answered)
@@ -155,7 +155,7 @@ async fn ask_for_hand_off(
 }
 
 pub(crate) async fn set_deadline(testbed: &mut Testbed, ms: u64) -> Result<(), BrokenPromise> {
-    testbed.order(CALLER, &Order::Deadline(ms)).await?;
+    testbed.send(CALLER, Order::Deadline(ms)).await?;
     let set = |testbed: &Testbed| testbed.reported.deadline_ms == ms;
     testbed
         .wait_for("calls", "the caller's new deadline", set)
@@ -176,7 +176,7 @@ pub(super) async fn pause_the_holder(testbed: &mut Testbed) -> Result<(), Broken
     testbed.observed.interesting = vec![before.node.clone()];
     testbed.observed.paused_epoch = Some(before.epoch);
     let ends = Instant::now() + Duration::from_secs(2 * LEASE_SECS);
-    let paused_ns = testbed.pause(&before.node);
+    let paused_ns = testbed.process(&before.node).map_or(0, Process::pause);
     testbed.timeline.say(format_args!(
         "{} paused (SIGSTOP): holder of {SINGLETON}, epoch {}",
         before.node,
@@ -184,8 +184,10 @@ pub(super) async fn pause_the_holder(testbed: &mut Testbed) -> Result<(), Broken
     ));
     takeover::fail_over(testbed, Cause::NodePaused, &before, paused_ns).await?;
     write_stale(testbed, &before).await?;
-    testbed.watch_until(ends).await?;
-    testbed.resume(&before.node);
+    testbed.during(sleep_until(ends)).await?;
+    if let Some(paused) = testbed.process(&before.node) {
+        paused.resume();
+    }
     testbed
         .timeline
         .say(format_args!("{} goes on (SIGCONT)", before.node));
@@ -217,7 +219,7 @@ async fn wait_for_records(
     let mut patience = Patience::new(testbed.timeline, promise, what);
     while !is_there(testbed) {
         patience.look()?;
-        testbed.watch_until(Patience::next_look()).await?;
+        testbed.watch(LOOK_EVERY).await?;
     }
     Ok(())
 }
@@ -251,7 +253,7 @@ pub(super) async fn crash_the_holder(testbed: &mut Testbed) -> Result<(), Broken
             "the process of {} killed (SIGKILL)",
             before.node
         ));
-        let crashed_ns = testbed.crash(&before.node).await;
+        let crashed_ns = testbed.crash(&before.node).await?;
         times.push(takeover::fail_over(testbed, Cause::ProcessKilled, &before, crashed_ns).await?);
         testbed.start_node(&before.node)?;
         let is_back = |testbed: &Testbed| testbed.is_ready(&before.node);
