@@ -25,10 +25,6 @@ pub mod live_page;
 pub mod many_nodes;
 #[cfg(feature = "rigs")]
 pub mod records;
-#[cfg_attr(
-    not(feature = "distance"),
-    allow(dead_code, reason = "other rigs use its parts")
-)]
 pub mod testbed;
 #[cfg_attr(
     not(feature = "rigs"),

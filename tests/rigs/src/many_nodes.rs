@@ -9,15 +9,16 @@ use std::path::Path;
 use std::time::Instant;
 
 use quorate_regions::prelude::*;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Builder;
 use tokio::task::JoinSet;
 
-use crate::records::Outcome;
-use crate::testbed::cluster_file;
+use crate::Outcome;
 use crate::testbed::ports::Ports;
-use crate::testbed::process::{Process, die_with_the_parent, kill_all, node_command};
+use crate::testbed::process::{Process, die_with_the_parent, this_program};
+use crate::testbed::protocol::{Output, encode};
+use crate::testbed::{Testbed, cluster_file};
 
 /// The voters of all regions, which are the first nodes.
 pub const VOTERS: usize = 9;
@@ -43,7 +44,7 @@ struct Idler;
 #[actor]
 impl Idler {}
 
-/// Runs a node until the driver ends. Prints a line when it sees this many members.
+/// Runs a node until the driver ends. The node is ready when it sees this many members.
 pub async fn node(file: &Path, nodes: usize) -> Outcome {
     die_with_the_parent()?;
     let builder = Cluster::builder(Config::load(file)?).keyed(IDLERS, |_| Idler::spec());
@@ -51,7 +52,7 @@ pub async fn node(file: &Path, nodes: usize) -> Outcome {
     while cluster.members().await.len() < nodes {
         tokio::time::sleep(ASK_EVERY).await;
     }
-    println!("complete");
+    print!("{}", encode(&Output::<()>::Ready));
     Ok(cluster.run().await?)
 }
 
@@ -59,22 +60,18 @@ pub async fn node(file: &Path, nodes: usize) -> Outcome {
 pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
     let mut ports = Ports::new();
     let addresses: Vec<_> = (0..nodes).map(|_| ports.take()).collect::<Result<_, _>>()?;
-    let begun = Instant::now();
-    let children = (0..nodes).map(|node| spawn(dir, node, &addresses));
-    let mut children: Vec<_> = children.collect::<Outcome<_>>()?;
-    for child in &mut children {
-        let mut lines = BufReader::new(child.stdout.as_mut().ok_or("no stdout")?).lines();
-        let line = tokio::time::timeout(PATIENCE, lines.next_line()).await??;
-        line.ok_or("a node has ended")?;
-    }
+    let (mut testbed, begun) = (Testbed::with_rig((), PATIENCE), Instant::now());
+    (0..nodes).try_for_each(|node| spawn(&mut testbed, dir, node, &addresses))?;
+    testbed.until_ready(0..nodes).await?;
     let formed = begun.elapsed().as_secs_f64();
     println!("each of {nodes} nodes has seen all others {formed:.1} s after the first start");
 
-    tokio::time::sleep(SETTLING).await;
-    let before: Vec<_> = children.iter().map(busy_time).collect::<Outcome<_>>()?;
-    tokio::time::sleep(MEASURED).await;
+    testbed.pass(SETTLING).await?;
+    let before = (0..nodes).filter_map(|it| testbed.process(it));
+    let before: Vec<_> = before.map(busy_time).collect::<Outcome<_>>()?;
+    testbed.pass(MEASURED).await?;
     let mut costs = Vec::new();
-    for (child, before) in children.iter().zip(before) {
+    for (child, before) in (0..nodes).filter_map(|it| testbed.process(it)).zip(before) {
         let busy = busy_time(child)?.saturating_sub(before);
         let cpu = 100.0 * busy.div_duration_f64(MEASURED);
         costs.push([cpu, megabytes(child, "Pss:")?, megabytes(child, "Rss:")?]);
@@ -91,7 +88,7 @@ pub async fn measure(dir: &Path, nodes: usize) -> Outcome {
             "a {name} at rest: {cpu:.2} % of a core (at most {cpu_max:.2}), {memory:.1} MB (at most {memory_max:.1}), {resident:.0} MB with all of the shared code"
         );
     }
-    kill_all(&mut children).await;
+    testbed.kill_all().await?;
     let cpu = 100.0 * echo_time(nodes).await?.div_duration_f64(ECHOED);
     println!("a server that echoes one request a second of each node: {cpu:.2} % of a core");
     Ok(())
@@ -132,7 +129,7 @@ async fn echo_time(clients: usize) -> Outcome<Duration> {
     Ok(tokio::task::spawn_blocking(serve).await??)
 }
 
-fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Process> {
+fn spawn(testbed: &mut Testbed<()>, dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome {
     let (name, region) = (format!("n{node}"), REGIONS[node % REGIONS.len()]);
     let mut config = cluster_file::node("many", region, &name, addresses[node], dir);
     for (first, region) in REGIONS.iter().enumerate() {
@@ -142,8 +139,13 @@ fn spawn(dir: &Path, node: usize, addresses: &[SocketAddr]) -> Outcome<Process> 
         config = config.region(region, names.len() as u8, contacts);
         config = config.set(&format!("regions.{region}.initial_voters"), names);
     }
-    let mut command = node_command(&dir.join(name), &config.to_string())?;
-    Ok(Process::spawn(command.arg(addresses.len().to_string()))?)
+    let (file, mut command) = (dir.join(name).with_extension("toml"), this_program(&[])?);
+    fs::write(&file, config.to_string())?;
+    command
+        .arg("node")
+        .arg(&file)
+        .arg(addresses.len().to_string());
+    testbed.spawn(node, &mut command, Some(file.with_extension("log")))
 }
 
 /// Returns the time for which the present threads of a node have run.

@@ -5,7 +5,6 @@
 //! leases. These have three nodes in this process. `nodes 100` starts so many processes instead.
 
 use std::collections::BTreeMap;
-use std::error::Error;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,10 +12,10 @@ use std::time::Instant;
 
 use quorate::prelude::*;
 use quorate_regions::{Cluster, Config};
-use rigs::many_nodes;
 use rigs::testbed::cluster_file;
 use rigs::testbed::ports::Ports;
 use rigs::testbed::stdio::log_to_stderr;
+use rigs::{Outcome, many_nodes};
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
@@ -55,7 +54,7 @@ struct Nodes {
 }
 
 impl Nodes {
-    async fn start(names: usize) -> Result<Self, Box<dyn Error>> {
+    async fn start(names: usize) -> Outcome<Self> {
         let dir = tempfile::tempdir()?;
         let mut ports = Ports::new();
         let addresses = [ports.take()?, ports.take()?, ports.take()?];
@@ -126,7 +125,7 @@ impl Nodes {
     }
 }
 
-fn config(node: usize, addresses: &[SocketAddr], dir: &TempDir) -> Result<Config, Box<dyn Error>> {
+fn config(node: usize, addresses: &[SocketAddr], dir: &TempDir) -> Outcome<Config> {
     let (name, listen) = (format!("n{node}"), addresses[node]);
     let mut file = cluster_file::node("placement", REGIONS[node], &name, listen, dir.path())
         .set("formation.stable_margin", "200ms")
@@ -138,8 +137,8 @@ fn config(node: usize, addresses: &[SocketAddr], dir: &TempDir) -> Result<Config
 }
 
 /// Returns the bytes that this process writes to disk in a second.
-async fn disk_writes() -> Result<u64, Box<dyn Error>> {
-    let written = || -> Result<u64, Box<dyn Error>> {
+async fn disk_writes() -> Outcome<u64> {
+    let written = || -> Outcome<u64> {
         let io = std::fs::read_to_string("/proc/self/io")?;
         let bytes = io
             .lines()
@@ -152,7 +151,7 @@ async fn disk_writes() -> Result<u64, Box<dyn Error>> {
     Ok((written()? - before) / (MEASURED * 2).as_secs())
 }
 
-async fn saves() -> Result<(), Box<dyn Error>> {
+async fn saves() -> Outcome {
     let nodes = Nodes::start(1).await?;
     let (one, many) = (nodes.saves(1).await, nodes.saves(1_000).await);
     println!("saves a second: {one:.0} by one actor, {many:.0} by 1,000 actors");
@@ -161,7 +160,7 @@ async fn saves() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-async fn take_over() -> Result<(), Box<dyn Error>> {
+async fn take_over() -> Outcome {
     let mut nodes = Nodes::start(47).await?;
     tokio::time::sleep(TERM).await;
     let held = nodes.wait_until_held(REGIONS.len()).await;
@@ -175,7 +174,7 @@ async fn take_over() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-async fn rest() -> Result<(), Box<dyn Error>> {
+async fn rest() -> Outcome {
     let begun = Instant::now();
     let _nodes = Nodes::start(157).await?;
     let started = begun.elapsed().as_secs_f64();
@@ -185,7 +184,7 @@ async fn rest() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-async fn nodes(count: usize) -> Result<(), Box<dyn Error>> {
+async fn nodes(count: usize) -> Outcome {
     if count <= many_nodes::VOTERS {
         return Err(format!("name more than {} nodes", many_nodes::VOTERS).into());
     }
@@ -198,7 +197,7 @@ async fn nodes(count: usize) -> Result<(), Box<dyn Error>> {
 }
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() -> Outcome {
     log_to_stderr();
     let arguments: Vec<_> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {

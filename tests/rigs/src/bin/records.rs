@@ -11,7 +11,8 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use rigs::records::{Outcome, backup, grow, node, run, service};
+use rigs::Outcome;
+use rigs::records::{backup, grow, node, run, service};
 use rigs::testbed::stdio::log_to_stderr;
 
 /// Fewer keys than callers would leave callers without work.

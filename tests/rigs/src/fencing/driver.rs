@@ -1,5 +1,6 @@
 //! The process that starts the nodes and pauses one of them.
 
+use std::collections::VecDeque;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -7,16 +8,14 @@ use std::time::Duration;
 
 use quorate_regions::MainError;
 use tempfile::TempDir;
-use tokio::io::{AsyncBufReadExt, BufReader, Lines};
-use tokio::net::unix::pipe;
-use tokio::process::Command;
 use tokio::time::timeout;
 
 use super::report::{Report, Step};
 use super::{CALLER, DatabaseError, NODES, SALES};
-use crate::testbed::cluster_file;
+use crate::Outcome;
 use crate::testbed::ports::Ports;
-use crate::testbed::process::{Process, kill_all};
+use crate::testbed::process::{Process, this_program};
+use crate::testbed::{Rig, Testbed, cluster_file};
 
 /// The longest time that a run may take. Most take 7 s.
 const RUN_MAX: Duration = Duration::from_secs(20);
@@ -63,17 +62,15 @@ impl Driver {
             Ok(())
         };
         let ended = timeout(RUN_MAX, steps).await;
-        kill_all(&mut nodes.processes).await;
+        let _judged_already = nodes.kill_all().await;
         ended.map_err(|_| format!("the example did not end within {RUN_MAX:?}"))?
     }
 }
 
 /// Returns the last number that the new instance has written.
-async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> {
+async fn replace_a_paused_instance(nodes: &mut Nodes) -> Outcome<i64> {
     let old = nodes.next_report().await?;
-    let paused = NODES.iter().position(|it| *it == old.node);
-    let paused = paused.ok_or("an unknown node has reported")?;
-    nodes.processes[paused].pause();
+    nodes.signal(&old.node, Process::pause)?;
     let (mut written, mut sales) = (old.items, 0);
     loop {
         let report = nodes.next_report().await?;
@@ -82,7 +79,7 @@ async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> 
                 (written, sales) = (report.items, sales + 1);
                 if sales == SALES {
                     println!("{} goes on, and its write reaches the database", old.node);
-                    nodes.processes[paused].resume();
+                    nodes.signal(&old.node, Process::resume)?;
                 }
             }
             Step::Refused if report.node == old.node => return Ok(written),
@@ -91,40 +88,39 @@ async fn replace_a_paused_instance(nodes: &mut Nodes) -> Result<i64, MainError> 
     }
 }
 
-/// The processes of the nodes, in the order of [`NODES`]. Dropping this kills them.
-struct Nodes {
-    processes: [Process; 3],
-    reports: Lines<BufReader<pipe::Receiver>>,
+/// The processes of the nodes, and the reports that the driver has not printed yet.
+type Nodes = Testbed<VecDeque<Report>>;
+
+impl Rig for VecDeque<Report> {
+    type Order = ();
+    type Report = Report;
+
+    fn note(&mut self, _: &str, report: Report) -> Result<(), String> {
+        self.push_back(report);
+        Ok(())
+    }
 }
 
 impl Nodes {
-    fn start(dir: &Path) -> Result<Self, MainError> {
-        let (sender, reports) = pipe::pipe()?;
-        let sender = sender.into_blocking_fd()?;
-        let mut ports = Ports::new();
+    fn start(dir: &Path) -> Outcome<Self> {
+        let (mut nodes, mut ports) = (Self::with_rig(VecDeque::new(), RUN_MAX), Ports::new());
         let addresses = [ports.take()?, ports.take()?, ports.take()?];
-        let start = |node: usize| -> io::Result<Process> {
-            let config = config(NODES[node], addresses[node], dir, &addresses);
-            let mut command = Command::new(std::env::current_exe()?);
-            command.args([NODES[node], &dir.to_string_lossy(), &config]);
-            Process::spawn(command.stdout(sender.try_clone()?))
-        };
-        Ok(Self {
-            processes: [start(0)?, start(1)?, start(2)?],
-            reports: BufReader::new(reports).lines(),
-        })
+        for (name, listen) in NODES.into_iter().zip(addresses) {
+            let (mut command, file) = (this_program(&[])?, config(name, listen, dir, &addresses));
+            nodes.spawn(name, command.arg(name).arg(dir).arg(file), None)?;
+        }
+        Ok(nodes)
+    }
+
+    fn signal(&self, node: &str, signal: fn(&Process) -> u64) -> Outcome {
+        signal(self.process(node).ok_or("an unknown node has reported")?);
+        Ok(())
     }
 
     /// Waits for the next report of any node, and prints it.
-    async fn next_report(&mut self) -> Result<Report, MainError> {
-        let [east, west, south] = &mut self.processes;
-        let line = tokio::select! {
-            line = self.reports.next_line() => line?.ok_or("all nodes have ended")?,
-            _ = east.gone() => return Err("a node has ended".into()),
-            _ = west.gone() => return Err("a node has ended".into()),
-            _ = south.gone() => return Err("a node has ended".into()),
-        };
-        let report: Report = serde_json::from_str(&line)?;
+    async fn next_report(&mut self) -> Outcome<Report> {
+        self.until("a report", |it| !it.is_empty()).await?;
+        let report = self.pop_front().ok_or("no node has reported")?;
         println!("{report}");
         match report.step {
             Step::Failed(_) => Err("a write has failed".into()),

@@ -13,6 +13,7 @@ use tokio::task::block_in_place;
 
 use super::report::{Report, Step};
 use super::{CALLER, DatabaseError, SALES};
+use crate::testbed::protocol::{Output, encode};
 
 /// A node of the cluster.
 #[derive(Clone, Debug)]
@@ -83,8 +84,7 @@ impl Node {
                 items,
                 step,
             };
-            let line = serde_json::to_string(&report).expect("a report is valid JSON");
-            println!("{line}");
+            print!("{}", encode(&Output::Report(report)));
         };
         // Creates the file only once, so this is true in one process only.
         let is_first = File::create_new(self.dir.join("paused")).is_ok();

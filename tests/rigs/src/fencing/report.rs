@@ -1,5 +1,4 @@
-//! The steps that the nodes report to the driver. All nodes write them to one pipe, as lines of
-//! JSON, so the driver gets them in order.
+//! The steps that the nodes report to the driver.
 
 use std::fmt;
 

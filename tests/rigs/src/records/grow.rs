@@ -17,9 +17,9 @@ use std::time::{Duration, Instant, SystemTime};
 use quorate_regions::cli::{self, Exit};
 use tokio::time::sleep;
 
-use super::Outcome;
 use super::protocol::{Calls, Order};
 use super::testbed::Testbed;
+use crate::Outcome;
 use crate::dns::{DnsServer, Record};
 use crate::testbed::cluster_file;
 use crate::testbed::ports::Ports;
@@ -54,8 +54,6 @@ struct Growth {
     first: &'static str,
     /// The node with the callers.
     caller: usize,
-    /// Whether each node is known to have joined since its start.
-    has_joined: [bool; NODES.len()],
     /// The nodes that were killed during the last change.
     killed: Vec<usize>,
     /// The seed, and the number of choices so far.
@@ -69,16 +67,16 @@ pub async fn grow(dir: &Path, cycles: u64, seed: u64) -> Outcome {
     for node in nodes_of("east") {
         growth.spawn(node, &["east"], true)?;
     }
-    growth.order(growth.caller, Order::StartChild).await?;
-    growth.order(growth.caller, Order::Call(CALLS)).await?;
+    growth.order(Order::StartChild).await?;
+    growth.order(Order::Call(CALLS)).await?;
     for (cycle, stays) in (1..=cycles).zip(REGIONS.into_iter().cycle().skip(1)) {
         let cycling = tokio::time::timeout(3 * PATIENCE, growth.cycle(stays));
         println!("| cycle {cycle} | {} |", cycling.await??);
     }
-    growth.order(growth.caller, Order::Stop).await?;
-    let saves: u64 = growth.testbed.seen().counts.iter().sum();
+    growth.order(Order::Stop).await?;
+    let saves: u64 = growth.testbed.seen.counts.iter().sum();
     println!("{saves} saves; none that was confirmed is lost, and never did two instances act");
-    growth.testbed.kill(&nodes_of(growth.first)).await
+    growth.testbed.kill_all().await
 }
 
 impl Growth {
@@ -109,7 +107,6 @@ impl Growth {
             dns,
             first: "east",
             caller: 0,
-            has_joined: [false; NODES.len()],
             killed: Vec::new(),
             dice: (seed, 0),
         })
@@ -151,12 +148,15 @@ impl Growth {
             }
         });
         let mut kills = Vec::new();
-        while kills.len() < KILLS_EACH_CHANGE && self.wait_for_a_step(&typing).await {
+        while kills.len() < KILLS_EACH_CHANGE && self.wait_for_a_step(&typing).await? {
             kills.push(self.kill_at_random().await?);
         }
-        tokio::time::timeout(PATIENCE, typing).await??;
+        let typed = tokio::time::timeout(PATIENCE, typing);
+        self.testbed.during(typed).await???;
         let took = begun.elapsed();
-        self.until("a reminder", |it| it.seen().reminded.len() as u64 == KEYS)
+        let have_come = |it: &Testbed| it.seen.reminded.len() as u64 == KEYS;
+        self.testbed
+            .until_within(PATIENCE, "a reminder", have_come)
             .await?;
         Ok(format!(
             "{command} in {took:.0?}, killed: {}",
@@ -166,7 +166,7 @@ impl Growth {
 
     /// Waits for a random time, or until a node has heard of a version. Returns false if the change
     /// is over by then.
-    async fn wait_for_a_step(&mut self, typing: &tokio::task::JoinHandle<()>) -> bool {
+    async fn wait_for_a_step(&mut self, typing: &tokio::task::JoinHandle<()>) -> Outcome<bool> {
         let longest = [400, 2_000, 6_000, 20_000][self.choose(4)];
         let until = Instant::now() + Duration::from_millis(self.choose(longest) as u64);
         let versions = |it: &Self| {
@@ -176,9 +176,9 @@ impl Growth {
         };
         let before = versions(self);
         while Instant::now() < until && !typing.is_finished() && versions(self) == before {
-            sleep(LOOK_EVERY).await;
+            self.testbed.pass(LOOK_EVERY).await?;
         }
-        !typing.is_finished()
+        Ok(!typing.is_finished())
     }
 
     /// Kills a leader, the holder of the singleton or a region, and starts it again later.
@@ -190,7 +190,8 @@ impl Growth {
         };
         self.killed.extend(&nodes);
         self.testbed.kill(&nodes).await?;
-        sleep(Duration::from_millis(self.choose(5_000) as u64)).await;
+        let down_for = Duration::from_millis(self.choose(5_000) as u64);
+        self.testbed.pass(down_for).await?;
         // The first region may still have its old file.
         let has_old_file = self.choose(2) == 0;
         for node in &nodes {
@@ -199,7 +200,7 @@ impl Growth {
             self.spawn(*node, if is_old { &own } else { &REGIONS }, true)?;
         }
         if nodes.contains(&self.caller) {
-            self.order(self.caller, Order::Call(CALLS)).await?;
+            self.order(Order::Call(CALLS)).await?;
         }
         self.until_all_keys_save().await?;
         Ok(format!("{what} {nodes:?}"))
@@ -210,10 +211,10 @@ impl Growth {
         let region = NODES[self.holder()];
         self.move_callers(nodes_of(others(region)[0])[0]).await?;
         self.until_all_keys_save().await?;
-        self.testbed.seen().calls.clear();
+        self.testbed.seen.calls.clear();
         self.testbed.kill(&nodes_of(region)).await?;
         self.until_all_keys_save().await?;
-        let longest = self.testbed.seen().calls.iter().max().copied();
+        let longest = self.testbed.seen.calls.iter().max().copied();
         for node in nodes_of(region) {
             self.spawn(node, &REGIONS, true)?;
         }
@@ -229,59 +230,45 @@ impl Growth {
         } else {
             // A node that starts after the removal ends without joining, and takes no order.
             drop(self.testbed.send(node, Order::Run).await);
-            self.testbed.ended(node).await?;
+            self.testbed.until_ended(&[node]).await?;
         }
         Ok(fs::remove_dir_all(self.testbed.data(node))?)
     }
 
     async fn set_reminders(&mut self) -> Outcome {
-        self.order(self.caller, Order::Stop).await?;
-        self.testbed.seen().reminded.clear();
+        self.order(Order::Stop).await?;
+        self.testbed.seen.reminded.clear();
         let due = SystemTime::UNIX_EPOCH.elapsed()? + REMIND_AFTER;
         let once = Calls {
             repeats: false,
             remind_at: Some(due.as_millis() as u64),
             ..CALLS
         };
-        self.order(self.caller, Order::Call(once)).await?;
-        self.order(self.caller, Order::Call(CALLS)).await
+        self.order(Order::Call(once)).await?;
+        self.order(Order::Call(CALLS)).await
     }
 
     async fn move_callers(&mut self, to: usize) -> Outcome {
-        self.order(self.caller, Order::Stop).await?;
+        self.order(Order::Stop).await?;
         self.caller = to;
-        self.order(to, Order::Call(CALLS)).await
+        self.order(Order::Call(CALLS)).await
     }
 
     /// Waits for two further saves of each key. The first may have been confirmed before.
-    async fn until_all_keys_save(&self) -> Outcome {
-        let before = self.testbed.seen().counts.clone();
-        self.until("the saves of all keys", |it| {
-            let seen = it.seen();
-            seen.counts
-                .iter()
-                .zip(&before)
-                .all(|(now, then)| *now > then + 1)
-        })
-        .await
+    async fn until_all_keys_save(&mut self) -> Outcome {
+        let before = self.testbed.seen.counts.clone();
+        let have_saved = |it: &Testbed| {
+            let mut counts = it.seen.counts.iter().zip(&before);
+            counts.all(|(now, then)| *now > then + 1)
+        };
+        self.testbed
+            .until_within(PATIENCE, "the saves of all keys", have_saved)
+            .await
     }
 
-    async fn until(&self, what: &str, is_met: impl Fn(&Testbed) -> bool) -> Outcome {
-        let deadline = Instant::now() + PATIENCE;
-        while !is_met(&self.testbed) {
-            if Instant::now() > deadline {
-                return Err(format!("waited in vain for {what}").into());
-            }
-            sleep(LOOK_EVERY).await;
-        }
-        Ok(())
-    }
-
-    async fn order(&mut self, node: usize, order: Order) -> Outcome {
-        if !std::mem::replace(&mut self.has_joined[node], true) {
-            self.testbed.done(node).await?;
-        }
-        self.testbed.order(node, order).await
+    /// Gives the node with the callers an order.
+    async fn order(&mut self, order: Order) -> Outcome {
+        self.testbed.order(self.caller, order).await.map(drop)
     }
 
     /// Returns the node that has won the singleton last.
@@ -310,9 +297,8 @@ impl Growth {
     }
 
     fn spawn(&mut self, node: usize, regions: &[&str], may_form: bool) -> Outcome {
-        self.has_joined[node] = false;
         let config = self.config(node, regions, may_form);
-        self.testbed.spawn_with(node, &config, &["all-kinds"])
+        self.testbed.spawn_node_with(node, &config, &["all-kinds"])
     }
 
     fn config(&self, node: usize, regions: &[&str], may_form: bool) -> String {

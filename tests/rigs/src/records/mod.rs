@@ -1,7 +1,7 @@
 //! Measures clusters with few and with many keys side by side, and checks that they lose no save.
 //!
-//! - `node`: one process, with carts of 500 bytes and the callers; `protocol` has its lines.
-//! - `testbed`: the processes of one cluster, and the saves that were confirmed.
+//! - `node`: one process, with carts of 500 bytes and the callers; `protocol` has its orders.
+//! - `testbed`: the files and nodes of one cluster, and the saves that were confirmed.
 //! - `run`: the measurements and the failures, in their order.
 //! - `service`: planned stops, repeated requests and a large group, on the same nodes.
 //! - `grow`: from one region to three and back, while nodes are killed.
@@ -19,6 +19,3 @@ pub use grow::grow;
 pub use node::node;
 pub use run::run;
 pub use service::service;
-
-/// The result of a step. An error ends the run.
-pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error>>;

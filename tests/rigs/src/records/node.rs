@@ -9,12 +9,13 @@ use std::time::{Instant, SystemTime};
 use quorate::{ReadError, Table};
 use quorate_regions::prelude::*;
 use quorate_regions::{ClusterSupervisor, Role};
-use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::task::JoinSet;
 
-use super::Outcome;
 use super::protocol::{Calls, Contents, Order, Report};
+use crate::Outcome;
 use crate::testbed::process::die_with_the_parent;
+use crate::testbed::protocol::{Output, encode};
+use crate::testbed::stdio::Orders;
 
 /// The size of a cart's archive.
 pub(super) const STATE_BYTES: usize = 500;
@@ -39,6 +40,7 @@ static IMPORTS: Name<ClusterSupervisor<Cart, u8>> = Name::new("imports");
 /// Whether the key 0 is the singleton, the key 1 a child, and all actors report when they act.
 static HAS_ALL_KINDS: AtomicBool = AtomicBool::new(false);
 static LISTENERS: GroupName<Listener> = GroupName::new("listeners");
+/// A buffer, so that the reports cost the measured calls no system calls.
 static STDOUT: LazyLock<Mutex<BufWriter<Stdout>>> =
     LazyLock::new(|| Mutex::new(BufWriter::new(std::io::stdout())));
 
@@ -174,11 +176,11 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
     });
     let carts = cluster.keyed(CARTS);
     let actor = |key| actor_of(&carts, others.as_ref(), key);
-    report(&Report::Done);
-    let (mut orders, stops) = (BufReader::new(tokio::io::stdin()).lines(), Arc::default());
+    write(&Output::Ready);
+    let (mut orders, stops) = (Orders::open(), Arc::default());
     let mut callers = JoinSet::new();
-    while let Some(order) = orders.next_line().await? {
-        match serde_json::from_str(&order)? {
+    while let Some((id, order)) = orders.next().await {
+        match order {
             Order::Call(calls) => {
                 for caller in 0..calls.callers {
                     let actors = (carts.clone(), others.clone());
@@ -201,7 +203,7 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
             }
             Order::Leave => {
                 cluster.leave().await?;
-                report(&Report::Done);
+                write(&Output::Done(id));
                 return Ok(STDOUT.lock().map_err(|it| it.to_string())?.flush()?);
             }
             Order::Request { keys, each } => {
@@ -248,7 +250,7 @@ pub async fn node(file: &Path, has_all_kinds: bool) -> Outcome {
                 group.cast_all(|it| it.hear(sent_at));
             }
         }
-        report(&Report::Done);
+        write(&Output::Done(id));
     }
     Ok(())
 }
@@ -371,8 +373,12 @@ fn now() -> Duration {
 }
 
 fn report(report: &Report) {
-    if let (Ok(mut stdout), Ok(line)) = (STDOUT.lock(), serde_json::to_string(report)) {
+    write(&Output::Report(report));
+}
+
+fn write(line: &Output<&Report>) {
+    if let Ok(mut stdout) = STDOUT.lock() {
         // Without a driver, this process is about to be killed.
-        let _ = writeln!(stdout, "{line}");
+        let _ = stdout.write_all(encode(line).as_bytes());
     }
 }

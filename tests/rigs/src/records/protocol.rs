@@ -1,8 +1,8 @@
-//! The lines between the driver and a node, as JSON. Keys are numbers.
+//! The orders and the reports of this rig. Keys are numbers.
 
 use serde::{Deserialize, Serialize};
 
-/// An order to a node. The node answers [`Report::Done`] when it has carried it out.
+/// An order to a node. A node carries out one order after another.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) enum Order {
     /// Calls keys. Each key has one caller, so its reports are in the order of its saves.
@@ -49,10 +49,9 @@ pub(super) struct Calls {
     pub(super) remind_at: Option<u64>,
 }
 
-/// A line of a node.
+/// A report of a node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum Report {
-    Done,
     /// A key, its count after a confirmed save, and the microseconds of the call with repetitions.
     Saved(u64, u64, u64),
     /// A key, the epoch of its actor, and a time at which that might act, in µs since 1970.

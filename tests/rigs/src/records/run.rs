@@ -5,10 +5,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant, SystemTime};
 
-use super::Outcome;
 use super::node::STATE_BYTES;
 use super::protocol::{Calls, Order};
 use super::testbed::{CALLER, Testbed};
+use crate::Outcome;
 use crate::testbed::ports::Ports;
 
 /// The region of each node. The last two join later, so that a voter can lose its disk.
@@ -134,11 +134,7 @@ async fn rates(title: &str, testbeds: &mut [Testbed], sleeps: bool, measured: Du
                 (calls.first, calls.step, calls.keys) = (round, ROUNDS, testbed.keys / ROUNDS);
             }
             calls.repeats = true;
-            let (times, took) = beside(testbed, calls, async |_| {
-                tokio::time::sleep(measured).await;
-                Ok(())
-            })
-            .await?;
+            let (times, took) = beside(testbed, calls, async |it| it.pass(measured).await).await?;
             rates.push(times.len() as f64 / took.as_secs_f64());
         }
     }
@@ -157,14 +153,14 @@ pub(super) async fn beside(
     calls: Calls,
     event: impl AsyncFnOnce(&mut Testbed) -> Outcome,
 ) -> Outcome<(Vec<u64>, Duration)> {
-    testbed.seen().calls.clear();
-    testbed.seen().errors.clear();
+    testbed.seen.calls.clear();
+    testbed.seen.errors.clear();
     testbed.order(CALLER, Order::Call(calls)).await?;
     let begun = Instant::now();
     event(testbed).await?;
     let took = begun.elapsed();
     testbed.order(CALLER, Order::Stop).await?;
-    let mut times = std::mem::take(&mut testbed.seen().calls);
+    let mut times = std::mem::take(&mut testbed.seen.calls);
     times.sort_unstable();
     Ok((times, took))
 }
@@ -186,20 +182,15 @@ async fn remind(testbed: &mut Testbed) -> Outcome<String> {
         remind_at: None,
         ..calls
     };
-    let (before, _) = beside(testbed, others, async |_| {
-        tokio::time::sleep(due.duration_since(SystemTime::now()).unwrap_or_default()).await;
-        Ok(())
+    let (before, _) = beside(testbed, others, async |testbed| {
+        let left = due.duration_since(SystemTime::now()).unwrap_or_default();
+        testbed.pass(left).await
     })
     .await?;
     let (during, took) = beside(testbed, others, async |testbed| {
-        let deadline = Instant::now() + Duration::from_mins(10);
-        while (testbed.seen().reminded.len() as u64) < calls.keys {
-            if Instant::now() > deadline {
-                return Err("a reminder has not come".into());
-            }
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-        Ok(())
+        let have_come = |it: &Testbed| it.seen.reminded.len() as u64 >= calls.keys;
+        let limit = Duration::from_mins(10);
+        testbed.until_within(limit, "a reminder", have_come).await
     })
     .await?;
     let (before, during) = (millis(&before, 0.99), millis(&during, 0.99));
@@ -213,8 +204,7 @@ async fn take_over(testbed: &mut Testbed) -> Outcome<String> {
     let (times, _) = beside(testbed, everywhere(testbed), async |testbed| {
         testbed.kill(&[WEST]).await?;
         // Until each caller has come to a shard of that node.
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        Ok(())
+        testbed.pass(Duration::from_secs(2)).await
     })
     .await?;
     testbed.start(&[WEST]).await?;
@@ -238,7 +228,7 @@ async fn lose_voter(testbed: &mut Testbed) -> Outcome<String> {
         .await?;
     let (times, took) = beside(testbed, everywhere(testbed), async |testbed| {
         testbed.start(&EAST[..1]).await?;
-        testbed.order(EAST[0], Order::Vote).await
+        testbed.order(EAST[0], Order::Vote).await.map(drop)
     })
     .await?;
     Ok(format!(
@@ -251,7 +241,7 @@ async fn kill_all(testbed: &mut Testbed) -> Outcome<String> {
     testbed
         .order(CALLER, Order::Call(everywhere(testbed)))
         .await?;
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    testbed.pass(Duration::from_secs(2)).await?;
     testbed.kill(FIRST).await?;
     let begun = Instant::now();
     testbed.start(FIRST).await?;
@@ -268,7 +258,7 @@ async fn kill_all(testbed: &mut Testbed) -> Outcome<String> {
 async fn lose_region(testbed: &mut Testbed) -> Outcome<String> {
     testbed.kill(&[WEST]).await?;
     std::fs::remove_dir_all(testbed.data(WEST))?;
-    testbed.spawn(WEST)?;
+    testbed.spawn_node(WEST)?;
     let advice = testbed.logged(WEST, "set lost_group = \"").await?;
     testbed.lost_group = advice.split('"').next().map(str::to_owned);
     testbed.kill(&[WEST]).await?;
@@ -299,7 +289,7 @@ async fn read_all(testbed: &mut Testbed) -> Outcome<String> {
     let begun = Instant::now();
     testbed.order(CALLER, Order::Read(testbed.keys)).await?;
     testbed.kill(ALL).await?;
-    let (keys, seen) = (testbed.keys, testbed.seen());
+    let (keys, seen) = (testbed.keys, &testbed.seen);
     if (seen.listed, seen.read) != (keys, keys) {
         return Err(format!(
             "of {keys} keys, {} are listed and {} read",

@@ -6,10 +6,10 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::Outcome;
 use super::protocol::{Calls, Order};
 use super::run::{beside, millis, sample};
-use super::testbed::{CALLER, Seen, Testbed};
+use super::testbed::{CALLER, Testbed};
+use crate::Outcome;
 use crate::testbed::ports::Ports;
 
 const THREE_REGIONS: &[&str] = &["east", "south", "west"];
@@ -57,29 +57,28 @@ async fn planned_stops(mut testbed: Testbed) -> Outcome<String> {
             testbed.order(voter, Order::Vote).await?;
         }
         // Time for a node that is back to get its shards.
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        testbed.pass(Duration::from_secs(5)).await?;
         calls.repeats = false;
         testbed.order(CALLER, Order::Call(calls)).await?;
         calls.repeats = true;
         let mut left_after = Duration::ZERO;
         let (times, _) = beside(&mut testbed, calls, async |testbed| {
-            tokio::time::sleep(Duration::from_millis(500)).await;
+            testbed.pass(Duration::from_millis(500)).await?;
             let begun = Instant::now();
             testbed.order(node, Order::Leave).await?;
             left_after = begun.elapsed();
             // A call that the end of the node has hit would show only now.
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            Ok(())
+            testbed.pass(Duration::from_secs(1)).await
         })
         .await?;
-        if let Some(error) = testbed.seen().errors.first() {
+        if let Some(error) = testbed.seen.errors.first() {
             return Err(format!("a call has failed during a planned stop: {error}").into());
         }
         cells.push(format!("{} ({left_after:.1?})", millis(&times, 1.0)));
         testbed.kill(&[node]).await?;
         testbed.start(&[node]).await?;
     }
-    testbed.kill(&ALL[..3]).await?;
+    testbed.kill_all().await?;
     Ok(format!("longest call (the stop): {}", cells.join(", ")))
 }
 
@@ -89,7 +88,8 @@ async fn repeated_requests(mut testbed: Testbed) -> Outcome<String> {
     let (order, requests) = (Order::Request { keys, each }, keys * each);
     testbed.send(CALLER, order).await?;
     for kill in 1..=KILLS {
-        until(&testbed, |it| it.answered >= requests * kill / (KILLS + 1)).await?;
+        let is_due = |it: &Testbed| it.seen.answered >= requests * kill / (KILLS + 1);
+        testbed.until_within(PATIENCE, "answers", is_due).await?;
         // The callers die last, with requests on their way.
         let node = if kill == KILLS {
             CALLER
@@ -100,16 +100,16 @@ async fn repeated_requests(mut testbed: Testbed) -> Outcome<String> {
         testbed.start(&[node]).await?;
     }
     for node in [CALLER, 0] {
-        testbed.seen().answered = 0;
+        testbed.seen.answered = 0;
         testbed.order(node, order).await?;
-        if testbed.seen().answered != requests {
+        if testbed.seen.answered != requests {
             return Err("a request has no answer".into());
         }
     }
     // One more request shows that no repetition has counted.
     let each = each + 1;
     testbed.order(2, Order::Request { keys, each }).await?;
-    testbed.kill(&ALL[..3]).await?;
+    testbed.kill_all().await?;
     Ok(format!(
         "{requests}, each made three times or more, with {KILLS} kills: each counted once; {:.0?}",
         begun.elapsed()
@@ -128,10 +128,11 @@ async fn broadcasts(mut testbed: Testbed, members: u64) -> Outcome<String> {
             .order(round % nodes, Order::Broadcast(members))
             .await?;
         known_after.get_or_insert(begun.elapsed());
-        until(&testbed, |it| it.heard.len() == nodes).await?;
-        times.extend(testbed.seen().heard.drain(..).max());
+        let is_heard = |it: &Testbed| it.seen.heard.len() == nodes;
+        testbed.until_within(PATIENCE, "a cast", is_heard).await?;
+        times.extend(testbed.seen.heard.drain(..).max());
     }
-    testbed.kill(&ALL).await?;
+    testbed.kill_all().await?;
     times.sort_unstable();
     Ok(format!(
         "all {members} members have it after {}, at worst {}; started and known after {:.1?}",
@@ -139,13 +140,4 @@ async fn broadcasts(mut testbed: Testbed, members: u64) -> Outcome<String> {
         millis(&times, 1.0),
         known_after.unwrap_or_default()
     ))
-}
-
-async fn until(testbed: &Testbed, is_met: impl Fn(&Seen) -> bool) -> Outcome {
-    let waiting = async {
-        while !is_met(&testbed.seen()) {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    Ok(tokio::time::timeout(PATIENCE, waiting).await?)
 }

@@ -1,47 +1,40 @@
-//! The processes of one cluster, and the saves that their callers have seen confirmed.
+//! This rig on the testbed: the nodes of one cluster, and the saves that their callers have seen
+//! confirmed. A node is an index.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::PathBuf;
-use std::process::Stdio;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_regions::config::ConfigBuilder;
-use tokio::io::{AsyncBufReadExt, BufReader};
-use tokio::process::ChildStdout;
-use tokio::sync::mpsc;
 
-use super::Outcome;
 use super::protocol::{Contents, Order, Report};
-use crate::testbed::cluster_file;
+use crate::Outcome;
 use crate::testbed::ports::Ports;
-use crate::testbed::process::{Process, node_command};
+use crate::testbed::process::this_program;
+use crate::testbed::{Rig, cluster_file};
 
 /// The node with the callers.
 pub(super) const CALLER: usize = 1;
 /// Far longer than any order takes.
 const PATIENCE: Duration = Duration::from_mins(30);
 
-pub(super) struct Testbed {
+pub(super) type Testbed = crate::testbed::Testbed<Records>;
+
+/// The settings of one cluster, and the reports of its nodes.
+pub(super) struct Records {
     pub(super) keys: u64,
     /// The region of each node.
     pub(super) regions: &'static [&'static str],
     dir: PathBuf,
     pub(super) addresses: Vec<SocketAddr>,
-    nodes: Vec<Option<Node>>,
     /// The number of nodes that the files list.
     pub(super) listed: usize,
     /// The group of the region west that the files call lost.
     pub(super) lost_group: Option<String>,
-    seen: Arc<Mutex<Seen>>,
-}
-
-struct Node {
-    process: Process,
-    done: mpsc::Receiver<()>,
+    pub(super) seen: Seen,
 }
 
 /// The reports of all nodes.
@@ -65,7 +58,6 @@ pub(super) struct Seen {
     pub(super) inspected: BTreeMap<u64, (u64, Contents)>,
     pub(super) listed: u64,
     pub(super) read: u64,
-    broken: Option<String>,
 }
 
 impl Testbed {
@@ -80,7 +72,7 @@ impl Testbed {
             counts: vec![0; keys as usize],
             ..Seen::default()
         };
-        Ok(Self {
+        let rig = Records {
             keys,
             regions,
             dir,
@@ -88,85 +80,32 @@ impl Testbed {
                 .iter()
                 .map(|_| ports.take())
                 .collect::<Result<_, _>>()?,
-            nodes: regions.iter().map(|_| None).collect(),
             listed: regions.len(),
             lost_group: None,
-            seen: Arc::new(Mutex::new(seen)),
-        })
+            seen,
+        };
+        Ok(Self::with_rig(rig, PATIENCE))
     }
 
     /// Starts these nodes, and waits until they have joined.
     pub(super) async fn start(&mut self, nodes: &[usize]) -> Outcome {
-        nodes.iter().try_for_each(|node| self.spawn(*node))?;
-        for node in nodes {
-            self.done(*node).await?;
-        }
-        Ok(())
+        nodes.iter().try_for_each(|node| self.spawn_node(*node))?;
+        self.until_ready(nodes).await
     }
 
-    pub(super) fn spawn(&mut self, node: usize) -> Outcome {
-        self.spawn_with(node, &self.config(node).to_string(), &[])
+    pub(super) fn spawn_node(&mut self, node: usize) -> Outcome {
+        self.spawn_node_with(node, &self.config(node).to_string(), &[])
     }
 
     /// Starts a node with this file, and these further arguments.
-    pub(super) fn spawn_with(&mut self, node: usize, config: &str, arguments: &[&str]) -> Outcome {
-        let mut command = node_command(&self.data(node), config)?;
-        let mut process = Process::spawn(command.args(arguments).stdin(Stdio::piped()))?;
-        let (sender, done) = mpsc::channel(1);
-        let stdout = process.stdout.take().ok_or("a node has no stdout")?;
-        tokio::spawn(listen(stdout, Arc::clone(&self.seen), sender));
-        self.nodes[node] = Some(Node { process, done });
+    pub(super) fn spawn_node_with(&mut self, node: usize, config: &str, more: &[&str]) -> Outcome {
+        let (file, mut command) = (self.data(node).with_extension("toml"), this_program(&[])?);
+        fs::write(&file, config)?;
+        command.arg("node").arg(file).args(more);
+        self.spawn(node, &mut command, Some(self.log(node)))?;
+        // A node ends by itself when it leaves, or when it finds that its region is removed.
+        self.allow_end(node);
         Ok(())
-    }
-
-    /// Sends SIGKILL to all of these nodes, and waits for their ends.
-    pub(super) async fn kill(&mut self, nodes: &[usize]) -> Outcome {
-        let killed = nodes.iter().filter_map(|it| self.nodes[*it].take());
-        let killed: Vec<_> = killed.collect();
-        for node in &killed {
-            node.process.kill();
-        }
-        for mut node in killed {
-            node.process.gone().await?;
-            while node.done.recv().await.is_some() {}
-        }
-        Ok(())
-    }
-
-    /// Lets a node carry out an order. Fails if any report so far has broken a promise.
-    pub(super) async fn order(&mut self, node: usize, order: Order) -> Outcome {
-        self.send(node, order).await?;
-        self.done(node).await?;
-        let broken = self.seen().broken.clone();
-        broken.map_or(Ok(()), |why| Err(why.into()))
-    }
-
-    /// Gives a node an order, and does not wait for it.
-    pub(super) async fn send(&mut self, node: usize, order: Order) -> Outcome {
-        let running = self.nodes[node].as_mut().ok_or("the node is down")?;
-        Ok(running.process.write(&order).await?)
-    }
-
-    /// Waits until a node has ended by itself.
-    pub(super) async fn ended(&mut self, node: usize) -> Outcome {
-        let mut ending = self.nodes[node].take().ok_or("the node is down")?;
-        let ended = async { while ending.done.recv().await.is_some() {} };
-        tokio::time::timeout(PATIENCE, ended).await?;
-        Ok(ending.process.gone().await.map(drop)?)
-    }
-
-    /// Waits until a node has joined, or has carried out its order.
-    pub(super) async fn done(&mut self, node: usize) -> Outcome {
-        let log = self.log(node);
-        let running = self.nodes[node].as_mut().ok_or("the node is down")?;
-        match tokio::time::timeout(PATIENCE, running.done.recv()).await {
-            Ok(Some(())) => Ok(()),
-            _ => Err(format!("a node has ended, or is stuck: see {}", log.display()).into()),
-        }
-    }
-
-    pub(super) fn seen(&self) -> MutexGuard<'_, Seen> {
-        self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(super) fn data(&self, node: usize) -> PathBuf {
@@ -174,17 +113,16 @@ impl Testbed {
     }
 
     /// Waits until a line in the log of a node has this text, and returns the rest of that line.
-    pub(super) async fn logged(&self, node: usize, text: &str) -> Outcome<String> {
-        let search = async {
-            loop {
-                let log = fs::read_to_string(self.log(node))?;
-                if let Some((_, rest)) = log.lines().find_map(|it| it.split_once(text)) {
-                    return Ok(rest.to_owned());
-                }
-                tokio::time::sleep(Duration::from_millis(50)).await;
+    pub(super) async fn logged(&mut self, node: usize, text: &str) -> Outcome<String> {
+        let begun = Instant::now();
+        while begun.elapsed() < PATIENCE {
+            let log = fs::read_to_string(self.log(node))?;
+            if let Some((_, rest)) = log.lines().find_map(|it| it.split_once(text)) {
+                return Ok(rest.to_owned());
             }
-        };
-        tokio::time::timeout(PATIENCE, search).await?
+            self.pass(Duration::from_millis(50)).await?;
+        }
+        Err(format!("n{node} does not log {text:?}").into())
     }
 
     pub(super) fn log(&self, node: usize) -> PathBuf {
@@ -193,8 +131,8 @@ impl Testbed {
 
     /// Returns the most memory that any running node has ever had, in bytes.
     pub(super) fn peak_memory(&self) -> u64 {
-        let running = self.nodes.iter().flatten();
-        let peaks = running.filter_map(|it| it.process.memory("status", "VmHWM:"));
+        let running = (0..self.regions.len()).filter_map(|it| self.process(it));
+        let peaks = running.filter_map(|it| it.memory("status", "VmHWM:"));
         peaks.max().unwrap_or(0)
     }
 
@@ -229,69 +167,61 @@ impl Testbed {
     }
 }
 
-async fn listen(stdout: ChildStdout, seen: Arc<Mutex<Seen>>, done: mpsc::Sender<()>) {
-    let mut lines = BufReader::new(stdout).lines();
-    while let Ok(Some(line)) = lines.next_line().await {
-        // The last line of a killed node may be cut off.
-        match serde_json::from_str(&line) {
-            Ok(Report::Done) => drop(done.send(()).await),
-            Ok(report) => seen
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .note(report),
-            Err(_) => {}
-        }
+impl Rig for Records {
+    type Order = Order;
+    type Report = Report;
+
+    fn note(&mut self, _: &str, report: Report) -> Result<(), String> {
+        self.seen.note(report)
     }
 }
 
 impl Seen {
+    /// Takes a report, and returns the promise that it breaks as an error.
+    fn note(&mut self, report: Report) -> Result<(), String> {
+        match report {
+            Report::Saved(key, count, micros) => {
+                self.calls.push(micros);
+                let before = std::mem::replace(&mut self.counts[key as usize], count);
+                check_count(key, count, before + 1)?;
+            }
+            Report::Read(key, count) => {
+                self.read += 1;
+                check_count(key, count, self.counts[key as usize])?;
+            }
+            Report::Answered(key, request, count) if request != count => {
+                let why = format!("the request {request} of the key {key} has counted {count}");
+                return Err(why);
+            }
+            Report::Answered(..) => self.answered += 1,
+            Report::Acted(key, epoch, at) => self.note_effect(key, epoch, at)?,
+            Report::Failed(error) => self.errors.push(error),
+            Report::Heard(micros) => self.heard.push(micros),
+            Report::Listed(keys) => self.listed = keys,
+            Report::Reminded(key) => self.reminded.extend([key]),
+            Report::Delivered(key) => self.delivered.extend([key]),
+            Report::Inspected(key, epoch, it) => self.inspected.extend([(key, (epoch, it))]),
+        }
+        Ok(())
+    }
+
     /// Checks that all effects under an epoch come before those under the next one.
-    fn note_effect(&mut self, key: u64, epoch: u64, at: u64) {
+    fn note_effect(&mut self, key: u64, epoch: u64, at: u64) -> Result<(), String> {
         let (first, last) = self.acted.entry((key, epoch)).or_insert((at, at));
         (*first, *last) = (at.min(*first), at.max(*last));
         let mut earlier = self.acted.range((key, 0)..(key, epoch));
         let mut later = self.acted.range((key, epoch + 1)..(key + 1, 0));
         if earlier.any(|(_, (_, last))| *last > at) || later.any(|(_, (first, _))| *first < at) {
             let why = format!("two instances of the key {key} have acted, one under {epoch}");
-            self.broken.get_or_insert(why);
+            return Err(why);
         }
+        Ok(())
     }
+}
 
-    fn note(&mut self, report: Report) {
-        let (key, found, least) = match report {
-            Report::Saved(key, count, micros) => {
-                self.calls.push(micros);
-                let before = std::mem::replace(&mut self.counts[key as usize], count);
-                (key, count, before + 1)
-            }
-            Report::Read(key, count) => {
-                self.read += 1;
-                (key, count, self.counts[key as usize])
-            }
-            Report::Answered(key, request, count) => {
-                self.answered += 1;
-                if request != count {
-                    let why = format!("the request {request} of the key {key} has counted {count}");
-                    self.broken.get_or_insert(why);
-                }
-                return;
-            }
-            Report::Acted(key, epoch, at) => return self.note_effect(key, epoch, at),
-            Report::Failed(error) => return self.errors.push(error),
-            Report::Heard(micros) => return self.heard.push(micros),
-            Report::Listed(keys) => return self.listed = keys,
-            Report::Reminded(key) => return self.reminded.extend([key]),
-            Report::Delivered(key) => return self.delivered.extend([key]),
-            Report::Inspected(key, epoch, it) => {
-                return self.inspected.extend([(key, (epoch, it))]);
-            }
-            Report::Done => return,
-        };
-        if found < least {
-            let why = format!("a confirmed save is lost: key {key} has {found}, not {least}");
-            self.broken.get_or_insert(why);
-        }
-    }
+fn check_count(key: u64, found: u64, least: u64) -> Result<(), String> {
+    let why = || format!("a confirmed save is lost: key {key} has {found}, not {least}");
+    (found >= least).then_some(()).ok_or_else(why)
 }
 
 #[cfg(test)]
@@ -305,9 +235,8 @@ mod tests {
                 counts: vec![0],
                 ..Seen::default()
             };
-            seen.note(Report::Saved(0, 2, 0));
-            seen.note(last);
-            seen.broken.is_some()
+            seen.note(Report::Saved(0, 2, 0)).unwrap();
+            seen.note(last).is_err()
         };
         assert!(!is_broken(Report::Saved(0, 3, 0)) && !is_broken(Report::Read(0, 2)));
         assert!(is_broken(Report::Saved(0, 2, 0)) && is_broken(Report::Read(0, 1)));
@@ -317,10 +246,8 @@ mod tests {
     fn an_effect_between_those_of_another_epoch_breaks_the_run() {
         let is_broken = |epoch, at| {
             let mut seen = Seen::default();
-            for (epoch, at) in [(5, 10), (5, 20), (epoch, at)] {
-                seen.note(Report::Acted(0, epoch, at));
-            }
-            seen.broken.is_some()
+            let mut effects = [(5, 10), (5, 20), (epoch, at)].into_iter();
+            effects.any(|(epoch, at)| seen.note(Report::Acted(0, epoch, at)).is_err())
         };
         assert!(!is_broken(6, 21) && !is_broken(4, 9));
         assert!(is_broken(6, 19) && is_broken(4, 11));

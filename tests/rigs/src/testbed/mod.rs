@@ -232,7 +232,7 @@ impl<R: Rig> Testbed<R> {
             if !self.read_until(deadline, |it| it.has_ended(name)).await {
                 return Err(format!("process {name} does not end").into());
             }
-            if let Some(mut started) = self.processes.remove(&name.to_string()) {
+            if let Some(started) = self.processes.remove(&name.to_string()) {
                 started.process.gone().await?;
             }
         }

@@ -3,10 +3,8 @@
 //! Real signals kill and pause the process. The kernel kills it when the driver ends, for whatever
 //! reason, so that no process is left behind.
 
-use std::fs::{self, File, OpenOptions};
-use std::io;
-use std::path::Path;
 use std::process::{ExitCode, ExitStatus, Stdio};
+use std::{fs, io};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde::Serialize;
@@ -24,40 +22,27 @@ pub const HAS_GUARDS: bool = cfg!(all(target_os = "linux", not(quorate_portable)
 pub struct Process {
     child: Child,
     pid: Pid,
-    stdin: Option<ChildStdin>,
-    /// The output, if it is piped and no task reads it yet.
-    pub(crate) stdout: Option<ChildStdout>,
+    stdin: ChildStdin,
 }
 
 impl Process {
-    /// Starts a command. Call this on the thread that lives as long as the driver: the kernel kills
-    /// the process when the thread that started it ends.
-    pub(crate) fn spawn(command: &mut Command) -> io::Result<Self> {
-        let mut child = command.kill_on_drop(true).spawn()?;
-        let pid = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
-        Ok(Self {
-            pid: pid.ok_or_else(|| io::Error::other("the process ended at once"))?,
-            stdin: child.stdin.take(),
-            stdout: child.stdout.take(),
-            child,
-        })
-    }
-
     /// Starts a command with pipes as its stdin and stdout.
     pub(super) fn start(command: &mut Command) -> io::Result<(Self, ChildStdout)> {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         // Takes the process out of the terminal's foreground. So ctrl-c reaches only the driver,
         // which then stops the others.
-        let mut process = Self::spawn(command.process_group(0))?;
-        let stdout = process.stdout.take().expect("stdout is piped");
-        Ok((process, stdout))
+        let mut child = command.process_group(0).kill_on_drop(true).spawn()?;
+        let pid = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?));
+        let pid = pid.ok_or_else(|| io::Error::other("the process ended at once"))?;
+        let stdin = child.stdin.take().expect("stdin is piped");
+        let stdout = child.stdout.take().expect("stdout is piped");
+        Ok((Self { child, pid, stdin }, stdout))
     }
 
     /// Writes a value as one line to the stdin of the process.
-    pub(crate) async fn write(&mut self, value: &impl Serialize) -> io::Result<()> {
-        let stdin = self.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
-        stdin.write_all(protocol::encode(value).as_bytes()).await?;
-        stdin.flush().await
+    pub(super) async fn write(&mut self, value: &impl Serialize) -> io::Result<()> {
+        let line = protocol::encode(value);
+        self.stdin.write_all(line.as_bytes()).await
     }
 
     /// Sends SIGKILL, as the loss of the machine would. A guard dies first, so it releases nothing.
@@ -92,28 +77,15 @@ impl Process {
         { children }.next().unwrap_or(self.pid)
     }
 
-    /// Returns a size in bytes from a file of the process in `/proc`, such as `VmHWM:` in `status`.
-    pub(crate) fn memory(&self, file: &str, field: &str) -> Option<u64> {
-        Self::memory_of(self.pid, file, field)
-    }
-
-    /// Returns a size in bytes from the file `status` of the [node](Self::node).
-    pub(crate) fn node_memory(&self, field: &str) -> Option<u64> {
-        Self::memory_of(self.node(), "status", field)
-    }
-
-    fn memory_of(pid: Pid, file: &str, field: &str) -> Option<u64> {
-        let sizes = fs::read_to_string(format!("/proc/{pid}/{file}")).ok()?;
+    /// Returns a size in bytes from a file of the node in `/proc`, such as `VmHWM:` in `status`.
+    pub fn memory(&self, file: &str, field: &str) -> Option<u64> {
+        let sizes = fs::read_to_string(format!("/proc/{}/{file}", self.node())).ok()?;
         let line = sizes.lines().find_map(|it| it.strip_prefix(field))?;
         Some(1024 * line.split_whitespace().next()?.parse::<u64>().ok()?)
     }
 
-    /// Waits until the process is gone.
-    ///
-    /// # Errors
-    ///
-    /// The system cannot wait for it.
-    pub async fn gone(&mut self) -> io::Result<ExitStatus> {
+    /// Waits until the process is gone. Its id may then belong to another process.
+    pub(super) async fn gone(mut self) -> io::Result<ExitStatus> {
         self.child.wait().await
     }
 }
@@ -128,29 +100,6 @@ pub fn this_program(via: &[String]) -> io::Result<Command> {
     let mut command = Command::new(first);
     command.args(more).arg(program);
     Ok(command)
-}
-
-/// Writes `config` beside the folder `data`, and returns the command `node FILE` of this program.
-/// The node's stdout is piped, and its log is appended to a file beside `data`.
-pub(crate) fn node_command(data: &Path, config: &str) -> io::Result<Command> {
-    let file = data.with_extension("toml");
-    fs::write(&file, config)?;
-    let mut command = Command::new(std::env::current_exe()?);
-    command.arg("node").arg(file).stdout(Stdio::piped());
-    command.stderr(log_end(&data.with_extension("log"))?);
-    Ok(command)
-}
-
-/// Sends SIGKILL to all processes, and then waits until they are gone. Returns the time of the
-/// first signal, or 0 if none was sent.
-pub(crate) async fn kill_all(processes: &mut [Process]) -> u64 {
-    // The id of a process that has been waited for may belong to another process by now.
-    let running = processes.iter().filter(|it| it.child.id().is_some());
-    let signals: Vec<u64> = running.map(Process::kill).collect();
-    for process in processes {
-        let _status = process.gone().await;
-    }
-    signals.first().copied().unwrap_or_default()
 }
 
 fn signal(process: Pid, signal: Signal) -> u64 {
@@ -203,8 +152,4 @@ pub fn on_this_thread(program: impl Future<Output = ExitCode>) -> ExitCode {
     let code = runtime.block_on(program);
     runtime.shutdown_background();
     code
-}
-
-fn log_end(path: &Path) -> io::Result<File> {
-    OpenOptions::new().create(true).append(true).open(path)
 }

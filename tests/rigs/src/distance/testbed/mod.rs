@@ -163,7 +163,7 @@ impl<'a> Testbed<'a> {
     pub(super) fn resident_megabytes(&self) -> Vec<u64> {
         let nodes = (0..self.nodes.len()).filter_map(|it| self.process(it));
         nodes
-            .filter_map(|it| Some(it.node_memory("VmRSS:")? / 1_000_000))
+            .filter_map(|it| Some(it.memory("status", "VmRSS:")? / 1_000_000))
             .collect()
     }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 
-use crate::records::Outcome;
+use crate::Outcome;
 use crate::records::testbed::Testbed;
 use crate::testbed::process::die_with_the_parent;
 

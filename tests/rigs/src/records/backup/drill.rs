@@ -15,7 +15,7 @@ use serde_json::{Map, Value};
 
 use super::command::Quorate;
 use super::{THREE_REGIONS, destroy, start};
-use crate::records::Outcome;
+use crate::Outcome;
 use crate::records::node::{NEW_REGION, lines};
 use crate::records::protocol::{Contents, Order};
 use crate::records::testbed::Testbed;
@@ -119,8 +119,8 @@ impl LostCluster {
         compare(&quorate, "paused.jsonl", true).await?;
         fs::remove_file(dir.join("paused.jsonl"))?;
         testbed.order(0, Order::Leave).await?;
-        testbed.ended(0).await?;
-        let seen = testbed.seen();
+        testbed.until_ended(&[0]).await?;
+        let seen = &testbed.seen;
         if !seen.reminded.is_empty() || !seen.delivered.is_empty() {
             return Err("a paused node has run an actor".into());
         }
@@ -129,18 +129,12 @@ impl LostCluster {
 
     async fn check(&self, testbed: &mut Testbed) -> Outcome {
         // These come first, because they must not depend on a call that starts their actors.
-        let (all, begun) = ((0..ACTORS).collect(), Instant::now());
-        loop {
-            let reminded = testbed.seen().reminded.clone();
-            let delivered = testbed.seen().delivered.clone();
-            if reminded == all && delivered == all {
-                break;
-            }
-            if begun.elapsed() > PATIENCE {
-                let why = format!("reminders of {reminded:?} and messages of {delivered:?}");
-                return Err(format!("only the {why} have come").into());
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
+        let all = (0..ACTORS).collect();
+        let have_come = |it: &Testbed| it.seen.reminded == all && it.seen.delivered == all;
+        if !testbed.holds_within(PATIENCE, have_come).await? {
+            let (reminded, delivered) = (&testbed.seen.reminded, &testbed.seen.delivered);
+            let why = format!("reminders of {reminded:?} and messages of {delivered:?}");
+            return Err(format!("only the {why} have come").into());
         }
         for (old, new) in self.epochs.iter().zip(inspect(testbed, 2).await?) {
             let mut fence = Fence::default();
@@ -201,13 +195,13 @@ async fn compare(quorate: &Quorate, file: &str, is_paused: bool) -> Outcome {
 
 /// Raises the count of each actor by one.
 async fn save_all(testbed: &mut Testbed) -> Outcome {
-    testbed.order(0, Order::Count(ACTORS)).await
+    testbed.order(0, Order::Count(ACTORS)).await.map(drop)
 }
 
 /// Checks that each actor has this count, its entries and its first reply. Returns the epochs.
 async fn inspect(testbed: &mut Testbed, count: u32) -> Outcome<Vec<Epoch>> {
     testbed.order(0, Order::Inspect(ACTORS)).await?;
-    let mut inspected = std::mem::take(&mut testbed.seen().inspected);
+    let mut inspected = std::mem::take(&mut testbed.seen.inspected);
     let check = |key| {
         let (reply, lines) = (1, lines(key));
         let expected = Contents {

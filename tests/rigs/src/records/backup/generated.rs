@@ -7,7 +7,7 @@ use std::path::Path;
 use ring::digest::{Context, SHA256};
 use serde_json::Value;
 
-use crate::records::Outcome;
+use crate::Outcome;
 use crate::records::node::name;
 
 /// Writes a backup of so many keys. `model` is a backup of one actor without entries.

@@ -11,7 +11,7 @@ use quorate_regions::config::ConfigBuilder;
 use super::command::{Finished, PEAK_MEMORY, Quorate};
 use super::generated::generate;
 use super::{THREE_REGIONS, all, destroy, start};
-use crate::records::Outcome;
+use crate::Outcome;
 use crate::records::protocol::{Calls, Order};
 use crate::records::run::{beside, median, megabytes, millis, sample};
 use crate::records::testbed::{CALLER, Testbed};
@@ -74,14 +74,14 @@ async fn calls_beside_backups(testbed: &mut Testbed, quorate: &Quorate) -> Outco
     calls.repeats = true;
     let (mut rounds, mut failed) = (Vec::new(), 0);
     for _ in 0..ROUNDS {
-        let wait = async |_: &mut _| {
-            tokio::time::sleep(WITHOUT_BACKUP).await;
-            Ok(())
+        let wait = async |it: &mut Testbed| it.pass(WITHOUT_BACKUP).await;
+        let backup = async |it: &mut Testbed| {
+            let backup = back_up(quorate, "backup all.jsonl", keys);
+            it.during(backup).await?.map(drop)
         };
-        let backup = async |_: &mut _| back_up(quorate, "backup all.jsonl", keys).await.map(drop);
         let (without, _) = beside(testbed, calls, wait).await?;
         let (during, took) = beside(testbed, calls, backup).await?;
-        failed += testbed.seen().errors.len();
+        failed += testbed.seen.errors.len();
         rounds.push((without, during, took));
     }
     let took = median(rounds.iter().map(|it| it.2.as_secs_f64()).collect());
@@ -95,13 +95,14 @@ async fn calls_beside_backups(testbed: &mut Testbed, quorate: &Quorate) -> Outco
         );
     }
     let mut pause = 0;
-    let exact = async |_: &mut _| {
-        let backup = back_up(quorate, "backup all.jsonl --exact", keys).await?;
+    let exact = async |it: &mut Testbed| {
+        let backup = back_up(quorate, "backup all.jsonl --exact", keys);
+        let backup = it.during(backup).await??;
         pause = backup.number_after("held for at most")?;
         print("exact backup beside calls", &backup)
     };
     let longest = millis(&beside(testbed, calls, exact).await?.0, 1.0);
-    let failed = testbed.seen().errors.len();
+    let failed = testbed.seen.errors.len();
     println!("| its pause | {pause} ms; longest call {longest}; {failed} calls failed |");
     Ok(())
 }

@@ -14,8 +14,8 @@ use quorate_regions::config::ConfigBuilder;
 pub use self::command::{is_command, run_command};
 pub use self::drill::drill;
 pub use self::measure::measure;
-use super::Outcome;
 use super::testbed::Testbed;
+use crate::Outcome;
 
 const THREE_REGIONS: &[&str] = &["east", "south", "west"];
 
@@ -27,17 +27,14 @@ async fn start(
 ) -> Outcome {
     for node in all(testbed) {
         let config = configure(testbed.config(node));
-        testbed.spawn_with(node, &config.to_string(), arguments)?;
+        testbed.spawn_node_with(node, &config.to_string(), arguments)?;
     }
-    for node in all(testbed) {
-        testbed.done(node).await?;
-    }
-    Ok(())
+    testbed.until_ready(all(testbed)).await
 }
 
 /// Kills all nodes, and deletes their disks.
 async fn destroy(testbed: &mut Testbed) -> Outcome {
-    testbed.kill(&all(testbed)).await?;
+    testbed.kill_all().await?;
     for node in all(testbed) {
         std::fs::remove_dir_all(testbed.data(node))?;
     }
