@@ -10,7 +10,7 @@
 //!                            driver, DNS servers, ledger                    always reachable
 //! ```
 //!
-//! The nodes, the callers and the ledger are those of [`three_regions`]. Here every node calls the
+//! The nodes, the callers and the ledger are those of `three_regions`. Here every node calls the
 //! singleton, and each region that hosts singletons has a till of its own. A till must never answer
 //! callers of another region. A cut region still reaches the ledger. So only the lease and the
 //! fence keep an old instance from writing.
