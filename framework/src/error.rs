@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
-use crate::actor::durable::ReadError;
-use crate::actor::request::{CallError, CastError};
+use crate::actor::durable::{InvalidPosition, ReadError};
+use crate::actor::request::{CallError, CastError, HandlerError};
 use crate::actor::start::start_error::StartError;
 use crate::actor::stream::StreamError;
+use crate::storage::SaveError;
 use crate::subscription::SubscriptionError;
 use crate::supervision::UncleanExit;
 use crate::supervision::pool::PoolError;
@@ -130,3 +131,25 @@ macro_rules! from_remote {
 }
 
 from_remote!(BindError, ServeError, ConnectError, LookupError);
+
+impl<E: std::error::Error + 'static> From<E> for HandlerError {
+    fn from(error: E) -> Self {
+        let any: &dyn std::any::Any = &error;
+        let status = match (any.downcast_ref(), any.downcast_ref()) {
+            (Some(CallError::KeyTooLong), _) => 400,
+            (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
+            (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
+            | (_, Some(SaveError::TooLarge(_))) => 413,
+            (Some(CallError::KeyReused), _) => 422,
+            (Some(CallError::TooManyKeys), _) => 429,
+            _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,
+            _ if any.is::<InvalidPosition>() => 400,
+            _ => match any.downcast_ref() {
+                Some(SubscriptionError::Refused(_)) => 403,
+                Some(SubscriptionError::Pruned { .. } | SubscriptionError::Replaced) => 410,
+                _ => 503,
+            },
+        };
+        Self::new(status, error.to_string())
+    }
+}

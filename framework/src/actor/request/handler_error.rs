@@ -4,10 +4,8 @@ use std::any::Any;
 use std::error::Error;
 use std::fmt;
 
-use super::CallError;
-use crate::actor::durable::{InvalidPosition, ReadError};
+use crate::actor::durable::ReadError;
 use crate::storage::SaveError;
-use crate::subscription::SubscriptionError;
 
 /// Any error, as its text and a status code of HTTP. It can be a reply, also to another node.
 ///
@@ -26,6 +24,17 @@ use crate::subscription::SubscriptionError;
 /// | [`CallError::TooManyKeys`] | 429 |
 /// | [`ReadError::Unreadable`] | 500 |
 /// | any other | 503 |
+///
+/// [`CallError::AlreadyHandled`]: crate::CallError::AlreadyHandled
+/// [`CallError::KeyReused`]: crate::CallError::KeyReused
+/// [`CallError::KeyTooLong`]: crate::CallError::KeyTooLong
+/// [`CallError::TooLong`]: crate::CallError::TooLong
+/// [`CallError::TooManyKeys`]: crate::CallError::TooManyKeys
+/// [`CallError::TooOld`]: crate::CallError::TooOld
+/// [`InvalidPosition`]: crate::InvalidPosition
+/// [`SubscriptionError::Pruned`]: crate::SubscriptionError::Pruned
+/// [`SubscriptionError::Refused`]: crate::SubscriptionError::Refused
+/// [`SubscriptionError::Replaced`]: crate::SubscriptionError::Replaced
 ///
 /// ```
 /// use quorate::{CallError, HandlerError};
@@ -55,28 +64,6 @@ impl HandlerError {
     /// Returns the status code.
     pub fn status(&self) -> u16 {
         self.status
-    }
-}
-
-impl<E: Error + 'static> From<E> for HandlerError {
-    fn from(error: E) -> Self {
-        let any: &dyn Any = &error;
-        let status = match (any.downcast_ref(), any.downcast_ref()) {
-            (Some(CallError::KeyTooLong), _) => 400,
-            (Some(CallError::AlreadyHandled | CallError::TooOld), _) => 409,
-            (Some(CallError::TooLong { .. } | CallError::NotSaved(SaveError::TooLarge(_))), _)
-            | (_, Some(SaveError::TooLarge(_))) => 413,
-            (Some(CallError::KeyReused), _) => 422,
-            (Some(CallError::TooManyKeys), _) => 429,
-            _ if matches!(any.downcast_ref(), Some(ReadError::Unreadable(_))) => 500,
-            _ if any.is::<InvalidPosition>() => 400,
-            _ => match any.downcast_ref() {
-                Some(SubscriptionError::Refused(_)) => 403,
-                Some(SubscriptionError::Pruned { .. } | SubscriptionError::Replaced) => 410,
-                _ => 503,
-            },
-        };
-        Self::new(status, error.to_string())
     }
 }
 
@@ -128,6 +115,7 @@ mod tests {
     use axum_core::response::IntoResponse as _;
 
     use super::*;
+    use crate::actor::request::CallError;
 
     #[test]
     fn a_route_answers_with_the_status_of_its_error() {
