@@ -30,7 +30,9 @@ pub(super) mod state;
 #[cfg(test)]
 mod suite;
 
-use openraft::type_config::alias::{LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
+use openraft::type_config::alias::{
+    CommittedLeaderIdOf, EntryPayloadOf, LeaderIdOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf,
+};
 
 use crate::id::{RaftId, RaftNode};
 
@@ -48,9 +50,12 @@ pub(super) use self::batch::{Batch, Outcomes};
 pub(super) use self::quiet::quietly;
 pub(crate) use self::state::Freed;
 
-pub(super) type LogEntry = openraft::type_config::alias::EntryOf<Types>;
+// `LogEntry` and `Vote` are spelled out. A conversion into an associated type would conflict with
+// each `impl<T> From<T> for Own<T>` in a program that uses this crate.
+pub(super) type LogEntry =
+    openraft::impls::Entry<CommittedLeaderIdOf<Types>, EntryPayloadOf<Types>>;
+pub(super) type Vote = openraft::impls::Vote<LeaderIdOf<Types>>;
 pub(super) type LogId = LogIdOf<Types>;
-pub(super) type Vote = VoteOf<Types>;
 pub(super) type StoredMembership = StoredMembershipOf<Types>;
 pub(super) type SnapshotMeta = SnapshotMetaOf<Types>;
 pub(super) type Raft = openraft::Raft<Types, state::StateMachine>;

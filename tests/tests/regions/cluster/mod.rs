@@ -6,3 +6,17 @@ pub mod distance;
 pub mod events;
 pub mod groups;
 pub mod test_cluster;
+
+/// The compiler checks this against all conversions of the crates, also the private ones.
+#[test]
+fn a_program_may_convert_each_type_into_one_of_its_own() {
+    struct Output<T>(T);
+
+    impl<T> From<T> for Output<T> {
+        fn from(value: T) -> Self {
+            Self(value)
+        }
+    }
+
+    assert_eq!(Output::<u8>::from(7).0, 7);
+}
