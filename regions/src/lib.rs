@@ -100,10 +100,9 @@
 //! singleton    decides which of them run here, and moves them; `driver/` acts         pure
 //! groups       the members of groups on all nodes
 //! terminal     lines, tables and colours for the command
-//! backup       the file of a backup, and the part of a node in backups and restores
+//! backup       backups and restores; only its `client` uses `admin` and `node`
 //! admin        answers operators and their command
 //! node         starts and stops all parts of a node; the types that a user holds
-//! backup/client  the part of the command in backups and restores
 //! cli          the command `quorate`
 //! ```
 //!

@@ -36,7 +36,7 @@ impl Importer {
     #[tick(every = "1s")]
     async fn import(&mut self, cx: &mut Context<Self>) {
         self.items += 1;
-        // After an error, this actor is made anew from its last saved state.
+        // After an error, this actor is reinitialised from its last saved state.
         if cx.save(&self.items).await.is_ok() {
             self.recorder.saved(self.items, cx);
         }

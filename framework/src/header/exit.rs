@@ -11,16 +11,15 @@ use std::sync::Arc;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ExitReason {
-    /// The actor ended by itself, or was asked to by
-    /// [`ActorRef::stop`](crate::actor::refs::actor_ref::ActorRef::stop).
+    /// The actor ended by itself, or was asked to by [`ActorRef::stop`](crate::ActorRef::stop).
     Normal,
     /// The supervisor or the system stopped the actor.
     Shutdown,
     /// The actor ended as expected, with a text that says why. See
     /// [`Context::stop_with`](crate::Context::stop_with).
     ShutdownWith(Arc<str>),
-    /// The actor was killed: by [`ActorRef::kill`](crate::actor::refs::actor_ref::ActorRef::kill),
-    /// or by its supervisor after the shutdown timeout.
+    /// The actor was killed: by [`ActorRef::kill`](crate::ActorRef::kill), or by its supervisor
+    /// after the shutdown timeout.
     Killed,
     /// A handler or a hook panicked.
     Panic {

@@ -27,8 +27,7 @@ use crate::runtime::lock::Mutex;
 #[non_exhaustive]
 pub enum Info {
     /// An exit signal to an actor that [traps exits](crate::Context::trap_exits) (OTP: the message
-    /// `'EXIT'`). It comes from a linked actor, or from
-    /// [`ActorRef::exit`](crate::actor::refs::actor_ref::ActorRef::exit).
+    /// `'EXIT'`). It comes from a linked actor, or from [`ActorRef::exit`](crate::ActorRef::exit).
     Exit {
         /// The sender: the linked actor that ended, or the caller of `ActorRef::exit`.
         /// [`ActorId::OUTSIDE`] when code outside of all actors has called it.
@@ -66,8 +65,7 @@ impl fmt::Display for LinkError {
 
 impl std::error::Error for LinkError {}
 
-/// Why [`ActorRef::exit`](crate::actor::refs::actor_ref::ActorRef::exit) has not sent an exit
-/// signal. Nothing has changed.
+/// Why [`ActorRef::exit`](crate::ActorRef::exit) has not sent an exit signal. Nothing has changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum ExitError {

@@ -36,7 +36,7 @@ pub struct Down {
     /// The monitor, as [`Context::monitor`](crate::Context::monitor) has returned it.
     pub monitor: MonitorId,
     /// The actor whose incarnation ended. For a ref from a message or a saved state, this is the
-    /// [id](crate::actor::refs::actor_ref::ActorRef::id) of that ref.
+    /// [id](crate::ActorRef::id) of that ref.
     pub actor: ActorId,
     /// The exit reason. Four reasons say something else than the end of the actor:
     ///

@@ -1,5 +1,5 @@
 //! The policy of an actor: how it is restarted and stopped. The annotation on the struct writes it
-//! as a constant, and a [`ChildSpec`](crate::actor::start::spec::ChildSpec) may override it.
+//! as a constant, and a [`ChildSpec`](crate::ChildSpec) may override it.
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -8,7 +8,7 @@
 //! - An actor with a [`Lease`](crate::Lease) begins no handler, and sends no message or reply, once
 //!   that lease has run out.
 //! - One incarnation at a time loads and saves the store of a spec. Its saves begin in their order,
-//!   and it is reinitialised from a load after one has failed.
+//!   and the record is loaded again after one has failed.
 //! - A record is one value. Each write has the state, the reminders, the receipts and the newest
 //!   entries, so a store needs no transaction.
 //! - A row is written only after a confirmed record has had its value, and only into a space that
@@ -29,8 +29,8 @@
 //!   outbox while the actor does not run.
 //! - A [`RefName`] stands for the same actor on all nodes, and for ever.
 //! - Its callbacks neither block nor keep their system alive.
-//! - It starts tasks, and waits for disks, through [`erased`] and [`spawn_disk_work`], so that a
-//!   simulation controls them.
+//! - In a simulation, which [`is_simulated`] tells, it starts no thread. It waits for disks through
+//!   [`spawn_disk_work`].
 //!
 //! # Hidden methods
 //!
@@ -38,13 +38,18 @@
 //! `#[doc(hidden)]`.
 //!
 //! ```text
-//! ChildSpec     the store, name, lifetime, view and watch of an actor that is placed
-//! Lease         its validity, its holds, and the work that waits for its end
-//! Redirector    held casts, early calls, absent actors, and refs that move with another one
-//! System        the owning cluster; the resolvers of names, keys and marks
-//! StateStore    rows, wake-ups, the hold of a restore, the status of the outbox
-//! StoredState   the facts of a record, and its reduced forms
-//! WallClock     the time that has surely passed, and that of a take-over
+//! Actor, Storable      the methods that other nodes may call; the schema of a stored value
+//! ActorAddress, Peer   the name in an address; the ref for an address
+//! ChildSpec, Spec      the store, name, policy, lifetime, view and watch of a placed actor
+//! Lease, Validity      the end of a lease, its holds, and the work that waits for it
+//! Redirector           held casts, early calls, absent actors, refs that move with another one
+//! SchemaCheck          the stored types of a program
+//! StateStore           rows, wake-ups, the hold of a restore, the status of the outbox
+//! StoredState          the facts of a record, and its reduced forms
+//! System               the owning cluster; the resolvers of names, keys and marks; the methods
+//!                      that it has refused; the end of actors whose leases have expired
+//! SystemBuilder        a schema file that is parsed already
+//! WallClock            the time that has surely passed, and that of a take-over
 //! ```
 
 mod work;

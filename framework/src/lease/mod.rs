@@ -31,8 +31,7 @@ pub trait Validity: Send + Sync + 'static {
     fn is_valid(&self) -> bool;
 
     /// Returns true when the lease was ended. Needs no clock: a lease whose time has only run out
-    /// may return false, if the actor will be
-    /// [told](crate::actor::refs::actor_ref::ActorRef::expire_lease) of the expiry.
+    /// may return false, if the actor will be [told](crate::ActorRef::expire_lease) of the expiry.
     #[doc(hidden)]
     fn was_ended(&self) -> bool {
         !self.is_valid()
@@ -46,10 +45,9 @@ pub trait Validity: Send + Sync + 'static {
 /// once a system has heard from a higher epoch, it handles no message and accepts no reply of a
 /// lower one.
 ///
-/// Give the lease to an actor with
-/// [`ChildSpec::lease`](crate::actor::start::spec::ChildSpec::lease). The actor notices its end at
-/// the next message or effect, or at once by
-/// [`ActorRef::expire_lease`](crate::actor::refs::actor_ref::ActorRef::expire_lease).
+/// Give the lease to an actor with [`ChildSpec::lease`](crate::ChildSpec::lease). The actor notices
+/// its end at the next message or effect, or at once by
+/// [`ActorRef::expire_lease`](crate::ActorRef::expire_lease).
 ///
 /// # Examples
 ///

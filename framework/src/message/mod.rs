@@ -67,7 +67,7 @@ pub type Archiver<'a, 'b> = HighSerializer<FrameBuf<'b>, ArenaHandle<'a>, BoxedE
 ///
 /// - numbers except `usize` and `isize`, `bool`, `char`, `String`, `Duration`, `()`
 /// - IP and socket addresses
-/// - [`ActorRef`](crate::actor::refs::actor_ref::ActorRef), unless the actor has `#[actor(local)]`
+/// - [`ActorRef`](crate::ActorRef), unless the actor has `#[actor(local)]`
 /// - `Vec`, `Option`, `Box`, `Result`, arrays, and tuples of up to 8, of such types
 ///
 /// Maps, timestamps and the types of other crates are [`Encodable`] instead. They can be fields,

@@ -7,7 +7,7 @@ use crate::actor::request::CallError;
 use crate::actor::turn::{ActorEnd, TurnFacts};
 use crate::header::exit::ExitReason;
 
-/// The reason why a [`Subscription`](super::Subscription) has ended, or has not begun. The events
+/// The reason why a [`Subscription`](crate::Subscription) has ended, or has not begun. The events
 /// before it have arrived once and in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -20,8 +20,8 @@ pub enum SubscriptionError {
     /// The position is of another history: the actor was forgotten, has expired, or was restored
     /// from a backup. Discard what you have built from its events, and subscribe anew.
     Replaced,
-    /// The method has returned [`Events::refused`](crate::Events::refused) with
-    /// this text, or has called [`fail`](crate::Context::fail).
+    /// The method has returned [`Events::refused`](crate::Events::refused) with this text, or has
+    /// called [`fail`](crate::Context::fail).
     Refused(String),
     /// The actor cannot read the next event from its table.
     Read(ReadError),

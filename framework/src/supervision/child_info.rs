@@ -1,4 +1,4 @@
-//! Children as [`which_children`](crate::actor::refs::actor_ref::ActorRef::which_children) and
+//! Children as [`which_children`](crate::ActorRef::which_children) and
 //! [`System::tree`](crate::System::tree) show them.
 
 use std::sync::Arc;

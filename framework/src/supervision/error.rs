@@ -40,7 +40,7 @@ impl fmt::Display for ChildError {
 
 impl std::error::Error for ChildError {}
 
-/// An error of [`ActorRef::restart_child`](crate::actor::refs::actor_ref::ActorRef::restart_child).
+/// An error of [`ActorRef::restart_child`](crate::ActorRef::restart_child).
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RestartError {

@@ -17,7 +17,7 @@ pub const GIVEN_UP_MAX: usize = 256;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct GivenUp {
-    /// The actor's id, as [`ActorRef::id`](crate::actor::refs::actor_ref::ActorRef::id) returns it.
+    /// The actor's id, as [`ActorRef::id`](crate::ActorRef::id) returns it.
     pub id: ActorId,
     /// The names from the root of the system to the actor, separated by `/`.
     pub path: String,

@@ -69,7 +69,7 @@ type BuildChildren =
 
 impl<S: Supervisor> SupervisorSpec<S> {
     /// Creates the spec of a supervisor. `children` adds the children in start order, and returns
-    /// their refs for [`RawRef::children`](crate::actor::refs::raw_ref::RawRef::children).
+    /// their refs for [`RawRef::children`](crate::RawRef::children).
     #[doc(hidden)]
     pub fn new<C, F>(children: F) -> Self
     where

@@ -72,9 +72,8 @@ impl ActorWatch {
 
     /// Waits until the watched incarnation has ended, and returns the reason.
     ///
-    /// Other than with [`ActorRef::exited`](crate::actor::refs::actor_ref::ActorRef::exited), the
-    /// incarnation may have ended before this call. An incarnation that is
-    /// [`Stuck`](ExitReason::Stuck) counts as ended.
+    /// Other than with [`ActorRef::exited`](crate::ActorRef::exited), the incarnation may have
+    /// ended before this call. An incarnation that is [`Stuck`](ExitReason::Stuck) counts as ended.
     ///
     /// # Panics
     /// When it does not end within [`WAIT_TIMEOUT`].

@@ -32,7 +32,7 @@ pub(super) fn note_runtime(node: &ClusterBuilder) {
 }
 
 /// Returns the output of a command, which dies with its node. An exact backup stalls after its
-/// pause, as with a slow pipe, so that the data changes under its cuts.
+/// pause, as with a slow pipe, so that the data changes under its snapshots.
 pub(super) async fn run(
     node: &TestNode,
     command: &str,

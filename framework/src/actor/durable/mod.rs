@@ -73,9 +73,8 @@ impl<A: Actor> Context<A> {
     ///
     /// A singleton of `quorate-regions` saves in a majority of the regions, within a lease term.
     ///
-    /// A saved [ref](crate::actor::refs::actor_ref::ActorRef) to a singleton, a keyed actor or a
-    /// child of a cluster supervisor works again in later instances. A ref to any other actor is
-    /// `Gone` there.
+    /// A saved [ref](crate::ActorRef) to a singleton, a keyed actor or a child of a cluster
+    /// supervisor works again in later instances. A ref to any other actor is `Gone` there.
     ///
     /// # Errors
     /// The state may be saved or not. Return the error to the caller. Before its next message, the

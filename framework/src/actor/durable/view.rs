@@ -12,8 +12,7 @@ use crate::storage::{StoredState, StoredTypes};
 
 type ViewFn = dyn Fn(&System, &StoredState) -> Option<String> + Send + Sync;
 
-/// The function of [`ChildSpec::view`](crate::actor::start::spec::ChildSpec::view), without the
-/// type of the state.
+/// The function of [`ChildSpec::view`](crate::ChildSpec::view), without the type of the state.
 #[derive(Clone)]
 pub struct StateView(Arc<ViewFn>);
 

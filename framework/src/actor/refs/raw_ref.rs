@@ -1,5 +1,4 @@
-//! The address inside an [`ActorRef`](super::actor_ref::ActorRef), and the way of a cast to its
-//! actor.
+//! The address inside an [`ActorRef`](crate::ActorRef), and the way of a cast to its actor.
 //!
 //! A ref is local, remote, or redirected: the address of a singleton, whose target changes. The way
 //! of a call is in [`request`](crate::actor::request).
@@ -28,7 +27,7 @@ use crate::lease::fencing::FencingToken;
 use crate::runtime::mailbox::MessageNode;
 use crate::{metrics, trace};
 
-/// The address that generated handles wrap. Programs use [`ActorRef`](super::actor_ref::ActorRef).
+/// The address that generated handles wrap. Programs use [`ActorRef`](crate::ActorRef).
 #[doc(hidden)]
 pub struct RawRef<A: Actor> {
     pub(crate) to: To<A>,

@@ -105,8 +105,8 @@ pub enum CallError {
     KeyReused,
     /// The key has more than 256 bytes. Not sent.
     KeyTooLong,
-    /// The [first attempt](crate::actor::durable::once::OnceCall::first_attempt) is older than the
-    /// actor's keys. The method has not run now, but may have run then.
+    /// The [first attempt](crate::OnceCall::first_attempt) is older than the actor's keys.
+    /// The method has not run now, but may have run then.
     TooOld,
     /// The actor has handled 1,000 keys within 24 h. Not handled.
     TooManyKeys,

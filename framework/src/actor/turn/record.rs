@@ -166,7 +166,7 @@ impl AnyContext<'_> {
         let Some(durable) = self.durable().filter(|it| !it.turn().facts.is_spoilt()) else {
             return;
         };
-        // While the request is open, `#[stopped]` cannot save what its method has left.
+        // While the receipt is open, `#[stopped]` cannot save what its method has left.
         let is_orderly = matches!(verdict.next, Continuation::NextMessage | Continuation::Stop);
         if is_orderly || !verdict.repeats {
             durable.receipts().close();

@@ -14,9 +14,8 @@ use std::cell::Cell;
 /// A task that finds a full mailbox in [`Request::cast_when_room`](crate::Request::cast_when_room)
 /// also runs actors inline: those that wait on its thread, whatever lies in their mailboxes. It
 /// stops after half a millisecond, or after one longer turn of an actor. So does a task that waits
-/// in [`System::spawn`](crate::System::spawn) or
-/// [`ActorRef::gone`](crate::actor::refs::actor_ref::ActorRef::gone): the new actor then runs its
-/// `#[init]` on the thread of that task, if it belongs to the actor's runtime.
+/// in [`System::spawn`](crate::System::spawn) or [`ActorRef::gone`](crate::ActorRef::gone): the new
+/// actor then runs its `#[init]` on the thread of that task, if it belongs to the actor's runtime.
 ///
 /// The future of `main` runs on no worker. It runs an `#[init]` that is not async only if the last
 /// measured start of that type took at most 20 µs, and the type has started 256 times since it last

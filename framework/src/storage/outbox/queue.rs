@@ -2,9 +2,9 @@
 //! Pure code.
 //!
 //! ```text
-//!  added -- saved --> waiting -- confirmed --> last of its lane -- flag is saved --> releasable
-//!                                                  |  a later one is confirmed           |
-//!                                                  +-------------> removed <-- released -+
+//! added -- saved --> waiting -- confirmed --> last of its lane -- its flag is saved --> releasable
+//!                                                   |  a later one is confirmed           |
+//!                                                   +-------------> removed <-- released -+
 //! ```
 //! The messages for one receiver form a lane. A lane has one batch under way at a time.
 
@@ -187,7 +187,7 @@ impl Outbox {
         }
     }
 
-    /// Notes that the save with this number is confirmed. Returns whether it had a message or a
+    /// Notes that the save with this number has succeeded. Returns whether it had a message or a
     /// flag.
     pub(super) fn confirm(&mut self, now: Duration, save: u64) -> bool {
         let before = self.unconfirmed.len();

@@ -11,7 +11,7 @@
 //! tag 3      number:u64 due:u64 attempts:u32 retry_at:u64                its unfinished attempts
 //! tag 4      expires:u64 shape:u64 method:bytes signature:bytes          the types of receipts
 //! tag 5      see `entries/spaces.rs`                                     the spaces of entries
-//! tag 6      see `entries/tail.rs`                                       the unwritten entries
+//! tag 6      see `entries/tail.rs`                                       the newest entries
 //! tag 16     saved_at:u64 end:u64                                       the end of the state
 //! tag 17     number:u64 complement:u64                                  its save in a `FileStore`
 //! tag 32     see `restore_hold.rs`                                      the hold of a restore

@@ -1,6 +1,6 @@
 //! Tells the repetition of a call from another call with the same idempotency key (rule E8).
 //!
-//! A receipt is saved in the types of the program that has handled it. Its repetition may come from
+//! A call is saved in the types of the program that has handled it. Its repetition may come from
 //! another version, and reach a third one. So a record keeps the signatures of its receipts, once
 //! each. The repeated arguments are converted to the saved signature, and the saved reply back.
 

@@ -2,7 +2,7 @@
 //!
 //! An operation whose future was dropped may still run. So each takes a number when it is called,
 //! and changes nothing once a later one has begun. The state and the rows each have their own order
-//! and lock, so that a save does not wait for filing.
+//! and lock, so that a save does not wait for the writes of rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -23,11 +23,11 @@ use crate::storage::{SaveError, StoredState};
 /// Keeps a state in a file, for an actor that always runs on this machine. One actor at a time may
 /// use the file.
 ///
-/// Once the actor's [tables](crate::Table) or [idempotency
-/// keys](crate::Request::once) exceed 4 KiB, they lie in a folder beside the file, with `.rows` at
-/// the end of its name. Copy, move and restore the two only together, and while the actor does not
-/// run. A start without the file deletes the folder, and one with an older file fails. A store
-/// reads each file of the folder once, at its first use, to check it.
+/// Once the actor's [tables](crate::Table) or [idempotency keys](crate::Request::once) exceed
+/// 4 KiB, they lie in a folder beside the file, with `.rows` at the end of its name. Copy, move and
+/// restore the two only together, and while the actor does not run. A start without the file
+/// deletes the folder, and one with an older file fails. A store reads each file of the folder
+/// once, at its first use, to check it.
 ///
 /// All files have checksums. An actor whose state file is damaged does not start, and a read of
 /// damaged entries fails.

@@ -11,8 +11,8 @@ use super::Storing;
 pub const ROW_KEY_BYTES_MAX: usize = 600;
 
 /// Keeps the rows of one actor. The store also deletes a space, as soon as the actor's confirmed
-/// record does not [name](crate::storage::StoredState::may_name) it any more (T8). That deletion
-/// must come after all calls of `create` and `write` that were made before the save of that record.
+/// record does not [name](crate::StoredState::may_name) it any more (T8). That deletion must come
+/// after all calls of `create` and `write` that were made before the save of that record.
 pub trait RowStore: Send + Sync + 'static {
     /// Returns whether a record may get its first rows, because all its later readers know them.
     fn is_ready(&self) -> bool {

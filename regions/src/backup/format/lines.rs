@@ -1,4 +1,4 @@
-//! The lines of a backup (B5). Each later release must read them, so they never change.
+//! The lines of a backup (B5). Each later release must read them, so a field never changes.
 //!
 //! ```text
 //! header (actor entry*)* end checksum

@@ -45,11 +45,11 @@ pub(crate) struct SingletonRows {
     /// Numbers the loads and saves. It publishes no other memory.
     requests: AtomicU64,
     /// The cleaner cannot load the state, because a load ends the saves of the running actor.
-    confirmed: watch::Sender<Option<FirmState>>,
+    confirmed: watch::Sender<Option<ConfirmedState>>,
 }
 
 /// The result of the latest load or save that is confirmed.
-struct FirmState {
+struct ConfirmedState {
     number: u64,
     state: Option<StoredState>,
     spaces: Vec<RowSpace>,
@@ -105,8 +105,8 @@ impl SingletonRows {
         pending::<()>().await;
     }
 
-    fn next_state(&self, state: Option<&StoredState>) -> FirmState {
-        FirmState {
+    fn next_state(&self, state: Option<&StoredState>) -> ConfirmedState {
+        ConfirmedState {
             number: self.requests.fetch_add(1, Ordering::Relaxed),
             state: state.cloned(),
             spaces: state
@@ -116,7 +116,7 @@ impl SingletonRows {
         }
     }
 
-    fn confirm(&self, next: FirmState) {
+    fn confirm(&self, next: ConfirmedState) {
         if !next.spaces.is_empty() {
             self.rows.want();
         }
@@ -242,7 +242,7 @@ impl BackupSource for SingletonRows {
     }
 }
 
-fn confirmed_record(confirmed: Option<&FirmState>) -> Record {
+fn confirmed_record(confirmed: Option<&ConfirmedState>) -> Record {
     record_of(confirmed.and_then(|it| it.state.clone()), None)
 }
 

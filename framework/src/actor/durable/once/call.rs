@@ -40,17 +40,16 @@ impl<'a, M: Method> Request<'a, M> {
     /// because its method may be what takes the nodes down.
     ///
     /// - The actor saves the key in the same write as its state, and only then replies. It needs a
-    ///   [store](crate::actor::start::spec::ChildSpec::store); the actors of a cluster have one.
+    ///   [store](crate::ChildSpec::store); the actors of a cluster have one.
     /// - A repetition gets the first reply, and the method does not run. After a plain
     ///   [`save`](crate::Context::save) it gets [`CallError::AlreadyHandled`]; use
     ///   [`save_with_reply`](crate::Context::save_with_reply) or `#[pipelined]`. A reply that is an
     ///   `Err` counts too.
     /// - **Only the saved state changes once.** The method runs again if its write was lost, so its
     ///   other effects need keys of their own.
-    /// - An actor keeps a key for 24 h, or as [its
-    ///   spec](crate::actor::start::spec::ChildSpec::keep_idempotency_keys) says. A key has at most
-    ///   256 bytes, and a reply of more than 256 KiB is not kept. With a store of your own, an
-    ///   actor keeps at most 1,000 keys, and 256 KiB of replies together.
+    /// - An actor keeps a key for 24 h, or as [its spec](crate::ChildSpec::keep_idempotency_keys)
+    ///   says. A key has at most 256 bytes, and a reply of more than 256 KiB is not kept. With a
+    ///   store of your own, an actor keeps at most 1,000 keys, and 256 KiB of replies together.
     /// - The same key needs the same method, and arguments with the same archive. Two equal
     ///   `HashMap`s may have different ones. Another version of the program may repeat the call, if
     ///   it leaves the fields empty that the first attempt did not have.

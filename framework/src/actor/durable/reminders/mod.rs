@@ -50,20 +50,19 @@ impl<A: Actor> Context<A> {
     ///   [`Saving::done`]. If the handler panics, returns `Err`, or calls [`fail`](Self::fail)
     ///   without a save, the reminder comes again: after 2 s, then twice as late each time, at most
     ///   an hour apart, with jitter. A handler that takes its process down also comes later.
-    /// - **Never early**, by the [clock of the store](crate::storage::StateStore::clock). The
-    ///   reminders of one actor come in the order of their times.
+    /// - **Never early**, by the [clock of the store](crate::StateStore::clock). The reminders of
+    ///   one actor come in the order of their times.
     /// - **Never dropped.** If a later program lacks the method or cannot read its arguments, the
     ///   reminder counts as failed. `#[reminded(from = OldArguments)]` reads older arguments.
     ///
     /// An actor of `quorate-regions` has a store. Any other needs
-    /// [`store`](crate::actor::start::spec::ChildSpec::store) or
-    /// [`reminder_store`](crate::actor::start::spec::ChildSpec::reminder_store). The messages of an
-    /// `#[actor(local)]` cannot be saved, and the build fails.
+    /// [`store`](crate::ChildSpec::store) or [`reminder_store`](crate::ChildSpec::reminder_store).
+    /// The messages of an `#[actor(local)]` cannot be saved, and the build fails.
     ///
     /// # Errors
     /// As for [`save`](Self::save). Nothing is written if an argument has an [`ActorRef`], or
-    /// beyond the bounds: [`REMINDERS_MAX`](crate::storage::REMINDERS_MAX), 256 bytes of a name, 64
-    /// KiB of arguments.
+    /// beyond the bounds: [`REMINDERS_MAX`](crate::REMINDERS_MAX), 256 bytes of a name, 64 KiB of
+    /// arguments.
     ///
     /// # Cancel safety
     /// As for [`save`](Self::save).
@@ -149,9 +148,9 @@ impl<A: Actor> Context<A> {
     /// Returns the time by which this actor's reminders are due. Use it to compute a time for
     /// [`remind_at`](Self::remind_at).
     ///
-    /// This is the [clock of the store](crate::storage::StateStore::clock), or that of this machine
-    /// for an actor without a store. In the handler of a reminder it is never before the reminder's
-    /// time, which [`SystemTime::now`] may be. It also follows the time that a test lets pass.
+    /// This is the [clock of the store](crate::StateStore::clock), or that of this machine for an
+    /// actor without a store. In the handler of a reminder it is never before the reminder's time,
+    /// which [`SystemTime::now`] may be. It also follows the time that a test lets pass.
     pub fn now(&self) -> SystemTime {
         let durable = self.durable_ref();
         durable.map_or_else(SystemTime::now, |it| {

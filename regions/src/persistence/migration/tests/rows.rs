@@ -34,7 +34,7 @@ pub(super) fn page_of(all: &BTreeMap<String, Record>, range: KeyRange) -> Record
     }
 }
 
-/// An actor that writes its changes again until they are confirmed, as the filer does.
+/// An actor that writes its changes again until they are confirmed, as the row writer does.
 struct Owner {
     entries: BTreeMap<Bytes, Bytes>,
     tail: BTreeMap<Bytes, Option<Bytes>>,

@@ -132,7 +132,7 @@ fn the_state_shows_the_first_entries_of_a_table_or_all_of_them() {
             ("bank", world.node().singleton(BANK)),
         ] {
             actor.write(1_100).await.unwrap().unwrap();
-            // Further saves take the filed entries out of the record.
+            // Further saves take the entries that have rows out of the record.
             for number in 0..8 {
                 actor.add(number).await.unwrap().unwrap();
             }
