@@ -104,7 +104,7 @@
 //! world/          simulated machines, clocks and sockets (feature `test-util`)
 //! ```
 //!
-//! The `mod.rs` of each folder lists its files.
+//! The `mod.rs` of each folder says what is in it.
 //!
 //! The manual follows [a call, a restart and a shutdown][ways] through these files.
 //!

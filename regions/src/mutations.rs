@@ -4,7 +4,7 @@
 
 /// A deliberate fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
+#[cfg_attr(not(feature = "mutations"), allow(dead_code, unreachable_pub))]
 pub enum Mutation {
     /// The holder counts validity from the arrival of an answer, not from the sending of its
     /// request (breaks L11).

@@ -1,8 +1,8 @@
 //! Decides which singletons this node runs, and leads its callers to the others. A shard of keyed
 //! actors or of supervised children counts as a singleton here.
 //!
-//! Only `driver/` reads the clock, sends and spawns; the simulation has a driver of its own. The
-//! other files return commands, and write logs and metrics. Each uses only those above it here.
+//! Only `driver/` reads the clock, sends and spawns. The other files return commands, and write
+//! logs and metrics. Each uses only those above it here.
 //!
 //! ```text
 //! request_queue the requests to the regions that wait or are under way
