@@ -78,7 +78,7 @@ pub use self::simulation::{Simulation, SimulationError, SimulationFailure, Simul
 #[doc(inline)]
 pub use crate::__simulation_hooks as simulation_hooks;
 use crate::runtime::inline::{self, InlinePolicy};
-pub use crate::world::{note, random_below};
+pub use crate::world::{compute, note, random_below};
 
 /// The timeout of every wait in this module, in virtual or real time.
 pub const WAIT_TIMEOUT: Duration = Duration::from_mins(1);

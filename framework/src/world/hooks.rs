@@ -10,6 +10,8 @@ use std::time::Duration;
 // These have no destructors, so the hooks can read them at any moment of a thread's life.
 thread_local! {
     static ELAPSED: Cell<Option<Duration>> = const { Cell::new(None) };
+    /// The time that the present machine has computed in this turn. Its clocks are ahead by that.
+    pub(super) static AHEAD: Cell<Duration> = const { Cell::new(Duration::ZERO) };
     static RANDOM: Cell<u64> = const { Cell::new(0) };
     static WALL_ORIGIN: Cell<Duration> = const { Cell::new(UNIX_TIME) };
 }
@@ -86,6 +88,7 @@ pub unsafe fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -
         return unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as _;
     };
     super::stepper::count_clock_reading();
+    let elapsed = elapsed + AHEAD.get();
     let now = match clock {
         libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE => WALL_ORIGIN.get() + elapsed,
         _ => UPTIME + elapsed,

@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tokio::runtime::Handle;
 
-use super::hooks::{UPTIME, elapsed, is_simulated, use_wall_clock};
+use super::hooks::{AHEAD, UPTIME, elapsed, is_simulated, use_wall_clock};
 use super::network::LinkQuality;
 use super::stepper::Stepper;
 use super::{WORLD, trace, with};
@@ -21,6 +21,8 @@ pub(super) struct HostState {
     pub(super) is_off: bool,
     pub(super) frozen_until: Duration,
     process: Option<Rc<Stepper>>,
+    /// The time that the disk adds to each of its writes.
+    pub(super) disk_delay: Duration,
     clock_ppm: i32,
     /// The time at which the clock got its rate, and how long the clock had run by then.
     clock_set: (Duration, Duration),
@@ -88,6 +90,11 @@ impl SimulatedHost {
         self.change(|it| it.frozen_until = it.frozen_until.max(elapsed().saturating_add(time)));
     }
 
+    /// Lets each write to the machine's disk take so much longer.
+    pub fn set_disk_delay(self, delay: Duration) {
+        self.change(|it| it.disk_delay = delay);
+    }
+
     /// Reads the machine's own clock, which may run fast or slow.
     pub fn clock(self) -> Duration {
         UPTIME + self.change(|it| it.clock_elapsed())
@@ -125,6 +132,7 @@ impl SimulatedHost {
     pub(super) fn enter(self) -> Option<Rc<Stepper>> {
         WORLD.with_borrow_mut(|world| {
             world.current = self;
+            AHEAD.take();
             let state = &world.hosts[self.0];
             use_wall_clock(state.wall_origin);
             state
@@ -132,6 +140,10 @@ impl SimulatedHost {
                 .clone()
                 .filter(|_| state.frozen_until <= elapsed())
         })
+    }
+
+    pub(super) fn is_frozen(self) -> bool {
+        self.change(|it| it.frozen_until > elapsed())
     }
 
     fn change<T>(self, change: impl FnOnce(&mut HostState) -> T) -> T {

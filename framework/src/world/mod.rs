@@ -78,7 +78,7 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
         for &host in &order {
             if let Some(process) = host.enter() {
                 process.step();
-            } else if host == own {
+            } else if host == own && !host.is_frozen() {
                 output = stepper.step_with(test.as_mut());
             }
             while let Some((host, killed)) = WORLD.with_borrow_mut(|it| it.killed.pop()) {
@@ -89,6 +89,7 @@ pub(crate) fn run<T>(seed: u64, test: impl Future<Output = T>, mut on_tick: impl
         if let Some(output) = output {
             return output;
         }
+        hooks::AHEAD.take();
         hooks::advance(TICK);
         on_tick();
     }
@@ -112,6 +113,19 @@ pub fn note(text: impl fmt::Display) {
     }
 }
 
+/// Keeps the processor busy for this time, as a handler does that hashes a password.
+///
+/// In a [`Simulation`](crate::testing::Simulation), the time is virtual, and nothing else runs on
+/// the node meanwhile. Anywhere else, this blocks its thread.
+pub fn compute(time: Duration) {
+    let Some(host) = SimulatedHost::current() else {
+        return std::thread::sleep(time);
+    };
+    hooks::AHEAD.set(hooks::AHEAD.get() + time);
+    host.freeze(hooks::AHEAD.get());
+    stepper::end_step();
+}
+
 /// Returns a random time below `limit`.
 pub fn random_time(limit: Duration) -> Duration {
     Duration::from_nanos(random_below(limit.as_nanos() as u64))
@@ -120,5 +134,6 @@ pub fn random_time(limit: Duration) -> Duration {
 /// Waits as a disk does: mostly for a moment, and sometimes much longer.
 pub async fn wait_for_disk() {
     let millis_max = if random_below(100) == 0 { 30 } else { 3 };
-    tokio::time::sleep(Duration::from_millis(random_below(millis_max))).await;
+    let delay = WORLD.with_borrow(|world| world.hosts[world.current.0].disk_delay);
+    tokio::time::sleep(delay + Duration::from_millis(random_below(millis_max))).await;
 }

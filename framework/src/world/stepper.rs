@@ -12,6 +12,8 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
+use super::hooks::AHEAD;
+
 /// The readings of the clock after which a step ends although tasks are ready. Otherwise a task
 /// that yields in a loop would stop the time for which it waits.
 #[cfg(target_os = "linux")]
@@ -59,7 +61,7 @@ impl Stepper {
         // Tokio fires the due timers when it runs out of tasks, so their tasks need a second round.
         let mut rounds = 0..2;
         self.runtime.block_on(poll_fn(|cx| {
-            if rounds.next().is_none() {
+            if rounds.next().is_none() || !AHEAD.get().is_zero() {
                 return Poll::Ready(None);
             }
             READINGS.set(0);
@@ -87,7 +89,7 @@ pub(crate) fn has_started_thread() -> bool {
     HAS_STARTED_THREAD.get()
 }
 
-fn end_step() {
+pub(super) fn end_step() {
     if let Some(step) = END.take() {
         step.wake();
     }

@@ -58,6 +58,12 @@ impl TestNode {
         self.note(format_args!("freezes for {time:.1?}"));
     }
 
+    /// Lets each write to the node's disk take so much longer, until this is called again.
+    pub fn set_disk_delay(&self, delay: Duration) {
+        self.machine().host.set_disk_delay(delay);
+        self.note(format_args!("has a disk that is {delay:.1?} slower"));
+    }
+
     /// Lets the clock by which the node measures leases gain `ppm` millionths, or lose them if
     /// `ppm` is negative. Beyond `timings.clock_drift_ppm`, two instances of an actor may act at
     /// once.
