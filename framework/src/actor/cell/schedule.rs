@@ -193,6 +193,14 @@ impl<A: Actor> Schedulable for ActorCell<A> {
     fn allows_inline(&self) -> bool {
         self.header.lease().is_none() && self.handler_time.allows_queued()
     }
+
+    fn wake_here(&self) -> Option<Runnable> {
+        if self.mailbox.notify() == Schedule::No {
+            return None;
+        }
+        // SAFETY: `notify` has just taken the turn for the loop, and `place` keeps the cell alive.
+        Some(unsafe { Runnable::new(&self.arc()) })
+    }
 }
 
 /// Wakes the loop for something else than a message.

@@ -46,17 +46,22 @@ const NO_DISPATCHER: usize = usize::MAX;
 
 impl Scheduler {
     /// Runs actors from stalled queues on this thread, for one slice. True when there may be more.
-    pub(super) fn run_stalled(self: &Arc<Self>) -> bool {
-        let (local, start) = (LocalQueue::here(self), Instant::now());
-        let mut has_more = true;
+    pub(super) fn run_stalled(self: &Arc<Self>, takes_deferred: bool) -> bool {
+        let local = LocalQueue::here(self);
+        let (start, mut has_more) = (local.begin_slice(), true);
         local.while_running(|| {
             while has_more && start.elapsed() < SLICE {
                 match local.pop().or_else(|| self.find(NO_DISPATCHER, &local)) {
                     Some(runnable) => runnable.run(),
+                    None if takes_deferred && self.deferred.has_work() => self.deferred.run_next(),
                     None => has_more = false,
                 }
             }
         });
+        if self.deferred.has_work() {
+            // A turn may have deferred work, and counted on this task to look for it.
+            self.wake_another();
+        }
         if !local.is_empty() {
             // Tokio may poll this task on another thread next.
             self.parkers[local.dispatcher()].wake_if_parked();
@@ -66,23 +71,31 @@ impl Scheduler {
 
     /// Runs queued actors until there are none or the slice is over.
     fn run(&self, number: usize, local: &LocalQueue, cx: &mut Context<'_>) {
-        let start = Instant::now();
+        let start = local.begin_slice();
         let awake = &self.parkers[number].awake;
         awake.set();
         let mut turns: u32 = 0;
         loop {
-            let Some(runnable) = local.pop().or_else(|| self.find(number, local)) else {
-                if awake.try_park(|| self.has_work(number, local)) {
-                    return;
-                }
+            if let Some(runnable) = local.pop().or_else(|| self.find(number, local)) {
+                runnable.run();
+                turns += 1;
+            } else if self.deferred.has_work() {
+                self.run_deferred(local, 1);
+                // Deferred work may be slow, so a look at the clock follows each of its turns.
+                turns = 0;
+            } else if awake.try_park(|| self.has_work(number, local)) {
+                return;
+            } else {
                 continue;
-            };
-            runnable.run();
-            turns += 1;
+            }
             let is_spent = !coop::has_budget_remaining();
             if turns.is_multiple_of(TURNS_A_LOOK) || is_spent {
+                let has_deferred = self.deferred.has_work();
+                if has_deferred && turns > 0 && local.defers_until.get() <= Instant::now() {
+                    self.run_deferred(local, if local.is_behind() { 1 } else { turns });
+                }
                 let since = start.elapsed();
-                if since > ALONE && local.len() > 1 && self.wake_another() {
+                if since > ALONE && (local.len() > 1 || has_deferred) && self.wake_another() {
                     // Tokio keeps the woken dispatcher on this thread, and wakes another thread for
                     // this one.
                     cx.waker().wake_by_ref();
@@ -102,5 +115,19 @@ impl Scheduler {
         if !local.is_empty() && local.dispatcher() != number {
             self.take_over(number, local.number());
         }
+    }
+
+    /// Runs up to so many turns of deferred work. Queued actors then go first for as long.
+    #[cold]
+    fn run_deferred(&self, local: &LocalQueue, turns: u32) {
+        let (start, mut took) = (Instant::now(), Duration::ZERO);
+        for _ in 0..turns.min(TURNS_A_LOOK) {
+            self.deferred.run_next();
+            took = start.elapsed();
+            if took > SLICE || !self.deferred.has_work() {
+                break;
+            }
+        }
+        local.defers_until.set(start + 2 * took);
     }
 }

@@ -4,11 +4,15 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{Ordering, fence};
+use std::time::{Duration, Instant};
 
 use crossbeam_deque::Worker;
 
 use super::stall_monitor::QueueProgress;
 use super::{Nesting, Queue, Runnable, Scheduler};
+
+/// A thread is behind when its other tasks and its queued actors must wait for longer than this.
+const WAIT_MAX: Duration = Duration::from_millis(5);
 
 pub(super) struct LocalQueue {
     scheduler: Arc<Scheduler>,
@@ -17,6 +21,10 @@ pub(super) struct LocalQueue {
     progress: Arc<QueueProgress>,
     /// A dispatcher runs on this thread now, and looks at the queue before it parks.
     is_running: Cell<bool>,
+    /// The time at which that dispatcher was polled, and the turns of the queue until then.
+    slice: Cell<(Instant, u64)>,
+    /// The time until which queued actors go before deferred work.
+    pub(super) defers_until: Cell<Instant>,
     /// A copy of the scheduler's list of queues, and the version of that list.
     all: RefCell<(usize, Arc<[Queue]>)>,
 }
@@ -47,6 +55,8 @@ impl LocalQueue {
                     queue,
                     progress,
                     is_running: Cell::new(false),
+                    slice: Cell::new((Instant::now(), 0)),
+                    defers_until: Cell::new(Instant::now()),
                     all: RefCell::new((0, [].into())),
                 });
                 own.push(Rc::clone(&local));
@@ -71,6 +81,22 @@ impl LocalQueue {
         let _restore = Restore(&self.is_running, self.is_running.replace(true));
         let _nesting = Nesting::enter();
         run();
+    }
+
+    /// Notes that a dispatcher has been polled, and returns the time.
+    #[inline]
+    pub(super) fn begin_slice(&self) -> Instant {
+        let now = Instant::now();
+        self.slice.set((now, self.progress.turns()));
+        now
+    }
+
+    /// Adds the time of this slice to the time that the queue would take at the same pace.
+    pub(super) fn is_behind(&self) -> bool {
+        let (start, earlier) = self.slice.get();
+        let turns = self.progress.turns().wrapping_sub(earlier).max(1);
+        let all = u128::from(turns) + self.len() as u128;
+        start.elapsed().as_nanos() * all > WAIT_MAX.as_nanos() * u128::from(turns)
     }
 
     /// Queues a runnable actor. False when no dispatcher runs here: the caller then has to look
@@ -171,6 +197,17 @@ fn with<T, R>(
 #[inline]
 pub(super) fn exists(scheduler: &Scheduler) -> bool {
     with(scheduler, (), |_, ()| ()).is_ok()
+}
+
+/// Whether a dispatcher of the scheduler runs on this thread now.
+pub(super) fn is_dispatching(scheduler: &Scheduler) -> bool {
+    with(scheduler, (), |local, ()| local.is_running.get()) == Ok(true)
+}
+
+/// Whether such a dispatcher [is behind](LocalQueue::is_behind).
+pub(super) fn is_behind(scheduler: &Scheduler) -> bool {
+    let is_behind = |local: &LocalQueue, ()| local.is_running.get() && local.is_behind();
+    with(scheduler, (), is_behind) == Ok(true)
 }
 
 /// Takes the actor out of this thread's queue, if there is exactly one. Fails without a queue.

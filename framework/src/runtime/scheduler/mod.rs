@@ -3,6 +3,7 @@
 //! ```text
 //! local            the run queue of one thread
 //! dispatcher       a tokio task that runs queued actors, turn by turn
+//! deferred         new work that waits until the run queues have room for it
 //! parker           parks a dispatcher, and wakes it
 //! stall_monitor    a thread that finds actors queued behind code that does not yield
 //! runnable         the entry of a queue: the right to run the next turn of an actor
@@ -27,6 +28,7 @@
 //! a task a part of a unit of its budget.
 
 mod current_runtime;
+mod deferred;
 mod dispatcher;
 mod local;
 mod parker;
@@ -45,6 +47,8 @@ use crossbeam_deque::{Injector, Steal, Stealer};
 use tokio::runtime::{self, Handle};
 
 use self::current_runtime::current_runtime;
+pub(crate) use self::deferred::DeferredQueue;
+use self::deferred::DeferredQueues;
 use self::local::LocalQueue;
 pub(crate) use self::local::run_queued;
 use self::parker::Parker;
@@ -68,6 +72,7 @@ pub(crate) struct Scheduler {
     queues_version: AtomicUsize,
     /// The number of the next queue.
     next_number: AtomicUsize,
+    deferred: DeferredQueues,
     /// One for each dispatcher.
     parkers: Box<[Parker]>,
     monitor: StallMonitor,
@@ -100,6 +105,7 @@ impl Scheduler {
             queues: Mutex::new([].into()),
             queues_version: AtomicUsize::new(0),
             next_number: AtomicUsize::new(0),
+            deferred: DeferredQueues::default(),
             parkers: (0..dispatchers).map(|_| Parker::default()).collect(),
             monitor: StallMonitor::default(),
             is_closed: AtomicBool::new(false),
@@ -245,9 +251,10 @@ impl Scheduler {
         })
     }
 
-    /// Whether [`find`](Self::find) would find anything.
+    /// Whether there is deferred work, or [`find`](Self::find) would find anything.
     fn has_work(&self, dispatcher: usize, local: &LocalQueue) -> bool {
         !self.injected.is_empty()
+            || self.deferred.has_work()
             || local
                 .find_map(|queue| queue.is_for(dispatcher).then_some(()))
                 .is_some()
@@ -259,6 +266,7 @@ impl Scheduler {
             self.monitor.unpark();
         }
         self.drop_injected();
+        self.deferred.retain(|_| false);
         let queues = Arc::clone(&self.queues.lock());
         for queue in &*queues {
             while let Some(runnable) = retried(|| queue.stealer.steal()) {

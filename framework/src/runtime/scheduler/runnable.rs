@@ -30,6 +30,9 @@ pub(crate) trait Schedulable: Send + Sync {
 
     /// Whether a task that waits may run a turn on its own thread.
     fn allows_inline(&self) -> bool;
+
+    /// Wakes the object, and returns its turn instead of queueing it. `None` if it was awake.
+    fn wake_here(&self) -> Option<Runnable>;
 }
 
 /// Tells the caller of [`Schedulable::run_turn`] what to do next.

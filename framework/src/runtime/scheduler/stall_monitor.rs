@@ -62,6 +62,11 @@ impl QueueProgress {
         self.dispatcher.store(dispatcher, Ordering::SeqCst);
     }
 
+    #[inline]
+    pub(super) fn turns(&self) -> u64 {
+        self.turns.load(Ordering::Relaxed)
+    }
+
     /// Counts a turn, on the queue's own thread.
     #[inline]
     pub(super) fn add_turn(&self) {
@@ -133,6 +138,10 @@ fn run(monitored: &Weak<Scheduler>, runtime: &Handle) {
                 resolve_stall(&scheduler, runtime);
                 (pause, quiet) = (PAUSE_MIN, 0);
             }
+            Activity::Deferring => {
+                resolve_stall(&scheduler, runtime);
+                (pause, quiet) = (PAUSE_MAX, 0);
+            }
             Activity::Moving => (pause, quiet) = ((pause * 2).min(PAUSE_MAX), 0),
             Activity::Quiet => {
                 (pause, quiet) = ((pause * 2).min(PAUSE_MAX), QUIET_MAX.min(quiet + 1));
@@ -169,9 +178,13 @@ fn resolve_stall(scheduler: &Arc<Scheduler>, runtime: &Handle) {
     tasks.fetch_add(1, Ordering::AcqRel);
     let scheduler = Arc::clone(scheduler);
     runtime.spawn(erased(async move {
-        while scheduler.run_stalled() {
+        // Only one task takes deferred work, or each would put a slow turn before all other tasks.
+        let has_helper = &scheduler.deferred.has_helper;
+        let takes_deferred = !has_helper.swap(true, Ordering::Relaxed);
+        while scheduler.run_stalled(takes_deferred) {
             yield_now().await;
         }
+        has_helper.fetch_and(!takes_deferred, Ordering::Relaxed);
         scheduler.monitor.tasks.fetch_sub(1, Ordering::AcqRel);
     }));
 }
@@ -180,6 +193,8 @@ fn resolve_stall(scheduler: &Arc<Scheduler>, runtime: &Handle) {
 enum Activity {
     Quiet,
     Moving,
+    /// Deferred work has not moved. That is usual under load, and no reason to look more often.
+    Deferring,
     Stalled,
 }
 
@@ -189,6 +204,8 @@ struct Observation {
     /// The number of each queue, and its turns.
     turns: Vec<(usize, u64)>,
     has_injected: bool,
+    /// The turns of deferred work, if some waits.
+    deferred: Option<u64>,
 }
 
 impl Scheduler {
@@ -196,11 +213,12 @@ impl Scheduler {
         let mut now = Observation {
             turns: Vec::with_capacity(last.turns.len()),
             has_injected: !self.injected.is_empty(),
+            deferred: self.deferred.has_work().then(|| self.deferred.turns()),
         };
         let (mut has_moved, mut is_stalled) = (false, false);
         let queues = Arc::clone(&self.queues.lock());
         for queue in &*queues {
-            let turns = (queue.number, queue.progress.turns.load(Ordering::Relaxed));
+            let turns = (queue.number, queue.progress.turns());
             let is_unchanged = last.turns.contains(&turns);
             has_moved |= !is_unchanged;
             if is_unchanged && !queue.stealer.is_empty() {
@@ -211,10 +229,13 @@ impl Scheduler {
         }
         // The common queue is short-lived, as each dispatcher looks there often.
         is_stalled |= now.has_injected && last.has_injected;
+        let is_deferring = now.deferred.is_some() && now.deferred == last.deferred;
         *last = now;
         if is_stalled {
             Activity::Stalled
-        } else if has_moved || last.has_injected {
+        } else if is_deferring {
+            Activity::Deferring
+        } else if has_moved || last.has_injected || last.deferred.is_some() {
             Activity::Moving
         } else {
             Activity::Quiet
