@@ -131,6 +131,7 @@ extern crate self as quorate;
 #[doc(hidden)]
 pub mod __private;
 mod actor;
+mod admission;
 mod checked_file;
 mod error;
 mod subscription;

@@ -1,7 +1,7 @@
 //! The [deliberate faults](crate::runtime::planted) of this crate.
 
-/// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md` or `backup.md`,
-/// or one of `docs/concepts/failing-methods.md`.
+/// A fault that breaks one rule of `docs/internals/tables.md`, `durable-sends.md`, `backup.md` or
+/// `admission.md`, or one of `docs/concepts/failing-methods.md`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "mutations"), allow(unreachable_pub))]
 pub enum ActorMutation {
@@ -55,6 +55,8 @@ pub enum ActorMutation {
     RemindsUnderHold,
     /// A receiver takes an attempt that was sent before the end of its hold (B15).
     TakesAttemptsFromBeforeHold,
+    /// A node refuses no call, and lets none wait for its turn (A1, A4).
+    AdmitsAll,
 }
 
 impl ActorMutation {

@@ -107,6 +107,12 @@ impl HandlerTime {
         }
     }
 
+    /// As [`messages_a_turn`](Self::messages_a_turn), but a handler that may be slow has a turn of
+    /// its own.
+    pub(crate) fn messages_a_fair_turn(&self) -> u32 {
+        (self.measured()).map_or(1, |nanos| (TURN_TAKES / nanos).clamp(1, TURN_MAX))
+    }
+
     /// Whether messages of the actor are measured.
     #[inline]
     pub(crate) fn is_measured(&self) -> bool {

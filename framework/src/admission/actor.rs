@@ -1,0 +1,204 @@
+//! [`ActorAdmission`]: decides for one actor which calls enter its mailbox, and when it takes them.
+//!
+//! ```text
+//!             the node is behind              its turn in the queue
+//!   Running ----------------------> Waiting -----------------------> Released
+//!      ^                                                                |
+//!      +----------------------- it has begun a message -----------------+
+//! ```
+
+use std::sync::{Arc, Weak};
+use std::time::Instant;
+
+use super::backlog::Backlog;
+use super::queue::{AdmissionQueue, Priority};
+use crate::runtime::inline::HandlerTime;
+use crate::runtime::lock::Mutex;
+use crate::runtime::scheduler::{Runnable, Schedulable};
+
+/// The admission of one actor, for all its incarnations.
+pub(crate) struct ActorAdmission {
+    queue: Arc<AdmissionQueue>,
+    state: Mutex<State>,
+}
+
+struct State {
+    phase: Phase,
+    /// Whether the queue has an entry of each [`Priority`] for this actor.
+    has_entry: [bool; 2],
+    has_been_called: bool,
+    /// The number of messages up to the last one that belongs to work which has begun.
+    urgent: u32,
+    /// The messages that waited at the last turn, and the count of those that had been begun.
+    last_turn: (u32, u64),
+    /// The backlog of the mailbox, while messages keep waiting there.
+    backlog: Option<Box<Backlog>>,
+}
+
+enum Phase {
+    Running,
+    Waiting {
+        cell: Weak<dyn Schedulable>,
+        /// The turns that the queue counts for this actor.
+        turns: usize,
+    },
+    Released,
+}
+
+/// The work that waits in a mailbox.
+#[derive(Clone, Copy)]
+pub(crate) struct MailboxLoad {
+    messages: u32,
+    is_full: bool,
+    pub(crate) messages_a_turn: u32,
+}
+
+impl MailboxLoad {
+    /// Describes a mailbox by its filled places and its bound.
+    pub(crate) fn new((filled, bound): (usize, usize), time: &HandlerTime) -> Self {
+        Self {
+            messages: filled as u32,
+            is_full: filled >= bound,
+            messages_a_turn: time.messages_a_fair_turn(),
+        }
+    }
+
+    fn turns(self, further: u32) -> usize {
+        (self.messages + further).div_ceil(self.messages_a_turn) as usize
+    }
+}
+
+impl ActorAdmission {
+    pub(crate) fn new(queue: Arc<AdmissionQueue>) -> Arc<Self> {
+        let state = Mutex::new(State {
+            phase: Phase::Running,
+            has_entry: [false; 2],
+            has_been_called: false,
+            urgent: 0,
+            last_turn: (0, 0),
+            backlog: None,
+        });
+        Arc::new(Self { queue, state })
+    }
+
+    /// Returns whether a call may enter the mailbox. Work that `has_begun` always may, and so may
+    /// the first call, which was admitted with the start of the actor.
+    pub(crate) fn admit(
+        self: &Arc<Self>,
+        load: MailboxLoad,
+        deadline: Instant,
+        has_begun: bool,
+    ) -> bool {
+        let mut state = self.state.lock();
+        if !std::mem::replace(&mut state.has_been_called, true) || has_begun {
+            state.urgent = load.messages + 1;
+        } else if state.backlog.is_some() || self.queue.may_refuse() {
+            let now = Instant::now();
+            let is_admitted = (state.admit(now, load, deadline) || self.queue.refuse())
+                && (!self.queue.may_refuse() || self.queue.admit(now, load.turns(1) - 1, deadline));
+            if !is_admitted {
+                return false;
+            }
+        }
+        if let Phase::Waiting { turns, .. } = &mut state.phase {
+            let before = std::mem::replace(turns, load.turns(1));
+            self.recount(&mut state, (before, load.turns(1)));
+        }
+        true
+    }
+
+    /// Returns whether the actor may take messages in this turn. If not, the queue wakes `cell`
+    /// later. `begun` counts the messages of the incarnation.
+    pub(crate) fn may_take(
+        self: &Arc<Self>,
+        load: MailboxLoad,
+        begun: u64,
+        cell: &dyn Fn() -> Arc<dyn Schedulable>,
+    ) -> bool {
+        let mut state = self.state.lock();
+        let departures = state.note_turn(load.messages, begun);
+        match state.phase {
+            Phase::Waiting { .. } => return false,
+            // A hook that comes before the message must not use the release up.
+            Phase::Released if departures == 0 && load.messages > 0 => return true,
+            Phase::Released | Phase::Running => state.phase = Phase::Running,
+        }
+        if load.messages == 0 || !self.queue.must_wait() {
+            return true;
+        }
+        let (cell, turns) = (Arc::downgrade(&cell()), load.turns(0));
+        state.phase = Phase::Waiting { cell, turns };
+        self.recount(&mut state, (0, turns));
+        false
+    }
+
+    /// Notes a call whose deadline has passed in the mailbox.
+    pub(crate) fn note_expiry(&self) {
+        let mut state = self.state.lock();
+        state.last_turn.0 = state.last_turn.0.saturating_sub(1);
+        state.urgent = state.urgent.saturating_sub(1);
+        if let Some(backlog) = &mut state.backlog {
+            backlog.note_expiry();
+        }
+        self.queue.note_expiry();
+    }
+
+    /// Ends the wait, because the queue has come to this actor's entry of one priority.
+    pub(super) fn release(&self, entry: Priority) -> Option<Runnable> {
+        let mut state = self.state.lock();
+        state.has_entry[entry as usize] = false;
+        let Phase::Waiting { cell, turns } = &state.phase else {
+            return None;
+        };
+        let cell = cell.upgrade();
+        self.queue.recount((*turns, 0), None);
+        state.phase = Phase::Released;
+        drop(state);
+        cell?.wake_here()
+    }
+
+    /// Tells the queue of a wait, and takes a place there unless this actor has one.
+    fn recount(self: &Arc<Self>, state: &mut State, turns: (usize, usize)) {
+        let priority = if state.urgent > 0 {
+            Priority::Begun
+        } else {
+            Priority::New
+        };
+        let has_entry = std::mem::replace(&mut state.has_entry[priority as usize], true);
+        let entry = (!has_entry).then(|| (priority, Arc::clone(self)));
+        self.queue.recount(turns, entry);
+    }
+}
+
+impl State {
+    /// Judges a new call by the mailbox alone.
+    fn admit(&mut self, now: Instant, load: MailboxLoad, deadline: Instant) -> bool {
+        let Some(backlog) = &mut self.backlog else {
+            return true;
+        };
+        // The callers that wait for room are not counted, so an overload must not let them gather.
+        let ahead = match load.messages {
+            _ if load.is_full && backlog.is_overloaded() => usize::MAX,
+            messages => messages as usize,
+        };
+        backlog.admit(now, ahead, deadline.saturating_duration_since(now))
+    }
+
+    /// Measures the mailbox at the start of a turn. Returns the messages begun since the last one.
+    fn note_turn(&mut self, waiting: u32, begun: u64) -> u32 {
+        let (waited, before) = std::mem::replace(&mut self.last_turn, (waiting, begun));
+        // A new incarnation counts from 0.
+        let departures = begun.checked_sub(before).unwrap_or(begun) as u32;
+        self.urgent = self.urgent.saturating_sub(departures);
+        if departures < waited && waiting > 0 {
+            if departures > 0 {
+                let backlog = self.backlog.get_or_insert_default();
+                backlog.note_departures(Instant::now(), departures);
+            }
+        } else if let Some(backlog) = &mut self.backlog {
+            backlog.note_empty();
+            self.backlog.take_if(|it| !it.is_overloaded());
+        }
+        departures
+    }
+}

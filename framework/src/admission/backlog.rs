@@ -1,0 +1,270 @@
+//! [`Backlog`]: predicts how long a new call would wait in a queue, and decides whether it may. Pure.
+//!
+//! ```text
+//!          the queue has stood               calls miss their deadlines
+//!   Quiet -------------------> Measured ----------------------------> Overloaded
+//!     ^    for two periods        |  ^                                    |
+//!     +---------------------------+  +------------------------------------+
+//!           the queue is empty          hardly any has for a while
+//! ```
+//! - `Quiet` admits all calls. Only a standing queue shows how fast its server can be.
+//! - `Measured` refuses the calls that would miss their deadlines.
+//! - `Overloaded` also shortens the queue to [`TARGET`], as CoDel does (RFC 8289). At the deadlines
+//!   of its calls, a standing queue would have no time to spare, and no higher throughput.
+
+use std::time::{Duration, Instant};
+
+/// The shortest time over which the pace of a queue, or the share of its misses, is measured.
+const PERIOD: Duration = Duration::from_millis(125);
+/// The fewest departures in a period, so that one long handler does not decide alone.
+const DEPARTURES_MIN: u32 = 2;
+/// The wait to which an overloaded queue is shortened. It keeps its server busy through a hiccup.
+const TARGET: Duration = Duration::from_millis(500);
+/// A queue is overloaded when more than one call in so many is refused or expires.
+const CALLS_A_MISS: u32 = 32;
+/// An overload ends after this time without one, and the time of a few departures.
+const CALM: Duration = Duration::from_secs(1);
+
+/// The waiting time of one queue. The owner of the queue counts its length.
+#[derive(Debug, Default)]
+pub(super) struct Backlog {
+    /// The departure that has begun this period, and the number of later ones.
+    period: Option<(Instant, u32)>,
+    /// The time between two departures in the last two periods.
+    paces: [Option<Duration>; 2],
+    tally: Option<Tally>,
+    overload: Option<Overload>,
+}
+
+/// The calls of one period.
+#[derive(Clone, Copy, Debug)]
+struct Tally {
+    since: Instant,
+    offered: u32,
+    missed: u32,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Overload {
+    wait_max: Duration,
+    /// The end of the last period with too many misses.
+    seen_at: Instant,
+}
+
+impl Backlog {
+    /// Returns whether a call may join behind `ahead` others. It has the time `left`.
+    pub(super) fn admit(&mut self, now: Instant, ahead: usize, left: Duration) -> bool {
+        self.review(now, ahead);
+        let wait = self.wait(ahead);
+        let is_admitted = ahead == 0
+            || (wait + self.pace() <= left && self.overload.is_none_or(|it| wait <= it.wait_max));
+        self.count(1, u32::from(!is_admitted));
+        is_admitted
+    }
+
+    /// Notes that so many calls have left the queue for their server.
+    pub(super) fn note_departures(&mut self, now: Instant, count: u32) {
+        let Some((since, departures)) = &mut self.period else {
+            self.period = Some((now, 0));
+            return;
+        };
+        *departures = departures.saturating_add(count);
+        let took = now.saturating_duration_since(*since);
+        if took >= PERIOD && *departures >= DEPARTURES_MIN {
+            self.paces = [self.paces[1], Some(took / *departures)];
+            self.period = Some((now, 0));
+        }
+    }
+
+    /// Notes a call whose deadline has passed in the queue.
+    pub(super) fn note_expiry(&mut self) {
+        self.count(0, 1);
+    }
+
+    /// Notes that the queue has been empty. An overload keeps its pace, or it would admit a flood.
+    pub(super) fn note_empty(&mut self) {
+        self.period = None;
+        if self.overload.is_none() {
+            *self = Self::default();
+        }
+    }
+
+    pub(super) fn is_overloaded(&self) -> bool {
+        self.overload.is_some()
+    }
+
+    /// Returns the faster of the last two paces, because a stall says nothing of the time after it.
+    fn pace(&self) -> Duration {
+        self.paces[0].min(self.paces[1]).unwrap_or_default()
+    }
+
+    fn wait(&self, ahead: usize) -> Duration {
+        self.pace() * u32::try_from(ahead).unwrap_or(u32::MAX)
+    }
+
+    fn count(&mut self, offered: u32, missed: u32) {
+        if let Some(tally) = &mut self.tally {
+            tally.offered = tally.offered.saturating_add(offered);
+            tally.missed = tally.missed.saturating_add(missed);
+        }
+    }
+
+    /// Begins, tightens or ends an overload, at the end of a period.
+    fn review(&mut self, now: Instant, ahead: usize) {
+        let fresh = Tally {
+            since: now,
+            offered: 0,
+            missed: 0,
+        };
+        let tally = *self.tally.get_or_insert(fresh);
+        let took = now.saturating_duration_since(tally.since);
+        if took < PERIOD {
+            return;
+        }
+        self.tally = Some(fresh);
+        let calm = CALM + self.wait(4);
+        if tally.missed > tally.offered / CALLS_A_MISS && took < calm && ahead > 0 {
+            let wait_max = self.overload.map_or(self.wait(ahead), |it| it.wait_max);
+            self.overload = Some(Overload {
+                // Half as fast as the queue can shrink, so that half of its capacity stays open.
+                wait_max: TARGET.max(wait_max.saturating_sub(took / 2)),
+                seen_at: now,
+            });
+        } else if self
+            .overload
+            .take_if(|it| now >= it.seen_at + calm)
+            .is_some()
+            && ahead == 0
+        {
+            self.note_empty();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    const MS: Duration = Duration::from_millis(1);
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// A server that takes one call a millisecond.
+    struct Server {
+        now: Instant,
+        backlog: Backlog,
+        deadlines: VecDeque<Instant>,
+        is_stalled: bool,
+    }
+
+    #[derive(Debug, Default, PartialEq)]
+    struct Counts {
+        answered: u32,
+        refused: u32,
+        expired: u32,
+    }
+
+    impl Server {
+        fn new() -> Self {
+            Self {
+                now: Instant::now(),
+                backlog: Backlog::default(),
+                deadlines: VecDeque::new(),
+                is_stalled: false,
+            }
+        }
+
+        /// Offers calls for some milliseconds, at a percentage of the server's capacity.
+        fn run(&mut self, millis: u32, percent: u32, timeout: Duration) -> Counts {
+            let mut counts = Counts::default();
+            for tick in 0..millis {
+                for _ in tick * percent / 100..(tick + 1) * percent / 100 {
+                    if self.backlog.admit(self.now, self.deadlines.len(), timeout) {
+                        self.deadlines.push_back(self.now + timeout);
+                    } else {
+                        counts.refused += 1;
+                    }
+                }
+                self.now += MS;
+                if !self.is_stalled {
+                    self.serve(&mut counts);
+                }
+            }
+            counts
+        }
+
+        fn serve(&mut self, counts: &mut Counts) {
+            while self.deadlines.pop_front_if(|it| *it < self.now).is_some() {
+                self.backlog.note_expiry();
+                counts.expired += 1;
+            }
+            if self.deadlines.pop_front().is_some() {
+                self.backlog.note_departures(self.now, 1);
+                counts.answered += 1;
+            }
+            if self.deadlines.is_empty() {
+                self.backlog.note_empty();
+            }
+        }
+    }
+
+    #[test]
+    fn a_burst_that_fits_its_deadlines_is_answered() {
+        for (millis, percent) in [(1, 490_000), (1_000, 580), (4_000, 220)] {
+            let mut server = Server::new();
+            let burst = server.run(millis, percent, 5 * SECOND);
+            let after = server.run(10_000, 20, 5 * SECOND);
+            let missed = [burst.refused, burst.expired, after.refused, after.expired];
+            assert_eq!(missed, [0; 4], "{millis} ms");
+        }
+    }
+
+    #[test]
+    fn a_flood_leaves_the_server_busy_and_the_queue_short() {
+        for percent in [110, 300, 1_000] {
+            let mut server = Server::new();
+            assert_eq!(server.run(70_000, percent, 5 * SECOND).expired, 0);
+            assert_eq!(server.run(10_000, percent, 5 * SECOND).answered, 10_000);
+            assert!(server.deadlines.len() <= 501, "{percent} %");
+        }
+    }
+
+    #[test]
+    fn a_light_load_is_admitted_whenever_a_flood_ends() {
+        for millis in (1_000..80_000).step_by(3_700) {
+            let mut server = Server::new();
+            server.run(millis, 300, 30 * SECOND);
+            server.run(200, 20, 30 * SECOND);
+            assert_eq!(server.run(5_000, 20, 30 * SECOND).refused, 0, "{millis} ms");
+        }
+    }
+
+    #[test]
+    fn a_burst_after_an_overload_is_answered() {
+        let mut server = Server::new();
+        server.run(20_000, 300, 5 * SECOND);
+        server.run(2_000, 0, 5 * SECOND);
+        assert_eq!(server.run(1, 400_000, 5 * SECOND).refused, 0);
+    }
+
+    #[test]
+    fn a_stall_refuses_no_call_that_is_answered_in_time() {
+        let mut server = Server::new();
+        server.run(1_000, 150, 5 * SECOND);
+        server.is_stalled = true;
+        assert_eq!(server.run(2_000, 50, 5 * SECOND).refused, 0);
+        server.is_stalled = false;
+        assert_eq!(server.run(5_000, 50, 5 * SECOND).refused, 0);
+    }
+
+    #[test]
+    fn a_few_impatient_callers_do_not_shorten_the_queue_of_patient_ones() {
+        let mut server = Server::new();
+        server.run(1_000, 300, 5 * SECOND);
+        for _ in 0..100 {
+            assert_eq!(server.run(99, 100, 5 * SECOND).refused, 0);
+            assert_eq!(server.run(1, 100, 50 * MS).refused, 1);
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! Admission: a node that gets more calls than it can answer refuses the excess, and answers the
+//! rest in time. `docs/internals/admission.md` has the rules.
+//!
+//! ```text
+//! backlog        how long a new call would wait in a queue, and whether it is refused    (pure)
+//! store_window   how many loads and saves of a name may be under way                     (pure)
+//! queue          the actors of one name that wait for the processor or for their store
+//! actor          one actor's place in that queue, and the backlog of its mailbox
+//! retry_budget   how many refused calls with an idempotency key try again
+//! ```
+//! Only an actor whose [lease](crate::Lease) has an [`AdmissionQueue`] takes part.
+
+mod actor;
+mod backlog;
+mod queue;
+mod retry_budget;
+mod store_window;
+
+pub(crate) use self::actor::{ActorAdmission, MailboxLoad};
+pub use self::queue::{AdmissionQueue, StoreSlot};
+pub use self::retry_budget::RetryBudget;

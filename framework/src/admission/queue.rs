@@ -1,0 +1,268 @@
+//! [`AdmissionQueue`]: the actors of one name whose next message waits for the processor or for
+//! the store, and the starts that wait for the same.
+//!
+//! Nothing waits here while the node keeps up. An actor waits as a whole, so its mailbox keeps its
+//! order. A handler holds no place here, so actors that call each other cannot block the queue.
+//!
+//! Locks are taken in this order: an actor's, the queue's, the scheduler's.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+
+use tokio::sync::oneshot;
+
+use super::actor::ActorAdmission;
+use super::backlog::Backlog;
+use super::store_window::StoreWindow;
+use crate::mutations::ActorMutation;
+use crate::runtime::lock::Mutex;
+use crate::runtime::scheduler::{DeferredQueue, Runnable, Scheduler};
+
+/// Beside work that has begun, new work gets one turn in so many, so that it cannot starve.
+const TURNS_A_NEW_ONE: u32 = 8;
+
+/// The admission of one name on one node.
+pub struct AdmissionQueue {
+    scheduler: Arc<Scheduler>,
+    state: Mutex<State>,
+    /// Hints that spare the lock: whether new work must wait, and whether a call may be refused.
+    must_wait: AtomicBool,
+    may_refuse: AtomicBool,
+    used: AtomicU64,
+    refused: AtomicU64,
+}
+
+struct State {
+    /// The waiters of each [`Priority`]. Each has an actor at most once, and a start for each
+    /// request that a shard serves.
+    waiters: [VecDeque<Waiter>; 2],
+    /// The number of actors and starts that wait, and of the turns that their messages need.
+    waiting: usize,
+    turns: usize,
+    released: u32,
+    is_listed: bool,
+    backlog: Backlog,
+    window: StoreWindow,
+}
+
+enum Waiter {
+    Actor(Arc<ActorAdmission>),
+    Start(oneshot::Sender<StoreSlot>),
+}
+
+/// The kind of work that an actor waits for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Priority {
+    Begun,
+    New,
+}
+
+/// The place of one load or save in the window of its name, until this is dropped.
+pub struct StoreSlot {
+    queue: Arc<AdmissionQueue>,
+    since: Instant,
+    /// Set after a success: whether the request was a save.
+    answered: Option<bool>,
+}
+
+impl AdmissionQueue {
+    pub(crate) fn new(scheduler: Arc<Scheduler>, store_timeout: Duration) -> Self {
+        Self {
+            scheduler,
+            state: Mutex::new(State {
+                waiters: Default::default(),
+                waiting: 0,
+                turns: 0,
+                released: 0,
+                is_listed: false,
+                backlog: Backlog::default(),
+                window: StoreWindow::new(store_timeout),
+            }),
+            must_wait: AtomicBool::new(false),
+            may_refuse: AtomicBool::new(false),
+            used: AtomicU64::new(0),
+            refused: AtomicU64::new(0),
+        }
+    }
+
+    /// Waits until an actor may start for a new call, and returns the slot for its load. `None` if
+    /// the call would miss its deadline.
+    pub async fn admit_start(self: &Arc<Self>, deadline: Instant) -> Option<StoreSlot> {
+        if self.may_refuse() && !self.admit(Instant::now(), 0, deadline) {
+            return None;
+        }
+        if !self.must_wait.load(Ordering::Relaxed) {
+            return Some(self.store_slot());
+        }
+        let (start, slot) = oneshot::channel();
+        self.change(|state| {
+            state.waiters[Priority::New as usize].push_back(Waiter::Start(start));
+            (state.waiting, state.turns) = (state.waiting + 1, state.turns + 1);
+        });
+        let slot = tokio::time::timeout_at(deadline.into(), slot).await;
+        if slot.is_err() {
+            self.note_expiry();
+            self.refuse();
+        }
+        slot.ok()?.ok()
+    }
+
+    /// Counts a load or a save that begins now.
+    pub fn store_slot(self: &Arc<Self>) -> StoreSlot {
+        self.change(|state| state.window.begin());
+        StoreSlot {
+            queue: Arc::clone(self),
+            since: Instant::now(),
+            answered: None,
+        }
+    }
+
+    /// Returns the number of calls that were refused since this was last asked.
+    pub fn take_refused(&self) -> u64 {
+        self.refused.swap(0, Ordering::Relaxed)
+    }
+
+    /// Returns false if [`admit`](Self::admit) would admit any call.
+    pub(super) fn may_refuse(&self) -> bool {
+        self.may_refuse.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether a new call may wait behind so many turns of its own actor.
+    pub(super) fn admit(self: &Arc<Self>, now: Instant, turns: usize, deadline: Instant) -> bool {
+        let left = deadline.saturating_duration_since(now);
+        let is_admitted = self.change(|state| {
+            // The actors take turns, so a long mailbox delays the others by one turn in a round.
+            let ahead = state.turns.min((turns + 1) * state.waiting);
+            state.backlog.admit(now, ahead, left)
+        });
+        is_admitted || self.refuse()
+    }
+
+    /// Counts a refusal. Returns whether the call is admitted after all.
+    pub(super) fn refuse(&self) -> bool {
+        self.refused.fetch_add(1, Ordering::Relaxed);
+        ActorMutation::AdmitsAll.is_planted()
+    }
+
+    pub(super) fn note_expiry(&self) {
+        if self.may_refuse() {
+            self.state.lock().backlog.note_expiry();
+        }
+    }
+
+    /// Returns whether an actor on this thread must wait before its next message.
+    pub(super) fn must_wait(&self) -> bool {
+        (self.must_wait.load(Ordering::Relaxed) || self.scheduler.is_behind())
+            && !ActorMutation::AdmitsAll.is_planted()
+    }
+
+    /// Notes that an actor waits for `after` turns instead of `before`, of which 0 is no wait.
+    /// `entry` also gives the actor a place among the waiters.
+    pub(super) fn recount(
+        self: &Arc<Self>,
+        (before, after): (usize, usize),
+        entry: Option<(Priority, Arc<ActorAdmission>)>,
+    ) {
+        self.change(|state| {
+            if let Some((priority, actor)) = entry {
+                state.waiters[priority as usize].push_back(Waiter::Actor(actor));
+            }
+            state.turns = state.turns + after - before;
+            state.waiting = state.waiting + usize::from(after > 0) - usize::from(before > 0);
+            if after == 0 {
+                state.backlog.note_departures(Instant::now(), 1);
+            }
+        });
+    }
+
+    /// Changes the state, and brings the hints and the scheduler's list up to date.
+    fn change<T>(self: &Arc<Self>, change: impl FnOnce(&mut State) -> T) -> T {
+        let mut state = self.state.lock();
+        let result = change(&mut state);
+        let (is_empty, is_full) = (state.waiting == 0, state.window.is_full());
+        if is_empty {
+            state.backlog.note_empty();
+        }
+        let may_refuse = !is_empty || state.backlog.is_overloaded();
+        self.may_refuse.store(may_refuse, Ordering::Relaxed);
+        (self.must_wait).store(!is_empty || is_full, Ordering::Relaxed);
+        let has_work = !is_full && state.waiters.iter().any(|it| !it.is_empty());
+        match (std::mem::replace(&mut state.is_listed, has_work), has_work) {
+            (false, true) => self.scheduler.list_deferred(Arc::clone(self) as _),
+            (true, false) => self.scheduler.unlist_deferred(&**self),
+            _ => {}
+        }
+        result
+    }
+}
+
+impl State {
+    fn pop(&mut self) -> Option<(Priority, Waiter)> {
+        self.released = self.released.wrapping_add(1);
+        let mut order = [Priority::Begun, Priority::New];
+        if self.released.is_multiple_of(TURNS_A_NEW_ONE) {
+            order.reverse();
+        }
+        let pop = |it: Priority| Some((it, self.waiters[it as usize].pop_front()?));
+        let next = order.into_iter().find_map(pop)?;
+        // The first call of the new actor is the departure, because that call takes the time.
+        if matches!(next.1, Waiter::Start(_)) {
+            (self.waiting, self.turns) = (self.waiting - 1, self.turns - 1);
+        }
+        Some(next)
+    }
+}
+
+impl DeferredQueue for AdmissionQueue {
+    fn release(self: Arc<Self>) -> Option<Runnable> {
+        match self.change(State::pop)? {
+            (priority, Waiter::Actor(actor)) => actor.release(priority),
+            (_, Waiter::Start(start)) => {
+                drop(start.send(self.store_slot()));
+                None
+            }
+        }
+    }
+
+    fn used(&self) -> &AtomicU64 {
+        &self.used
+    }
+}
+
+impl StoreSlot {
+    /// Notes that the store has answered a load.
+    pub fn loaded(mut self) {
+        self.answered = Some(false);
+    }
+
+    /// Notes that the store has confirmed a save.
+    pub fn saved(mut self) {
+        self.answered = Some(true);
+    }
+}
+
+impl Drop for StoreSlot {
+    fn drop(&mut self) {
+        self.queue.change(|state| {
+            if let Some(is_save) = self.answered {
+                state.window.note_answer(self.since.elapsed(), is_save);
+            }
+            state.window.end();
+        });
+    }
+}
+
+impl fmt::Debug for AdmissionQueue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("AdmissionQueue")
+    }
+}
+
+impl fmt::Debug for StoreSlot {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("StoreSlot")
+    }
+}

@@ -1,0 +1,104 @@
+//! [`StoreWindow`]: the number of loads and saves of one name that may be under way. Pure.
+//!
+//! A save that waits for too long in a store's queue ends in doubt, whereas a call that has not
+//! begun can still be refused. So the window keeps the store's queue short. As in TCP Vegas, it
+//! grows while answers are timely, and shrinks while they are late.
+
+use std::time::Duration;
+
+/// The sizes of the window. The first fills the way to a distant region, and the least a batch.
+const SIZE_FIRST: usize = 1_024;
+const SIZE_MIN: usize = 64;
+const SIZE_MAX: usize = 16_384;
+/// An answer is late after this part of the time at which the store gives a request up.
+const LATE_DIVISOR: u32 = 8;
+
+#[derive(Debug)]
+pub(super) struct StoreWindow {
+    under_way: usize,
+    /// Twice the size, which changes by halves.
+    halves: usize,
+    late_after: Duration,
+    /// The time of the fastest save. It is the distance of the store, and no load.
+    shortest_save: Option<Duration>,
+}
+
+impl StoreWindow {
+    /// Creates the window for a store that gives a request up after `timeout`.
+    pub(super) fn new(timeout: Duration) -> Self {
+        Self {
+            under_way: 0,
+            halves: 2 * SIZE_FIRST,
+            late_after: timeout / LATE_DIVISOR,
+            shortest_save: None,
+        }
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.under_way >= self.halves / 2
+    }
+
+    /// Counts a request, also in a full window: work that has begun never waits here.
+    pub(super) fn begin(&mut self) {
+        self.under_way += 1;
+    }
+
+    pub(super) fn end(&mut self) {
+        self.under_way -= 1;
+    }
+
+    /// Notes the time of a request that has succeeded. A failure says nothing of a store's pace.
+    ///
+    /// In one round trip, timely answers double a window that is in use, and late ones halve it.
+    pub(super) fn note_answer(&mut self, took: Duration, is_save: bool) {
+        if is_save {
+            self.shortest_save = Some(self.shortest_save.map_or(took, |it| it.min(took)));
+        }
+        if took > (self.late_after).max(2 * self.shortest_save.unwrap_or_default()) {
+            self.halves = (self.halves - 1).max(2 * SIZE_MIN);
+        } else if 4 * self.under_way >= self.halves {
+            self.halves = (self.halves + 2).min(2 * SIZE_MAX);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+
+    /// Keeps the window of a store full for a minute. The store confirms `rate` saves a second,
+    /// each `distance` ms later. Returns the saves and the longest time in ms of the last 20 s.
+    fn flood(rate: u64, distance: u64) -> (u64, u64) {
+        let mut window = StoreWindow::new(Duration::from_secs(4));
+        let (mut queued, mut on_the_wire) = (VecDeque::new(), VecDeque::new());
+        let (mut saves, mut longest) = (0, 0);
+        for now in 0..60_000 {
+            while !window.is_full() {
+                window.begin();
+                queued.push_back(now);
+            }
+            for _ in now * rate / 1_000..(now + 1) * rate / 1_000 {
+                on_the_wire.extend(queued.pop_front().map(|began| (began, now + distance)));
+            }
+            while let Some((began, _)) = on_the_wire.pop_front_if(|it| it.1 <= now) {
+                window.note_answer(Duration::from_millis(now - began), true);
+                window.end();
+                if now >= 40_000 {
+                    (saves, longest) = (saves + 1, longest.max(now - began));
+                }
+            }
+        }
+        (saves, longest)
+    }
+
+    #[test]
+    fn a_store_stays_busy_and_answers_long_before_its_timeout() {
+        for (rate, distance) in [(300, 1), (5_000, 1), (5_000, 150), (5_000, 600)] {
+            let (saves, longest) = flood(rate, distance);
+            assert!(saves >= 19 * rate, "{rate}/s, {distance} ms: {saves}");
+            assert!(longest <= 2_600, "{rate}/s, {distance} ms: {longest} ms");
+        }
+    }
+}
